@@ -1,7 +1,7 @@
 package io.flotilla.node.loading;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.node.proposal.Asker;
+import io.flotilla.node.proposal.ConnectionListener;
 import io.flotilla.node.proposal.ConnectionLoop;
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.LocalShard;
@@ -41,8 +41,8 @@ public final class LocalLoad {
   /** Only to read values and forget them. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
 
-  private static final Asker NOBODY =
-      new Asker() {
+  private static final ConnectionListener NOBODY =
+      new ConnectionListener() {
         @Override
         public void settled() {}
 

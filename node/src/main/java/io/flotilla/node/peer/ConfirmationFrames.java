@@ -2,8 +2,8 @@ package io.flotilla.node.peer;
 
 import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.ConfirmationPeers;
-import io.flotilla.node.proposal.IndexAsk;
 import io.flotilla.node.proposal.LocalShards;
+import io.flotilla.node.proposal.ReadIndexRequest;
 import io.flotilla.statemachine.metadata.NodeId;
 
 /**
@@ -48,7 +48,7 @@ public final class ConfirmationFrames implements ConfirmationPeers {
   }
 
   @Override
-  public void askIndex(NodeId to, IndexAsk question) {
+  public void askIndex(NodeId to, ReadIndexRequest question) {
     mesh.write(to, FrameKind.INDEX_ASK, FrameCodec.indexAsk(question));
   }
 

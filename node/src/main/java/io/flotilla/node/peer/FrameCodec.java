@@ -4,8 +4,8 @@ import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.Confirmed;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.GroupTerm;
-import io.flotilla.node.proposal.IndexAnswer;
-import io.flotilla.node.proposal.IndexAsk;
+import io.flotilla.node.proposal.ReadIndexAnswer;
+import io.flotilla.node.proposal.ReadIndexRequest;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.BufferUnderflowException;
@@ -85,15 +85,15 @@ final class FrameCodec {
     return groups;
   }
 
-  static byte[] indexAsk(IndexAsk frame) {
+  static byte[] indexAsk(ReadIndexRequest frame) {
     ByteBuffer out = ByteBuffer.allocate(Long.BYTES * 4);
     out.putLong(frame.incarnation()).putLong(frame.number());
     return put(out, frame.group()).array();
   }
 
-  static IndexAsk indexAsk(ByteBuffer in) {
+  static ReadIndexRequest indexAsk(ByteBuffer in) {
     try {
-      IndexAsk frame = new IndexAsk(in.getLong(), in.getLong(), group(in));
+      ReadIndexRequest frame = new ReadIndexRequest(in.getLong(), in.getLong(), group(in));
       end(in);
       return frame;
     } catch (BufferUnderflowException e) {
@@ -101,7 +101,7 @@ final class FrameCodec {
     }
   }
 
-  static byte[] indexAnswer(IndexAnswer frame) {
+  static byte[] indexAnswer(ReadIndexAnswer frame) {
     return ByteBuffer.allocate(Long.BYTES * 3)
         .putLong(frame.incarnation())
         .putLong(frame.number())
@@ -109,9 +109,9 @@ final class FrameCodec {
         .array();
   }
 
-  static IndexAnswer indexAnswer(ByteBuffer in) {
+  static ReadIndexAnswer indexAnswer(ByteBuffer in) {
     try {
-      IndexAnswer frame = new IndexAnswer(in.getLong(), in.getLong(), in.getLong());
+      ReadIndexAnswer frame = new ReadIndexAnswer(in.getLong(), in.getLong(), in.getLong());
       end(in);
       return frame;
     } catch (BufferUnderflowException e) {

@@ -13,7 +13,7 @@ public interface ConfirmationPeers {
   void confirm(NodeId to, Confirm question);
 
   /** Queues a replica's question to the node that it believes to lead. */
-  void askIndex(NodeId to, IndexAsk question);
+  void askIndex(NodeId to, ReadIndexRequest question);
 
   /** Sends what is queued: once per round, so that a frame costs one write to a socket. */
   void flush();

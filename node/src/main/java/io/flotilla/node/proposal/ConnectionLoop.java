@@ -3,9 +3,9 @@ package io.flotilla.node.proposal;
 /**
  * The one thread on which a set of connections lives: Netty's event loop, seen without Netty.
  *
- * <p>What belongs to a connection ({@link Asker}, {@link Strand}, {@link Request}) is touched on
- * its loop only, so it needs no lock. A task that a task posts runs after the sockets that are
- * ready now have been read: that is how one pass over all ready sockets forms one batch.
+ * <p>What belongs to a connection ({@link ConnectionListener}, {@link Strand}, {@link Request}) is
+ * touched on its loop only, so it needs no lock. A task that a task posts runs after the sockets
+ * that are ready now have been read: that is how one pass over all ready sockets forms one batch.
  */
 public interface ConnectionLoop {
   /**

@@ -19,7 +19,7 @@ public interface LocalShard {
    * Makes the strand of a connection that lives on the loop; called on that loop, once per
    * connection and shard.
    */
-  Strand strand(ConnectionLoop loop, Asker asker);
+  Strand strand(ConnectionLoop loop, ConnectionListener asker);
 
   /**
    * Whether this replica leads and has applied an entry of its own term; may be stale the moment it

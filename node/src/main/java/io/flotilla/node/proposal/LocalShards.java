@@ -170,7 +170,7 @@ public final class LocalShards implements AutoCloseable {
   }
 
   void complete(CompletableFuture<Long> index, long answer) {
-    if (answer == IndexAnswer.REFUSED) {
+    if (answer == ReadIndexAnswer.REFUSED) {
       index.completeExceptionally(
           new ProposalException(
               "no index was confirmed", new Failure.Unconfirmed("this node does not lead")));
@@ -182,7 +182,7 @@ public final class LocalShards implements AutoCloseable {
   private void ask(GroupId group, LongConsumer asker) {
     ReadRounds.Queue queue = queues.get(group);
     if (queue == null) {
-      asker.accept(IndexAnswer.REFUSED);
+      asker.accept(ReadIndexAnswer.REFUSED);
     } else {
       rounds.ask(queue, asker);
     }
@@ -209,21 +209,22 @@ public final class LocalShards implements AutoCloseable {
   }
 
   /** Another node's replica wants a read index; the answer is given later, on the home loop. */
-  public void onIndexAsked(IndexAsk question, IndexReply reply) {
+  public void onIndexAsked(ReadIndexRequest question, IndexReply reply) {
     onHome(() ->
         ask(
             question.group(),
             index ->
-                reply.answer(new IndexAnswer(question.incarnation(), question.number(), index))));
+                reply.answer(
+                    new ReadIndexAnswer(question.incarnation(), question.number(), index))));
   }
 
-  /** Where an {@link IndexAnswer} goes. */
+  /** Where an {@link ReadIndexAnswer} goes. */
   public interface IndexReply {
-    void answer(IndexAnswer answer);
+    void answer(ReadIndexAnswer answer);
   }
 
   /** The answer to a question of a replica of this node. */
-  public void onIndexAnswered(IndexAnswer answer) {
+  public void onIndexAnswered(ReadIndexAnswer answer) {
     if (answer.incarnation() == incarnation) {
       onHome(() -> shards.values().forEach(shard -> shard.indexAnswered(answer)));
     }

@@ -14,7 +14,7 @@ final class ReadBatch {
   /** For reads that wait for nothing. */
   static final long ANY_INDEX = Long.MIN_VALUE;
 
-  final List<Share> shares;
+  final List<BatchSlice> shares;
 
   /** What must have been applied. */
   final long readIndex;
@@ -29,7 +29,7 @@ final class ReadBatch {
 
   private final AtomicBoolean taken = new AtomicBoolean();
 
-  ReadBatch(List<Share> shares, long readIndex, long deadlineNanos, boolean byLeaderTime) {
+  ReadBatch(List<BatchSlice> shares, long readIndex, long deadlineNanos, boolean byLeaderTime) {
     this.shares = shares;
     this.readIndex = readIndex;
     this.deadlineNanos = deadlineNanos;
@@ -47,7 +47,7 @@ final class ReadBatch {
 
   int count() {
     int count = 0;
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       count += share.count;
     }
     return count;
@@ -55,7 +55,7 @@ final class ReadBatch {
 
   /** Settles all by a failure; for the one who took it. */
   void fail(Failure why) {
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       share.settle(why);
     }
     goBack();
@@ -63,15 +63,15 @@ final class ReadBatch {
 
   /** Sends the settled shares home. */
   void goBack() {
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       share.goBack();
     }
   }
 
   /** Puts a share's requests to those of the same lane, or to the end of the list. */
-  static void gather(List<Share> shares, Share more) {
+  static void gather(List<BatchSlice> shares, BatchSlice more) {
     for (int i = shares.size() - 1; i >= 0; i--) {
-      Share share = shares.get(i);
+      BatchSlice share = shares.get(i);
       if (share.lane == more.lane) {
         share.addAll(more);
         return;

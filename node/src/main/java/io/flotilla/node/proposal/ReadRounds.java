@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A round begins from a task posted to the home loop, so that one pass over all ready sockets
  * forms it, and only when the groups that wait have none open. Where several connections are busy
- * it lingers as {@link Gathering} says: a round's frames cost each node some 20 to 30 µs of CPU,
+ * it lingers as {@link LingerPolicy} says: a round's frames cost each node some 20 to 30 µs of CPU,
  * however many reads they carry.
  *
  * <p>Threads: the home loop only.
@@ -27,7 +27,7 @@ final class ReadRounds implements ConfirmationRounds.Driver {
   private final LongSupplier nanoTime;
   private final ProposalCounters counters;
   private final ConfirmationRounds rounds;
-  private final Gathering gather;
+  private final LingerPolicy gather;
   private final List<Queue> waiting = new ArrayList<>();
   private final List<Queue> open = new ArrayList<>();
   private boolean beginPosted;
@@ -54,10 +54,10 @@ final class ReadRounds implements ConfirmationRounds.Driver {
             settings.roundResendNanos(),
             ReadPoint::take,
             this);
-    this.gather = new Gathering(settings.readLingerNanos(), nanoTime.getAsLong());
+    this.gather = new LingerPolicy(settings.readLingerNanos(), nanoTime.getAsLong());
   }
 
-  /** A round, to {@link Gathering}: answered when all of its groups are. */
+  /** A round, to {@link LingerPolicy}: answered when all of its groups are. */
   private static final class Begun {
     long sinceNanos;
     int gathered;
@@ -69,9 +69,9 @@ final class ReadRounds implements ConfirmationRounds.Driver {
     private final ShardLog log;
     private final @Nullable ShardReader reader;
     private final long readDeadlineNanos;
-    private List<Share> shares = new ArrayList<>(2);
+    private List<BatchSlice> shares = new ArrayList<>(2);
     private List<LongConsumer> askers = new ArrayList<>(2);
-    private List<Share> askedShares = List.of();
+    private List<BatchSlice> askedShares = List.of();
     private List<LongConsumer> askedAskers = List.of();
     private boolean isWaiting;
     private boolean isOpen;
@@ -105,7 +105,7 @@ final class ReadRounds implements ConfirmationRounds.Driver {
   }
 
   /** Reads that want a confirmed index, then to run. */
-  void read(Queue queue, Share share) {
+  void read(Queue queue, BatchSlice share) {
     for (int i = 0; i < share.count; i++) {
       ShardStrand strand = share.requests[i].strand;
       if (strand != null) {
@@ -122,7 +122,7 @@ final class ReadRounds implements ConfirmationRounds.Driver {
     gather.stirred(nanoTime.getAsLong());
   }
 
-  /** Somebody who wants a confirmed index, or hears {@link IndexAnswer#REFUSED}. */
+  /** Somebody who wants a confirmed index, or hears {@link ReadIndexAnswer#REFUSED}. */
   void ask(Queue queue, LongConsumer asker) {
     queue.askers.add(asker);
     wants(queue);
@@ -222,7 +222,7 @@ final class ReadRounds implements ConfirmationRounds.Driver {
   @Override
   public void confirmed(ShardLog log, long term, long readIndex) {
     Queue queue = close(log);
-    List<Share> shares = queue.askedShares;
+    List<BatchSlice> shares = queue.askedShares;
     List<LongConsumer> askers = queue.askedAskers;
     queue.askedShares = List.of();
     queue.askedAskers = List.of();
@@ -241,17 +241,17 @@ final class ReadRounds implements ConfirmationRounds.Driver {
   @Override
   public void failed(ShardLog log, Failure why) {
     Queue queue = close(log);
-    List<Share> shares = queue.askedShares;
+    List<BatchSlice> shares = queue.askedShares;
     List<LongConsumer> askers = queue.askedAskers;
     queue.askedShares = List.of();
     queue.askedAskers = List.of();
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       counters.unconfirmed(share.count);
       share.settle(why);
       share.goBack();
     }
     for (LongConsumer asker : askers) {
-      asker.accept(IndexAnswer.REFUSED);
+      asker.accept(ReadIndexAnswer.REFUSED);
     }
   }
 

@@ -28,8 +28,8 @@ final class ReplicaReads {
   private final ProposalSettings settings;
   private final ProposalCounters counters;
 
-  private List<Share> waiting = new ArrayList<>(2);
-  private List<Share> asked = List.of();
+  private List<BatchSlice> waiting = new ArrayList<>(2);
+  private List<BatchSlice> asked = List.of();
   private long number;
   private long askedNanos;
   private long deadlineNanos;
@@ -57,7 +57,7 @@ final class ReplicaReads {
     this.counters = counters;
   }
 
-  void read(Share share) {
+  void read(BatchSlice share) {
     if (log.isLeader()) {
       rounds.read(queue, share);
       return;
@@ -84,16 +84,16 @@ final class ReplicaReads {
       fail(new Failure.NotLeader(leader));
       return;
     }
-    peers.askIndex(leader.node(), new IndexAsk(incarnation, number, log.group()));
+    peers.askIndex(leader.node(), new ReadIndexRequest(incarnation, number, log.group()));
     peers.flush();
   }
 
   /** The leader's answer; one that answers nothing open is ignored. */
-  void answered(IndexAnswer answer) {
+  void answered(ReadIndexAnswer answer) {
     if (asked.isEmpty() || answer.number() != number) {
       return;
     }
-    if (answer.index() == IndexAnswer.REFUSED) {
+    if (answer.index() == ReadIndexAnswer.REFUSED) {
       fail(new Failure.NotLeader(log.leader()));
       return;
     }
@@ -107,9 +107,9 @@ final class ReplicaReads {
   }
 
   private void fail(Failure why) {
-    List<Share> failed = asked;
+    List<BatchSlice> failed = asked;
     asked = List.of();
-    for (Share share : failed) {
+    for (BatchSlice share : failed) {
       counters.unconfirmed(share.count);
       share.settle(why);
       share.goBack();

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The session extends it by what it needs to put the reply in its place: one object per command,
  * no future and no lambda. Exactly one of {@link #answered} and {@link #failed} is called, once, on
- * the connection's loop; {@link Asker#settled} follows after the last of a run of them.
+ * the connection's loop; {@link ConnectionListener#settled} follows after the last of a run of
+ * them.
  */
 public abstract class Request {
   /** What a request asks of the shard. */

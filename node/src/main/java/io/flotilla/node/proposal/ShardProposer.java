@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * (ARCHITECTURE §3, whose table is the contract).
  *
  * <p><b>Group commit.</b> What a log costs it costs per entry. So while entries are in flight, what
- * arrives gathers in the next batch; when a place is free, the batch leaves as {@link Gathering}
+ * arrives gathers in the next batch; when a place is free, the batch leaves as {@link LingerPolicy}
  * says. One place is best where the round trip is short: the batch in the making grows by all who
  * wait for the one that is under way.
  *
@@ -43,7 +43,7 @@ final class ShardProposer {
   private final Object lock = new Object();
 
   // All below is guarded by the lock.
-  private final Gathering gather;
+  private final LingerPolicy gather;
   private @Nullable WriteBatch gathering;
   private final ArrayDeque<WriteBatch> full = new ArrayDeque<>();
   private final ArrayDeque<ControlProposal> controls = new ArrayDeque<>();
@@ -71,13 +71,13 @@ final class ShardProposer {
     this.entryBytesMax = entryBytesMax;
     this.nanoTime = clocks.nanoTime();
     this.counters = counters;
-    this.gather = new Gathering(settings.lingerNanos(), nanoTime.getAsLong());
+    this.gather = new LingerPolicy(settings.lingerNanos(), nanoTime.getAsLong());
   }
 
   // ------------------------------------------------------------------------------ in
 
   /** Takes in what a pass over a loop's sockets brought; on that loop. */
-  void pour(Share share) {
+  void pour(BatchSlice share) {
     if (!log.isLeader()) {
       share.settle(new Failure.NotLeader(log.leader()));
       share.goBack();
@@ -89,7 +89,7 @@ final class ShardProposer {
       return;
     }
     int longestEntry = entryBytesMax.getAsInt();
-    Share tooLarge = null;
+    BatchSlice tooLarge = null;
     boolean refused;
     synchronized (lock) {
       refused = closed;
@@ -97,7 +97,7 @@ final class ShardProposer {
       for (int i = 0; i < share.count && !refused; i++) {
         Request request = share.requests[i];
         if (request.entryBytes > longestEntry) {
-          tooLarge = tooLarge == null ? new Share(share.lane) : tooLarge;
+          tooLarge = tooLarge == null ? new BatchSlice(share.lane) : tooLarge;
           tooLarge.add(request);
           continue;
         }

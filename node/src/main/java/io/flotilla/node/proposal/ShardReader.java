@@ -1,6 +1,6 @@
 package io.flotilla.node.proposal;
 
-import io.flotilla.statemachine.apply.Laps;
+import io.flotilla.statemachine.apply.ItemListener;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.reply.Reply;
@@ -95,10 +95,10 @@ final class ShardReader {
   }
 
   private void answer(ReadBatch batch, long nowMillis) {
-    Laps laps = Stopwatch.of(nanoTime, batch.shares);
-    for (Share share : batch.shares) {
+    ItemListener laps = Stopwatch.of(nanoTime, batch.shares);
+    for (BatchSlice share : batch.shares) {
       @Nullable Reply[] replies = new Reply[share.count];
-      Share lateShare = null;
+      BatchSlice lateShare = null;
       for (int i = 0; i < share.count; i++) {
         if (i % ShardMachine.LOOK_AHEAD == 0) {
           lookAhead(share, i);
@@ -110,7 +110,7 @@ final class ShardReader {
         }
         laps.answered();
         if (replies[i] == null) {
-          lateShare = lateShare == null ? new Share(share.lane) : lateShare;
+          lateShare = lateShare == null ? new BatchSlice(share.lane) : lateShare;
           lateShare.add(request);
           if (strand != null) {
             strand.waitingForTime++;
@@ -125,7 +125,7 @@ final class ShardReader {
     }
   }
 
-  private void lookAhead(Share share, int from) {
+  private void lookAhead(BatchSlice share, int from) {
     int to = Math.min(from + ShardMachine.LOOK_AHEAD, share.count);
     for (int i = from; i < to; i++) {
       machine.foresee(share.requests[i].command(), share.requests[i].argv());
@@ -133,7 +133,7 @@ final class ShardReader {
     machine.lookAhead();
   }
 
-  private void awaitTime(Share share, long nowMillis, long deadlineNanos) {
+  private void awaitTime(BatchSlice share, long nowMillis, long deadlineNanos) {
     counters.behindTime(share.count);
     ReadBatch waiting = late;
     if (waiting == null) {
@@ -178,7 +178,7 @@ final class ShardReader {
   private void takeLate(ReadBatch waiting) {
     late = null;
     hasLate = false;
-    for (Share share : waiting.shares) {
+    for (BatchSlice share : waiting.shares) {
       for (int i = 0; i < share.count; i++) {
         ShardStrand strand = share.requests[i].strand;
         if (strand != null) {

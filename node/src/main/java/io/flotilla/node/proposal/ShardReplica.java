@@ -2,7 +2,7 @@ package io.flotilla.node.proposal;
 
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.apply.Check;
-import io.flotilla.statemachine.apply.Laps;
+import io.flotilla.statemachine.apply.ItemListener;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.log.BatchId;
@@ -58,7 +58,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private final ReplicaReads replicaReads;
   private final WaitingRequests waiting;
   private final Pressure pressure;
-  private final ConcurrentMap<ConnectionLoop, Lane> lanes = new ConcurrentHashMap<>();
+  private final ConcurrentMap<ConnectionLoop, LoopBatcher> lanes = new ConcurrentHashMap<>();
 
   // Touched on the loop only.
   private boolean leading;
@@ -135,8 +135,9 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   @Override
-  public Strand strand(ConnectionLoop connectionLoop, Asker asker) {
-    return new ShardStrand(lanes.computeIfAbsent(connectionLoop, l -> new Lane(this, l)), asker);
+  public Strand strand(ConnectionLoop connectionLoop, ConnectionListener asker) {
+    return new ShardStrand(
+        lanes.computeIfAbsent(connectionLoop, l -> new LoopBatcher(this, l)), asker);
   }
 
   @Override
@@ -175,27 +176,27 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     again(() -> waiting.withdraw(request));
   }
 
-  void pourWrites(Share share) {
+  void pourWrites(BatchSlice share) {
     if (held(share)) {
       proposer.pour(share);
     }
   }
 
-  void pourReads(Share share) {
+  void pourReads(BatchSlice share) {
     if (held(share)) {
       onHome(() -> rounds.read(queue, share));
     }
   }
 
-  void pourReplicaReads(Share share) {
+  void pourReplicaReads(BatchSlice share) {
     if (held(share)) {
       onHome(() -> replicaReads.read(share));
     }
   }
 
-  void pourStaleReads(Share share) {
+  void pourStaleReads(BatchSlice share) {
     if (held(share)) {
-      List<Share> shares = new ArrayList<>(1);
+      List<BatchSlice> shares = new ArrayList<>(1);
       shares.add(share);
       reader.read(
           new ReadBatch(
@@ -214,7 +215,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
   }
 
-  private boolean held(Share share) {
+  private boolean held(BatchSlice share) {
     if (pressure.tryHold(share.bytes)) {
       return true;
     }
@@ -235,7 +236,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
   }
 
-  void released(Share share) {
+  void released(BatchSlice share) {
     pressure.release(share.bytes);
   }
 
@@ -411,7 +412,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   private void apply(long term, long index, WriteBatch batch) {
-    Laps laps = Stopwatch.of(node.clocks.nanoTime(), batch.shares);
+    ItemListener laps = Stopwatch.of(node.clocks.nanoTime(), batch.shares);
     Reply[] replies = machine.apply(term, index, batch.batch(), laps);
     batch.index = index;
     boolean heard = proposer.applied(batch, replies);
@@ -534,7 +535,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
   }
 
-  void indexAnswered(IndexAnswer answer) {
+  void indexAnswered(ReadIndexAnswer answer) {
     replicaReads.answered(answer);
   }
 

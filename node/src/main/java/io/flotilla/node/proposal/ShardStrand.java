@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * for.
  */
 final class ShardStrand implements Strand {
-  final Asker asker;
-  final Gathering.Mark inWrites = new Gathering.Mark();
-  final Gathering.Mark inReads = new Gathering.Mark();
+  final ConnectionListener asker;
+  final LingerPolicy.Mark inWrites = new LingerPolicy.Mark();
+  final LingerPolicy.Mark inReads = new LingerPolicy.Mark();
 
   /** Reads of this strand that wait for machine time; touched on the shard's loop only. */
   int waitingForTime;
@@ -28,13 +28,13 @@ final class ShardStrand implements Strand {
   /** The last entry of the log that holds a command of this strand; 0 before there is one. */
   long lastIndex;
 
-  /** Whether the lane has it among those to tell {@link Asker#settled}. */
+  /** Whether the lane has it among those to tell {@link ConnectionListener#settled}. */
   boolean touched;
 
-  /** Whether the lane has it among those to tell {@link Asker#relieved}. */
+  /** Whether the lane has it among those to tell {@link ConnectionListener#relieved}. */
   boolean stopped;
 
-  private final Lane lane;
+  private final LoopBatcher lane;
 
   /** Requests in batches: writes and riding reads. */
   private int inBatches;
@@ -53,7 +53,7 @@ final class ShardStrand implements Strand {
   private @Nullable Request heldFirst;
   private @Nullable Request heldLast;
 
-  ShardStrand(Lane lane, Asker asker) {
+  ShardStrand(LoopBatcher lane, ConnectionListener asker) {
     this.lane = lane;
     this.asker = asker;
   }
@@ -175,7 +175,7 @@ final class ShardStrand implements Strand {
     }
   }
 
-  Lane lane() {
+  LoopBatcher lane() {
     return lane;
   }
 

@@ -1,6 +1,6 @@
 package io.flotilla.node.proposal;
 
-import io.flotilla.statemachine.apply.Laps;
+import io.flotilla.statemachine.apply.ItemListener;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -13,17 +13,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Threads: the shard's loop.
  */
-final class Stopwatch implements Laps {
+final class Stopwatch implements ItemListener {
   private final LongSupplier nanoTime;
-  private final List<Share> shares;
+  private final List<BatchSlice> shares;
   private int share;
   private int place;
   private @Nullable Request running;
   private long begunNanos;
 
   /** For a batch whose first request begins; nothing is timed where none of it can be slow. */
-  static Laps of(LongSupplier nanoTime, List<Share> shares) {
-    for (Share share : shares) {
+  static ItemListener of(LongSupplier nanoTime, List<BatchSlice> shares) {
+    for (BatchSlice share : shares) {
       if (share.mayBeSlow) {
         return new Stopwatch(nanoTime, shares);
       }
@@ -31,7 +31,7 @@ final class Stopwatch implements Laps {
     return UNTIMED;
   }
 
-  private Stopwatch(LongSupplier nanoTime, List<Share> shares) {
+  private Stopwatch(LongSupplier nanoTime, List<BatchSlice> shares) {
     this.nanoTime = nanoTime;
     this.shares = shares;
     this.running = next();
@@ -57,7 +57,7 @@ final class Stopwatch implements Laps {
 
   private @Nullable Request next() {
     while (share < shares.size()) {
-      Share current = shares.get(share);
+      BatchSlice current = shares.get(share);
       if (place < current.count) {
         return current.requests[place++];
       }

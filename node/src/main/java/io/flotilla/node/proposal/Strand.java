@@ -20,7 +20,7 @@ public interface Strand {
    * during this call, always on the connection's loop.
    *
    * @return false if the shard is pressed: the request is taken, but no more of this connection's
-   *     socket should be read until {@link Asker#relieved}
+   *     socket should be read until {@link ConnectionListener#relieved}
    */
   boolean submit(Request request);
 

@@ -56,7 +56,7 @@ final class WaitingRequests {
   void add(WriteBatch batch, Reply[] replies, boolean told) {
     int at = 0;
     int place = 0;
-    for (Share share : batch.shares) {
+    for (BatchSlice share : batch.shares) {
       for (int i = 0; i < share.count; i++) {
         Request request = share.requests[i];
         if (replies[at++] instanceof Reply.Waits) {
@@ -172,12 +172,12 @@ final class WaitingRequests {
     }
   }
 
-  private static void goBack(Request request, Consumer<Share> settle, long index) {
+  private static void goBack(Request request, Consumer<BatchSlice> settle, long index) {
     ShardStrand strand = request.strand;
     if (strand == null) {
       throw new IllegalStateException("a request that waits came by no strand");
     }
-    Share share = new Share(strand.lane());
+    BatchSlice share = new BatchSlice(strand.lane());
     share.add(request);
     share.bytes = 0; // they were released when the others of its batch went back
     share.index = index;

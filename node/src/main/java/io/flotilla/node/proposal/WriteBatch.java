@@ -37,7 +37,7 @@ final class WriteBatch implements Proposal {
 
   private final ShardProposer proposer;
   final long gatheredNanos;
-  final List<Share> shares = new ArrayList<>(2);
+  final List<BatchSlice> shares = new ArrayList<>(2);
   int count;
   long entryBytes;
 
@@ -54,7 +54,7 @@ final class WriteBatch implements Proposal {
   /** Where it stands in the log; set when it is applied. */
   long index;
 
-  /** What {@link Gathering} wants back when the batch is answered. */
+  /** What {@link LingerPolicy} wants back when the batch is answered. */
   int gathered;
 
   /** Whether it still takes one of the places in flight; guarded by the proposer's lock. */
@@ -69,15 +69,15 @@ final class WriteBatch implements Proposal {
   }
 
   /** Adds a request to the share of its lane. */
-  void add(Lane lane, Request request) {
-    Share share = null;
+  void add(LoopBatcher lane, Request request) {
+    BatchSlice share = null;
     for (int i = shares.size() - 1; i >= 0 && share == null; i--) {
       if (shares.get(i).lane == lane) {
         share = shares.get(i);
       }
     }
     if (share == null) {
-      share = new Share(lane);
+      share = new BatchSlice(lane);
       shares.add(share);
     }
     share.add(request);
@@ -94,7 +94,7 @@ final class WriteBatch implements Proposal {
   void seal(long stampMillis) {
     Item[] items = new Item[count];
     int at = 0;
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       for (int i = 0; i < share.count; i++) {
         items[at++] = share.requests[i].item();
       }
@@ -121,7 +121,7 @@ final class WriteBatch implements Proposal {
   /** Gives every share its replies and sends it home. */
   void answer(Reply[] replies) {
     int first = 0;
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       share.index = index;
       share.settle(replies, first);
       first += share.count;
@@ -131,14 +131,14 @@ final class WriteBatch implements Proposal {
 
   /** Gives every share the failure and sends it home. */
   void fail(Failure why) {
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       share.settle(why);
     }
     goBack();
   }
 
   private void goBack() {
-    for (Share share : shares) {
+    for (BatchSlice share : shares) {
       share.lane.loop.execute(share);
     }
   }

@@ -1,6 +1,6 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.proposal.Asker;
+import io.flotilla.node.proposal.ConnectionListener;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Threads: everything on the connection's loop, but for what says "any thread".
  */
-public final class Session implements ConnectionHandler, Asker {
+public final class Session implements ConnectionHandler, ConnectionListener {
   private final Front front;
   private final Connection connection;
   private final long id;

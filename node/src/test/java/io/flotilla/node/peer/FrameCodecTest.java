@@ -7,8 +7,8 @@ import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.Confirmed;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.GroupTerm;
-import io.flotilla.node.proposal.IndexAnswer;
-import io.flotilla.node.proposal.IndexAsk;
+import io.flotilla.node.proposal.ReadIndexAnswer;
+import io.flotilla.node.proposal.ReadIndexRequest;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.ByteBuffer;
@@ -40,8 +40,9 @@ final class FrameCodecTest {
           List.of(new GroupTerm(GROUP, 3), new GroupTerm(new GroupId(new UUID(0, 1)), 4)));
   private static final Confirmed CONFIRMED =
       new Confirmed(0x1111, 0x2222, List.of(new GroupTerm(GROUP, 3)));
-  private static final IndexAsk ASK = new IndexAsk(0x1111, 7, GROUP);
-  private static final IndexAnswer ANSWER = new IndexAnswer(0x1111, 7, IndexAnswer.REFUSED);
+  private static final ReadIndexRequest ASK = new ReadIndexRequest(0x1111, 7, GROUP);
+  private static final ReadIndexAnswer ANSWER =
+      new ReadIndexAnswer(0x1111, 7, ReadIndexAnswer.REFUSED);
   private static final LeaderHint HINT = new LeaderHint(9, NODE);
 
   private static final String GROUP_HEX = "0102030405060708090a0b0c0d0e0f10";

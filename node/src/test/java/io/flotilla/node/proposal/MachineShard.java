@@ -95,7 +95,7 @@ public final class MachineShard implements LocalShard {
   }
 
   @Override
-  public Strand strand(ConnectionLoop loop, Asker asker) {
+  public Strand strand(ConnectionLoop loop, ConnectionListener asker) {
     return new Strand() {
       private int open;
 

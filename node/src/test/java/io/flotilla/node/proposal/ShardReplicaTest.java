@@ -52,7 +52,7 @@ final class ShardReplicaTest {
   private final ManualShardLoop loop = new ManualShardLoop(() -> true);
   private final ScriptedLog log = new ScriptedLog(GROUP, SELF);
   private final List<Confirm> asked = new ArrayList<>();
-  private final List<IndexAsk> indexesAsked = new ArrayList<>();
+  private final List<ReadIndexRequest> indexesAsked = new ArrayList<>();
   private final List<Check> checks = new ArrayList<>();
   private LocalShards shards = shards(settings());
   private ShardReplica shard = open();
@@ -75,7 +75,7 @@ final class ShardReplicaTest {
           }
 
           @Override
-          public void askIndex(NodeId to, IndexAsk question) {
+          public void askIndex(NodeId to, ReadIndexRequest question) {
             indexesAsked.add(question);
           }
 
@@ -149,7 +149,7 @@ final class ShardReplicaTest {
     log.voters = new Voters(Set.of(SELF, OTHER, new NodeId("%040x".formatted(3))), Set.of());
   }
 
-  private final class Client implements Asker {
+  private final class Client implements ConnectionListener {
     final Strand strand = shard.strand(home, this);
     final List<String> heard = new ArrayList<>();
     Runnable onSettled = () -> {};
@@ -756,10 +756,10 @@ final class ShardReplicaTest {
     loop.runNow(() -> shard.leaderChanged(log.hint, false));
     Client a = client().send(Request.Kind.REPLICA_READ, "GET", "x");
     home.pass();
-    IndexAsk question = indexesAsked.removeLast();
+    ReadIndexRequest question = indexesAsked.removeLast();
     home.now(() ->
         shards.onIndexAnswered(
-            new IndexAnswer(question.incarnation(), question.number(), index + 1)));
+            new ReadIndexAnswer(question.incarnation(), question.number(), index + 1)));
     assertThat(a.heard).isEmpty();
     loop.runNow(() -> shard.apply(log.term, ++index, write.entry().duplicate(), null));
     home.pass();
@@ -787,16 +787,16 @@ final class ShardReplicaTest {
   void theLeaderAnswersAReplicaWithAConfirmedIndex() {
     lead();
     threeVoters();
-    List<IndexAnswer> answers = new ArrayList<>();
-    home.now(() -> shards.onIndexAsked(new IndexAsk(5, 6, GROUP), answers::add));
+    List<ReadIndexAnswer> answers = new ArrayList<>();
+    home.now(() -> shards.onIndexAsked(new ReadIndexRequest(5, 6, GROUP), answers::add));
     home.pass();
     assertThat(answers).isEmpty();
     answerRound();
-    assertThat(answers).containsExactly(new IndexAnswer(5, 6, index));
+    assertThat(answers).containsExactly(new ReadIndexAnswer(5, 6, index));
     log.fall();
-    home.now(() -> shards.onIndexAsked(new IndexAsk(5, 7, GROUP), answers::add));
+    home.now(() -> shards.onIndexAsked(new ReadIndexRequest(5, 7, GROUP), answers::add));
     home.pass();
-    assertThat(answers).last().isEqualTo(new IndexAnswer(5, 7, IndexAnswer.REFUSED));
+    assertThat(answers).last().isEqualTo(new ReadIndexAnswer(5, 7, ReadIndexAnswer.REFUSED));
   }
 
   // ------------------------------------------------------------------------------ time

@@ -449,7 +449,7 @@ final class ShardWorld {
     }
 
     @Override
-    public void askIndex(NodeId to, IndexAsk question) {
+    public void askIndex(NodeId to, ReadIndexRequest question) {
       Node peer = requireNonNull(world.nodes.get(to));
       world.model.post(
           member.id,
@@ -487,7 +487,7 @@ final class ShardWorld {
   }
 
   /** A pipelining client and its session in one. */
-  static final class Connection implements Asker {
+  static final class Connection implements ConnectionListener {
     final Node node;
     final ManualLoop loop;
     final Strand strand;

@@ -3,17 +3,17 @@ package io.flotilla.node.raft;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.commands.NodeCommands;
-import io.flotilla.node.proposal.Asker;
 import io.flotilla.node.proposal.Clocks;
 import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.ConfirmationPeers;
 import io.flotilla.node.proposal.Confirmed;
+import io.flotilla.node.proposal.ConnectionListener;
 import io.flotilla.node.proposal.ConnectionLoop;
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.IndexAsk;
 import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.proposal.ProposalSettings;
+import io.flotilla.node.proposal.ReadIndexRequest;
 import io.flotilla.node.proposal.Request;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.proposal.ShardReplica;
@@ -144,7 +144,7 @@ final class ShardCluster implements AutoCloseable {
   }
 
   /** One connection at a node: its commands take effect in the order of {@link #call}. */
-  final class Client implements Asker {
+  final class Client implements ConnectionListener {
     private final Loop loop;
     private final Strand strand;
 
@@ -247,7 +247,7 @@ final class ShardCluster implements AutoCloseable {
     }
 
     @Override
-    public void askIndex(NodeId to, IndexAsk question) {
+    public void askIndex(NodeId to, ReadIndexRequest question) {
       queued.add(() ->
           pass(
               self,

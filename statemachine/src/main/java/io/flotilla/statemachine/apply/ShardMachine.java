@@ -90,11 +90,11 @@ public final class ShardMachine {
    *     than the other replicas
    */
   public Reply[] apply(long entryTerm, long entryIndex, Entry entry) {
-    return apply(entryTerm, entryIndex, entry, Laps.UNTIMED);
+    return apply(entryTerm, entryIndex, entry, ItemListener.UNTIMED);
   }
 
   /** The same, telling after each item of a batch. */
-  public Reply[] apply(long entryTerm, long entryIndex, Entry entry, Laps laps) {
+  public Reply[] apply(long entryTerm, long entryIndex, Entry entry, ItemListener laps) {
     pass(entryTerm, entryIndex);
     state.machineTimeMillis = Math.max(state.machineTimeMillis, entry.stampMillis());
     keyspace.beginWrite(state.machineTimeMillis, state.index);
@@ -156,7 +156,7 @@ public final class ShardMachine {
     waiting.renew(state);
   }
 
-  private Reply[] replies(List<Item> items, Laps laps) {
+  private Reply[] replies(List<Item> items, ItemListener laps) {
     Reply[] replies = new Reply[items.size()];
     newWaiters = 0;
     int logged = 0; // a read that is not in the log must not move the dice of what is

@@ -10,28 +10,28 @@ import org.junit.jupiter.api.Test;
  * When a batch leaves: a lone client must never pay for company, and a crowd that waits for its
  * replies must come to travel together.
  */
-final class GatheringTest {
+final class LingerPolicyTest {
   private static final long LINGER = 500;
 
   private long now = 1_000_000;
-  private final Gathering gathering = new Gathering(LINGER, now);
+  private final LingerPolicy gathering = new LingerPolicy(LINGER, now);
 
-  private static List<Gathering.Mark> crowd(int size) {
-    List<Gathering.Mark> crowd = new ArrayList<>();
+  private static List<LingerPolicy.Mark> crowd(int size) {
+    List<LingerPolicy.Mark> crowd = new ArrayList<>();
     for (int i = 0; i < size; i++) {
-      crowd.add(new Gathering.Mark());
+      crowd.add(new LingerPolicy.Mark());
     }
     return crowd;
   }
 
-  private void travel(List<Gathering.Mark> who) {
+  private void travel(List<LingerPolicy.Mark> who) {
     who.forEach(gathering::join);
     gathering.answered(gathering.left(), now);
   }
 
   @Test
   void aLoneConnectionNeverWaits() {
-    List<Gathering.Mark> one = crowd(1);
+    List<LingerPolicy.Mark> one = crowd(1);
     for (int i = 0; i < 10; i++) {
       gathering.join(one.getFirst());
       assertThat(gathering.waitNanos(now)).isLessThanOrEqualTo(0);
@@ -42,7 +42,7 @@ final class GatheringTest {
 
   @Test
   void aCrowdLeavesAsSoonAsAllAreThere() {
-    List<Gathering.Mark> fifty = crowd(50);
+    List<LingerPolicy.Mark> fifty = crowd(50);
     travel(fifty);
     now += 100;
     fifty.subList(0, 49).forEach(gathering::join);
@@ -53,7 +53,7 @@ final class GatheringTest {
 
   @Test
   void whoSendsManyCommandsIsStillOne() {
-    List<Gathering.Mark> two = crowd(2);
+    List<LingerPolicy.Mark> two = crowd(2);
     travel(two);
     for (int i = 0; i < 100; i++) {
       gathering.join(two.getFirst());
@@ -63,9 +63,9 @@ final class GatheringTest {
 
   @Test
   void theLingerEndsAndIsNotPaidAgainForThoseWhoDidNotCome() {
-    List<Gathering.Mark> fifty = crowd(50);
+    List<LingerPolicy.Mark> fifty = crowd(50);
     travel(fifty);
-    List<Gathering.Mark> stayed = fifty.subList(0, 30);
+    List<LingerPolicy.Mark> stayed = fifty.subList(0, 30);
     stayed.forEach(gathering::join);
     now += LINGER;
     assertThat(gathering.waitNanos(now)).isLessThanOrEqualTo(0);
@@ -76,7 +76,7 @@ final class GatheringTest {
 
   @Test
   void oneCommandAtATimeRoundAPoolOfConnectionsNeverWaits() {
-    for (Gathering.Mark each : crowd(10)) {
+    for (LingerPolicy.Mark each : crowd(10)) {
       gathering.join(each);
       assertThat(gathering.waitNanos(now)).isLessThanOrEqualTo(0);
       gathering.answered(gathering.left(), now);
@@ -85,7 +85,7 @@ final class GatheringTest {
 
   @Test
   void aLoneConnectionThatDoesNotAwaitItsRepliesNeverWaits() {
-    Gathering.Mark one = new Gathering.Mark();
+    LingerPolicy.Mark one = new LingerPolicy.Mark();
     gathering.join(one);
     int underWay = gathering.left();
     for (int i = 0; i < 10; i++) {
@@ -98,7 +98,7 @@ final class GatheringTest {
 
   @Test
   void afterAPauseNobodyLingers() {
-    List<Gathering.Mark> fifty = crowd(50);
+    List<LingerPolicy.Mark> fifty = crowd(50);
     travel(fifty);
     now += 10 * LINGER;
     gathering.join(fifty.getFirst());
@@ -107,7 +107,7 @@ final class GatheringTest {
 
   @Test
   void twoHalvesThatTakeTurnsComeTogether() {
-    List<Gathering.Mark> all = crowd(50);
+    List<LingerPolicy.Mark> all = crowd(50);
     all.subList(0, 25).forEach(gathering::join);
     int first = gathering.left();
     all.subList(25, 50).forEach(gathering::join);
@@ -123,13 +123,13 @@ final class GatheringTest {
    */
   @Test
   void aCrowdThatIsStillBeingServedOrKeepsComingIsWaitedFor() {
-    List<Gathering.Mark> fifty = crowd(50);
+    List<LingerPolicy.Mark> fifty = crowd(50);
     travel(fifty);
     now += 2 * LINGER;
     gathering.stirred(now); // the replies are written
     gathering.join(fifty.getFirst());
     assertThat(gathering.waitNanos(now)).isPositive();
-    for (Gathering.Mark each : fifty.subList(1, 49)) {
+    for (LingerPolicy.Mark each : fifty.subList(1, 49)) {
       now += LINGER / 25;
       gathering.join(each);
       gathering.stirred(now);
@@ -141,7 +141,7 @@ final class GatheringTest {
 
   @Test
   void theFewerAreMissingTheSoonerTheyAreLeftBehind() {
-    List<Gathering.Mark> fifty = crowd(50);
+    List<LingerPolicy.Mark> fifty = crowd(50);
     travel(fifty);
     now += LINGER;
     fifty.subList(0, 10).forEach(gathering::join);
@@ -153,7 +153,7 @@ final class GatheringTest {
 
   @Test
   void nobodyIsWaitedForWithoutEnd() {
-    List<Gathering.Mark> two = crowd(2);
+    List<LingerPolicy.Mark> two = crowd(2);
     travel(two);
     gathering.join(two.getFirst());
     long waited = 0;

@@ -7,4 +7,4 @@ package io.flotilla.node.proposal;
  * @param incarnation the asking process
  * @param number the asker's number of the question, never used twice in one incarnation
  */
-public record IndexAsk(long incarnation, long number, GroupId group) {}
+public record ReadIndexRequest(long incarnation, long number, GroupId group) {}

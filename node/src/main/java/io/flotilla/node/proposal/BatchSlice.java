@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Hand-over: the lane fills it, then whoever gathers owns it, then whoever settles it; each
  * hands it on through a lock or a queue, so it needs none of its own.
  */
-final class Share implements Runnable {
+final class BatchSlice implements Runnable {
   private static final int FIRST_ROOM = 16;
 
-  final Lane lane;
+  final LoopBatcher lane;
   Request[] requests = new Request[FIRST_ROOM];
   int count;
   long bytes;
@@ -31,7 +31,7 @@ final class Share implements Runnable {
   private int firstReply;
   private @Nullable Failure failure;
 
-  Share(Lane lane) {
+  BatchSlice(LoopBatcher lane) {
     this.lane = lane;
   }
 
@@ -45,7 +45,7 @@ final class Share implements Runnable {
   }
 
   /** Takes over the requests of another share of the same lane. */
-  void addAll(Share more) {
+  void addAll(BatchSlice more) {
     int total = count + more.count;
     if (total > requests.length) {
       requests = Arrays.copyOf(requests, Math.max(total, requests.length * 2));

@@ -5,9 +5,9 @@ package io.flotilla.statemachine.apply;
  * took. The clock is theirs; the machine only tells, and nothing comes back.
  */
 @FunctionalInterface
-public interface Laps {
+public interface ItemListener {
   /** Nobody wants to know. */
-  Laps UNTIMED = () -> {};
+  ItemListener UNTIMED = () -> {};
 
   /** The next item of the batch was answered; on the machine's thread. */
   void answered();

@@ -11,27 +11,27 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The first request of a pass posts the lane as a task, which the loop runs when all sockets
  * that were ready have been read; the task hands the pass's writes to the proposer and its reads to
- * the rounds, each as one {@link Share}. So a command costs no lock, no task and no wake-up of its
- * own, in either direction.
+ * the rounds, each as one {@link BatchSlice}. So a command costs no lock, no task and no wake-up of
+ * its own, in either direction.
  *
  * <p>Threads: its loop only.
  */
-final class Lane implements Runnable {
+final class LoopBatcher implements Runnable {
   /** After so many requests connections are told before others are completed. */
   private static final int TOLD_AT_ONCE = 128;
 
   final ConnectionLoop loop;
   private final ShardReplica shard;
 
-  private @Nullable Share writes;
-  private @Nullable Share staleReads;
+  private @Nullable BatchSlice writes;
+  private @Nullable BatchSlice staleReads;
   private @Nullable ShardStrand[] readers = new ShardStrand[16];
   private int readerCount;
   private boolean posted;
 
   private final List<ShardStrand> stopped = new ArrayList<>();
 
-  Lane(ShardReplica shard, ConnectionLoop loop) {
+  LoopBatcher(ShardReplica shard, ConnectionLoop loop) {
     this.shard = shard;
     this.loop = loop;
   }
@@ -39,9 +39,9 @@ final class Lane implements Runnable {
   // ------------------------------------------------------------------------------ out
 
   void toBatch(Request request) {
-    Share share = writes;
+    BatchSlice share = writes;
     if (share == null) {
-      share = new Share(this);
+      share = new BatchSlice(this);
       writes = share;
       post();
     }
@@ -57,9 +57,9 @@ final class Lane implements Runnable {
   }
 
   void staleRead(Request request) {
-    Share share = staleReads;
+    BatchSlice share = staleReads;
     if (share == null) {
-      share = new Share(this);
+      share = new BatchSlice(this);
       staleReads = share;
       post();
     }
@@ -77,7 +77,7 @@ final class Lane implements Runnable {
   @Override
   public void run() {
     posted = false;
-    Share out = writes;
+    BatchSlice out = writes;
     if (out != null) {
       writes = null;
       shard.pourWrites(out);
@@ -91,8 +91,8 @@ final class Lane implements Runnable {
   }
 
   private void pourReads() {
-    Share leaders = null;
-    Share replicas = null;
+    BatchSlice leaders = null;
+    BatchSlice replicas = null;
     for (int i = 0; i < readerCount; i++) {
       ShardStrand strand = readers[i];
       Request read = strand == null ? null : strand.takeQueued();
@@ -101,10 +101,10 @@ final class Lane implements Runnable {
         Request following = read.next;
         read.next = null;
         if (read.kind == Request.Kind.READ) {
-          leaders = leaders == null ? new Share(this) : leaders;
+          leaders = leaders == null ? new BatchSlice(this) : leaders;
           leaders.add(read);
         } else {
-          replicas = replicas == null ? new Share(this) : replicas;
+          replicas = replicas == null ? new BatchSlice(this) : replicas;
           replicas.add(read);
         }
         read = following;
@@ -130,7 +130,7 @@ final class Lane implements Runnable {
    * one the first are told, and so have their replies, while the rest is still to be completed:
    * their clients go on meanwhile.
    */
-  void complete(Share share) {
+  void complete(BatchSlice share) {
     shard.released(share);
     List<ShardStrand> touched = new ArrayList<>();
     int completed = 0;

@@ -24,7 +24,7 @@ package io.flotilla.node.proposal;
  *
  * <p>Not thread safe: its owner guards it.
  */
-final class Gathering {
+final class LingerPolicy {
   private static final long NEVER = -1;
 
   /** How many lingers a batch waits at most while connections keep coming. */
@@ -62,7 +62,7 @@ final class Gathering {
   private long answeredNanos;
   private long stirredNanos;
 
-  Gathering(long lingerNanos, long nowNanos) {
+  LingerPolicy(long lingerNanos, long nowNanos) {
     this.lingerNanos = lingerNanos;
     this.answeredNanos = nowNanos - LINGERS_MOST * lingerNanos;
     this.stirredNanos = answeredNanos;

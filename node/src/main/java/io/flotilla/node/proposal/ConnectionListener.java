@@ -4,7 +4,7 @@ package io.flotilla.node.proposal;
  * A connection, as the shards that it asks see it. Called on the connection's {@link
  * ConnectionLoop} only.
  */
-public interface Asker {
+public interface ConnectionListener {
   /**
    * Some of this connection's requests have just been completed: the replies that are next in order
    * may be written, and flushed once. Called once per connection after a run of completions, not
