@@ -46,31 +46,31 @@ final class NodeMeters implements AutoCloseable {
     metrics.counter("flotilla.client.error.replies", "Error replies.", c.errorReplies::sum);
     parking(door);
     Map<String, ToLongFunction<String>> families = new TreeMap<>();
-    for (CommandBook.Entry entry : door.front().book().entries()) {
+    for (CommandBook.BoundCommand entry : door.front().book().entries()) {
       families.put(entry.command().group(), f -> 0);
     }
     for (String family : families.keySet()) {
       metrics.counter(
           "flotilla.commands",
           "Commands run, by family.",
-          () -> sum(door, family, CommandBook.Entry::calls),
+          () -> sum(door, family, CommandBook.BoundCommand::calls),
           "family",
           family);
       metrics.counter(
           "flotilla.commands.failed",
           "Commands that answered an error, by family.",
-          () -> sum(door, family, CommandBook.Entry::failedCalls),
+          () -> sum(door, family, CommandBook.BoundCommand::failedCalls),
           "family",
           family);
       metrics.counter(
           "flotilla.commands.rejected",
           "Commands refused before they ran, by family.",
-          () -> sum(door, family, CommandBook.Entry::rejectedCalls),
+          () -> sum(door, family, CommandBook.BoundCommand::rejectedCalls),
           "family",
           family);
     }
     Map<String, List<Durations>> durations = new TreeMap<>();
-    for (CommandBook.Entry entry : door.front().book().entries()) {
+    for (CommandBook.BoundCommand entry : door.front().book().entries()) {
       durations
           .computeIfAbsent(entry.command().group(), f -> new ArrayList<>())
           .add(entry.durations());
@@ -99,9 +99,10 @@ final class NodeMeters implements AutoCloseable {
         counters.parkedInVain::sum);
   }
 
-  private static long sum(ClientDoor door, String family, ToLongFunction<CommandBook.Entry> what) {
+  private static long sum(
+      ClientDoor door, String family, ToLongFunction<CommandBook.BoundCommand> what) {
     long sum = 0;
-    for (CommandBook.Entry entry : door.front().book().entries()) {
+    for (CommandBook.BoundCommand entry : door.front().book().entries()) {
       Command command = entry.command();
       sum += command.group().equals(family) ? what.applyAsLong(entry) : 0;
     }

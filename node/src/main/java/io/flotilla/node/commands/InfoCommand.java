@@ -335,7 +335,7 @@ final class InfoCommand {
   }
 
   private static void commandStats(Front front, StringBuilder out) {
-    for (CommandBook.Entry entry : front.book().entries()) {
+    for (CommandBook.BoundCommand entry : front.book().entries()) {
       if (entry.calls() + entry.rejectedCalls() + entry.failedCalls() > 0) {
         double each = entry.calls() == 0 ? 0 : (double) entry.micros() / entry.calls();
         field(

@@ -271,7 +271,7 @@ final class ServerCommands {
     }
     for (int i = 2; i < argv.length; i++) {
       String name = Ascii.text(argv[i]).toLowerCase(java.util.Locale.ROOT);
-      for (CommandBook.Entry entry : book.entries()) {
+      for (CommandBook.BoundCommand entry : book.entries()) {
         String full = entry.command().fullName();
         if (full.equals(name) || full.startsWith(name + "|")) {
           addHistogram(told, entry);
@@ -281,7 +281,7 @@ final class ServerCommands {
     return new Reply.Map(told);
   }
 
-  private static void addHistogram(List<Reply> told, CommandBook.Entry entry) {
+  private static void addHistogram(List<Reply> told, CommandBook.BoundCommand entry) {
     Durations durations = entry.durations();
     List<Reply> buckets = new ArrayList<>();
     long calls = 0;

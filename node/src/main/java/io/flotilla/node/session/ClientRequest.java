@@ -1,7 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.routing.Route;
-import io.flotilla.node.session.CommandBook.Entry;
+import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.node.session.NodeCommand.Later;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +20,7 @@ public final class ClientRequest implements Later {
   private static final Reply SILENCE = new Reply.Simple("");
 
   private final Session session;
-  private final @Nullable Entry entry;
+  private final @Nullable BoundCommand entry;
   private final byte[][] arguments;
   private final long cost;
   private final long sinceNanos;
@@ -47,7 +47,7 @@ public final class ClientRequest implements Later {
    */
   ClientRequest(
       Session session,
-      @Nullable Entry entry,
+      @Nullable BoundCommand entry,
       byte[][] arguments,
       long cost,
       boolean muted,
@@ -63,7 +63,7 @@ public final class ClientRequest implements Later {
   // ------------------------------------------------------------------ what was asked
 
   /** Its command. */
-  public Entry entry() {
+  public BoundCommand entry() {
     if (entry == null) {
       throw new IllegalStateException("an unknown command was let through");
     }
@@ -71,7 +71,7 @@ public final class ClientRequest implements Later {
   }
 
   /** Its command; null if there is none of this name. */
-  @Nullable Entry entryIfKnown() {
+  @Nullable BoundCommand entryIfKnown() {
     return entry;
   }
 

@@ -77,7 +77,7 @@ public final class CommandBook {
   }
 
   /** A command, how it is dealt with, and what became of it so far. */
-  public static final class Entry {
+  public static final class BoundCommand {
     private final Command command;
     private final @Nullable CommandRunner runner;
     private final Target target;
@@ -97,7 +97,7 @@ public final class CommandBook {
     private final LongAdder rejected = new LongAdder();
     private final LongAdder failed = new LongAdder();
 
-    private Entry(Command command, @Nullable CommandRunner runner) {
+    private BoundCommand(Command command, @Nullable CommandRunner runner) {
       this.command = command;
       this.runner = runner;
       this.target = runner == null ? Target.NODE : runner.target();
@@ -248,7 +248,7 @@ public final class CommandBook {
       Set.of("cluster|countkeysinslot", "cluster|getkeysinslot");
 
   private final CommandTable table;
-  private final IdentityHashMap<Command, Entry> entries = new IdentityHashMap<>();
+  private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
   private final Gate[] rights;
   private final Gate[] modes;
   private final Map<String, ClientFilter> clientFilters;
@@ -262,7 +262,7 @@ public final class CommandBook {
     bindings.runners.forEach(all::run);
     for (Command command : table.all()) {
       CommandRunner bound = all.runners.remove(command.fullName());
-      entries.put(command, new Entry(command, bound == null ? runner(command) : bound));
+      entries.put(command, new BoundCommand(command, bound == null ? runner(command) : bound));
     }
     if (!all.runners.isEmpty()) {
       throw new IllegalStateException("bound, but in no table: " + all.runners.keySet());
@@ -297,7 +297,7 @@ public final class CommandBook {
       return KeyedCommand.BY_SLOT;
     }
     return command.keySpecs().isEmpty()
-        ? new FanOut(Spread.of(command.fullName()))
+        ? new FanOut(ShardCoverage.of(command.fullName()))
         : KeyedCommand.BY_KEYS;
   }
 
@@ -307,8 +307,8 @@ public final class CommandBook {
   }
 
   /** All entries, by the order of the table. */
-  public List<Entry> entries() {
-    List<Entry> all = new ArrayList<>();
+  public List<BoundCommand> entries() {
+    List<BoundCommand> all = new ArrayList<>();
     for (Command command : table.all()) {
       all.add(entry(command));
     }
@@ -317,12 +317,12 @@ public final class CommandBook {
 
   /** How many commands ran, of all. */
   public long calls() {
-    return entries.values().stream().mapToLong(Entry::calls).sum();
+    return entries.values().stream().mapToLong(BoundCommand::calls).sum();
   }
 
   /** Sets all counters to zero. */
   public void resetCounters() {
-    entries.values().forEach(Entry::reset);
+    entries.values().forEach(BoundCommand::reset);
   }
 
   /** What a feature tells for this field of INFO; 0 if none does. */
@@ -372,8 +372,8 @@ public final class CommandBook {
     return command;
   }
 
-  Entry entry(Command command) {
-    Entry entry = entries.get(command);
+  BoundCommand entry(Command command) {
+    BoundCommand entry = entries.get(command);
     if (entry == null) {
       throw new IllegalStateException(command.fullName() + " is of another table");
     }

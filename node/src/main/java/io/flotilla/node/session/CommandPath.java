@@ -3,7 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.node.session.CommandBook.Entry;
+import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.Gate.Station;
 import io.flotilla.node.session.WaitReasons.Reason;
@@ -37,7 +37,7 @@ final class CommandPath {
   private final Transactions transactions;
 
   /** The command that was asked for last, in the book. */
-  private @Nullable Entry lastEntry;
+  private @Nullable BoundCommand lastEntry;
 
   /** What waits for its turn, a leader or the end of a pause. */
   private @Nullable ClientRequest kept;
@@ -73,9 +73,9 @@ final class CommandPath {
 
   /** The command that is asked for, in the book; often the one that was asked for last. */
   @SuppressWarnings("ReferenceEquality") // of one table
-  private @Nullable Entry find(byte[][] argv) {
+  private @Nullable BoundCommand find(byte[][] argv) {
     Command command = book.table().find(argv);
-    Entry last = lastEntry;
+    BoundCommand last = lastEntry;
     if (command == null || (last != null && last.command() == command)) {
       return command == null ? null : last;
     }
@@ -109,7 +109,7 @@ final class CommandPath {
       refuse(request, refusal);
       return;
     }
-    Entry entry = request.entry();
+    BoundCommand entry = request.entry();
     client.lastCommand(entry.command().fullName());
     if ((entry.target() == Target.KEYS || entry.target() == Target.SLOT)
         && !findShard(request, entry)) {
@@ -138,7 +138,7 @@ final class CommandPath {
 
   /** What is wrong with the request itself, or with who asks; null if nothing is. */
   private @Nullable Reply refusal(ClientRequest request) {
-    Entry entry = request.entryIfKnown();
+    BoundCommand entry = request.entryIfKnown();
     byte[][] argv = request.arguments();
     if (entry == null) {
       return front.unsupported(argv, transactions.isOpen(), Refusals.unknownCommand(argv));
@@ -161,7 +161,7 @@ final class CommandPath {
 
   /** Answers a request that does not run. */
   void refuse(ClientRequest request, Reply refusal) {
-    Entry entry = request.entryIfKnown();
+    BoundCommand entry = request.entryIfKnown();
     if (entry != null) {
       entry.refused();
     }
@@ -170,7 +170,7 @@ final class CommandPath {
     request.answerNotRun(refusal);
   }
 
-  private boolean waitsForTurn(Entry entry) {
+  private boolean waitsForTurn(BoundCommand entry) {
     return switch (entry.turn()) {
       case AT_ONCE -> false;
       case BEHIND_WATCHES -> transactions.awaitsVersions();
@@ -181,7 +181,7 @@ final class CommandPath {
   // ------------------------------------------------------------------ where to
 
   /** Finds the shard of the request's keys; false if the request has ended, or waits. */
-  private boolean findShard(ClientRequest request, Entry entry) {
+  private boolean findShard(ClientRequest request, BoundCommand entry) {
     boolean named = entry.target() == Target.SLOT;
     byte[][] argv = request.arguments();
     int slot = named ? KeySlot.named(argv) : KeySlot.of(entry, argv);
@@ -239,7 +239,7 @@ final class CommandPath {
     waits.begin(reason);
   }
 
-  private boolean isPaused(Entry entry) {
+  private boolean isPaused(BoundCommand entry) {
     Clients.Pause pause = front.clients().pause();
     return pause.untilMillis() > 0
         && pause.untilMillis() > front.wallMillis()

@@ -9,16 +9,16 @@ import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
 
 /**
- * Runs a command without keys: asks the shards that it covers, by its {@link Spread}, and folds
- * their replies into one.
+ * Runs a command without keys: asks the shards that it covers, by its {@link ShardCoverage}, and
+ * folds their replies into one.
  */
 final class FanOut implements CommandRunner {
   /** What tells how many keys a shard has. */
   private static final byte[][] DBSIZE = {Ascii.bytes("DBSIZE")};
 
-  private final Spread spread;
+  private final ShardCoverage spread;
 
-  FanOut(Spread spread) {
+  FanOut(ShardCoverage spread) {
     this.spread = spread;
   }
 
@@ -34,7 +34,7 @@ final class FanOut implements CommandRunner {
 
   @Override
   public void run(Session session, ClientRequest request) {
-    if (spread == Spread.WALK) {
+    if (spread == ShardCoverage.WALK) {
       walk(session, request);
       return;
     }
@@ -49,7 +49,7 @@ final class FanOut implements CommandRunner {
     Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : Kind.READ;
     for (Shard shard : spread.shards(session.front().router().table())) {
       round.add(shard, ShardRequest.NO_SLOT, kind, command, request.arguments());
-      if (spread == Spread.CHOICE) {
+      if (spread == ShardCoverage.CHOICE) {
         Command size = session.front().book().command(DBSIZE);
         round.add(shard, ShardRequest.NO_SLOT, Kind.READ, size, DBSIZE);
       }

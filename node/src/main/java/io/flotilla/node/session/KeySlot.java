@@ -1,6 +1,6 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.session.CommandBook.Entry;
+import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Integers;
 
@@ -18,7 +18,7 @@ final class KeySlot {
   private KeySlot() {}
 
   /** The slot of the keys. */
-  static int of(Entry entry, byte[][] argv) {
+  static int of(BoundCommand entry, byte[][] argv) {
     int only = entry.onlyKeyPlace();
     if (only > 0) {
       return HashSlot.of(argv[only]);

@@ -11,7 +11,7 @@ final class KeyedCommand implements CommandRunner {
   static final KeyedCommand BY_SLOT = new KeyedCommand(Target.SLOT);
 
   /** For those whose arguments name no key, or none that can be found. */
-  private static final FanOut ANY_SHARD = new FanOut(Spread.ANY);
+  private static final FanOut ANY_SHARD = new FanOut(ShardCoverage.ANY);
 
   private final Target target;
 

@@ -17,7 +17,8 @@ final class Monitor {
     }
   }
 
-  private static void feed(Front front, Session source, CommandBook.Entry entry, byte[][] argv) {
+  private static void feed(
+      Front front, Session source, CommandBook.BoundCommand entry, byte[][] argv) {
     String command = entry.command().fullName();
     boolean secret = command.equals("auth") || command.equals("hello");
     long now = front.wallMillis();

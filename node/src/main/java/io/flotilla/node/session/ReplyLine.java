@@ -1,7 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.resp.Connection;
-import io.flotilla.node.session.CommandBook.Entry;
+import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.reply.Reply;
@@ -86,7 +86,7 @@ final class ReplyLine {
       front.counters().error(((Reply.Error) reply).code());
     }
     if (request.hasRun()) {
-      Entry entry = request.entry();
+      BoundCommand entry = request.entry();
       long now = runNanos != 0 ? runNanos : front.nanoTime();
       entry.ran(now - request.sinceNanos(), failed);
       long limit = front.settings().slowLogMicros();

@@ -4,7 +4,7 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandBook.Bindings;
-import io.flotilla.node.session.CommandBook.Entry;
+import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
@@ -164,7 +164,7 @@ final class Transactions {
     if (front.intake().isFull() && bytes > MODEST_BYTES) {
       return Refusals.OVERLOADED;
     }
-    Entry entry = request.entry();
+    BoundCommand entry = request.entry();
     return entry.coversShards() && front.router().table().led().size() > 1
         ? Reply.error(
             "ERR '"
@@ -182,7 +182,7 @@ final class Transactions {
   }
 
   /** A request was refused before it ran. */
-  void refused(@Nullable Entry entry, Reply refusal) {
+  void refused(@Nullable BoundCommand entry, Reply refusal) {
     if (entry != null && entry.isExec()) {
       end();
     } else if (!refusal.equals(Refusals.WATCH_IN_MULTI)) {

@@ -737,7 +737,7 @@ class NodeCommandsTest {
   @Test
   void everyCommandOfTheNodeCanBeCalledWithoutHarm() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugCommand.YES)));
-    for (CommandBook.Entry entry : node.front.book().entries()) {
+    for (CommandBook.BoundCommand entry : node.front.book().entries()) {
       String name = entry.command().fullName().replace('|', ' ');
       int words = name.split(" ", -1).length;
       int arity = Math.abs(entry.command().arity());

@@ -17,7 +17,7 @@ import java.util.concurrent.ThreadLocalRandom;
  * <p>A Redis node is one keyspace; a Flotilla node may lead several shards or none. To a client the
  * node's shards together look like the one keyspace that it expects.
  */
-enum Spread {
+enum ShardCoverage {
   /** All shards; the sum of their numbers. */
   SUM {
     @Override
@@ -145,7 +145,7 @@ enum Spread {
   private static final Reply READ_ONLY =
       Reply.error("READONLY You can't write against a read only replica.");
 
-  static Spread of(String fullName) {
+  static ShardCoverage of(String fullName) {
     return switch (fullName) {
       case "dbsize" -> SUM;
       case "flushall", "flushdb" -> ALL;

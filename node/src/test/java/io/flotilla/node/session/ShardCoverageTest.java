@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /**
  * To a client the shards that a node leads are one keyspace; each command without keys shows it.
  */
-class SpreadTest {
+class ShardCoverageTest {
   private static void fill(RespClient client, int keys) {
     for (int i = 0; i < keys; i++) {
       client.expect("SET key" + i + " v", "OK");
@@ -104,7 +104,8 @@ class SpreadTest {
         cursor = reply.substring(2, reply.indexOf('"', 2));
       }
       assertThat(found).doesNotHaveDuplicates();
-      int behind = (int) found.stream().map(SpreadTest::slotOf).filter(s -> s >= 10922).count();
+      int behind =
+          (int) found.stream().map(ShardCoverageTest::slotOf).filter(s -> s >= 10922).count();
       assertThat(behind).as("of a shard that the walk had not come to").isZero();
       assertThat(found.stream().filter(each -> slotOf(each) < 10922))
           .containsExactlyInAnyOrderElementsOf(
