@@ -122,7 +122,7 @@ final class DirectoryRecovery {
               + " is not links, and without them lost nodes that come back cannot be told from others");
     }
     List<SurvivingReplica> replicas =
-        SurvivingReplica.inspect(directory.raft(), Translations.raftSettings(config));
+        SurvivingReplica.inspect(directory.raft(), SettingsMapping.raftSettings(config));
     Map<GroupId, SurvivingReplica> held = new HashMap<>();
     for (SurvivingReplica replica : replicas) {
       if (directory.groups().get(replica.group()) == HeldGroup.State.STATE_HELD) {

@@ -35,7 +35,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   /** Registers what clients do; once, when the door is open. */
-  void clients(ClientDoor door) {
+  void clients(ClientServer door) {
     Counters c = door.front().counters();
     metrics.gauge("flotilla.client.connections", "Clients that are connected.", door::connections);
     metrics.counter("flotilla.client.connections.opened", "Connections taken.", c.connections::sum);
@@ -83,7 +83,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   /** Registers what waits for leaders; once. */
-  private void parking(ClientDoor door) {
+  private void parking(ClientServer door) {
     Counters counters = door.front().counters();
     metrics.gauge(
         "flotilla.commands.parked.now",
@@ -100,7 +100,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   private static long sum(
-      ClientDoor door, String family, ToLongFunction<CommandBook.BoundCommand> what) {
+      ClientServer door, String family, ToLongFunction<CommandBook.BoundCommand> what) {
     long sum = 0;
     for (CommandBook.BoundCommand entry : door.front().book().entries()) {
       Command command = entry.command();

@@ -2,9 +2,9 @@ package io.flotilla.node;
 
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
+import io.flotilla.node.admin.ClusterContext;
 import io.flotilla.node.admin.DivergenceDetector;
 import io.flotilla.node.admin.GrpcLinks;
-import io.flotilla.node.admin.Joined;
 import io.flotilla.node.admin.LocalNode;
 import io.flotilla.node.backup.LocalCuts;
 import io.flotilla.node.commands.NodeFacts;
@@ -169,7 +169,7 @@ final class RunningNode implements AutoCloseable {
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
   private final ClusterViews views = new ClusterViews();
   private final LeaderHints hints = new LeaderHints();
-  private final Checks checks = new Checks();
+  private final DigestResults checks = new DigestResults();
   private final CountDownLatch stopRequested = new CountDownLatch(1);
   private final AtomicReference<ExitCode> exitCode = new AtomicReference<>(ExitCode.STOPPED);
   private final long incarnation = new SecureRandom().nextLong() & Long.MAX_VALUE;
@@ -188,7 +188,7 @@ final class RunningNode implements AutoCloseable {
   private final LocalCuts cuts = new LocalCuts();
   private final MemoryGuard memory;
   private final NodeMeters meters;
-  private final ClientDoor door;
+  private final ClientServer door;
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable Member member;
   private volatile @Nullable PeerMesh mesh;
@@ -263,7 +263,7 @@ final class RunningNode implements AutoCloseable {
       joining = keep(new Joining(directory, self, wish(config), links, this::isKnown));
       whereabouts = new Whereabouts(self);
       inquiry = new Inquiry(self, links, this::heard);
-      ServedNode served = new ServedNode(config, self, joining, this);
+      RunningLocalNode served = new RunningLocalNode(config, self, joining, this);
       admin = new AdminService(served, links, calls);
       detector = new DivergenceDetector(served, new DetectorSite(this), links, calls);
       AdminServer server =
@@ -280,7 +280,7 @@ final class RunningNode implements AutoCloseable {
           () ->
               new HttpEndpoint(
                   config.of(Keys.LISTEN_HTTP).bindAddress(), meters::scrape, this::missing));
-      door = onPort(Keys.LISTEN_CLIENT, () -> ClientDoor.open(config, this, views, hints));
+      door = onPort(Keys.LISTEN_CLIENT, () -> ClientServer.open(config, this, views, hints));
       meters.node();
       meters.clients(door);
     } catch (IOException e) {
@@ -435,7 +435,7 @@ final class RunningNode implements AutoCloseable {
           "a recovery was begun in it and not ended: give \"flotilla unsafe-recover\" again");
     }
     GroupId metadataId = Groups.groupId(membership.getMetadataGroupId());
-    ProposalSettings proposals = Translations.proposalSettings(config);
+    ProposalSettings proposals = SettingsMapping.proposalSettings(config);
     PeerMesh met =
         onPort(
             Keys.LISTEN_PEER,
@@ -478,7 +478,7 @@ final class RunningNode implements AutoCloseable {
     refuseRetired(heard, asked);
     AtomicReference<@Nullable MetadataGroup> metadataMade = new AtomicReference<>();
     HostPort listen = config.of(Keys.LISTEN_RAFT);
-    RaftSettings raftSettings = Translations.raftSettings(config);
+    RaftSettings raftSettings = SettingsMapping.raftSettings(config);
     RaftLinks raftLinks =
         raftSettings.transport() == RaftSettings.Transport.LINKS
             ? raftLinks(membership, RaftHost.messageBytesMax(raftSettings))
@@ -528,7 +528,7 @@ final class RunningNode implements AutoCloseable {
     meters.groups(made);
     views.subscribe(view -> meters.shards(made, view));
     meters.shards(made, views.get());
-    keep(new LeaderBalancer(raft, Translations.raftSettings(config), this::preferredLeaders));
+    keep(new LeaderBalancer(raft, SettingsMapping.raftSettings(config), this::preferredLeaders));
     shards.start();
     MetadataDriver driver =
         new MetadataDriver(
@@ -551,7 +551,7 @@ final class RunningNode implements AutoCloseable {
         () -> driver.tick(System.nanoTime()));
     every(chores, CHORES, "chores", () -> chores(made));
     every(chores, CHORES, "counting commands", door.front()::tick);
-    Joined cluster = new Joined(metadataId, metadata::state, hints, client);
+    ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     admin.joined(cluster);
     detector.joined(cluster, Duration.ofMinutes(config.of(Keys.CHECK_EVERY_MINUTES)), chores);
     every(chores, CHORES, "looking at the memory", memory::look);
@@ -618,7 +618,7 @@ final class RunningNode implements AutoCloseable {
             .filter(e -> e.group().equals(group.uuid()))
             .map(e -> new LogPosition(e.term(), e.index()))
             .collect(Collectors.toUnmodifiableSet());
-    return passed.isEmpty() ? made : new Passing(group, made, passed);
+    return passed.isEmpty() ? made : new EntrySkippingMachine(group, made, passed);
   }
 
   private ReplicatedMachine made(
@@ -644,7 +644,7 @@ final class RunningNode implements AutoCloseable {
       return metadata;
     }
     ShardReplica shard = shards.open(groupLog, loop, door.table(), checks::found);
-    return new Hinted(group, checks.watch(group, shard), hints);
+    return new LeaderReportingMachine(group, checks.watch(group, shard), hints);
   }
 
   private ClusterView.@Nullable Endpoint adminOf(NodeId node) {
@@ -907,7 +907,7 @@ final class RunningNode implements AutoCloseable {
     return phase;
   }
 
-  Checks checks() {
+  DigestResults checks() {
     return checks;
   }
 
@@ -935,7 +935,7 @@ final class RunningNode implements AutoCloseable {
     return hints;
   }
 
-  ClientDoor door() {
+  ClientServer door() {
     return door;
   }
 

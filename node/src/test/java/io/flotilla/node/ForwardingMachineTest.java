@@ -29,7 +29,7 @@ final class ForwardingMachineTest {
                   told.add(method.getName());
                   return null;
                 });
-    new Passing(new GroupId(new UUID(0, 1)), machine, Set.of()).leaderReady();
+    new EntrySkippingMachine(new GroupId(new UUID(0, 1)), machine, Set.of()).leaderReady();
     assertThat(told).containsExactly("leaderReady");
   }
 

@@ -57,7 +57,8 @@ class PoisonedEntryTest {
             }
           });
           journals.put(log.self(), journal);
-          return new Passing(group, journal, passes.getOrDefault(log.self(), Set.of()));
+          return new EntrySkippingMachine(
+              group, journal, passes.getOrDefault(log.self(), Set.of()));
         });
   }
 
@@ -127,8 +128,8 @@ class PoisonedEntryTest {
   @Test
   void whoWaitsForAPassedEntryIsToldThatItWasNotDone() {
     List<String> calls = new ArrayList<>();
-    Passing passing =
-        new Passing(
+    EntrySkippingMachine passing =
+        new EntrySkippingMachine(
             new GroupId(new UUID(1, 2)), new Recorded(calls), Set.of(new LogPosition(3, 7)));
     TestProposal own = new TestProposal("poison");
     passing.apply(3, 6, own.entry(), null);

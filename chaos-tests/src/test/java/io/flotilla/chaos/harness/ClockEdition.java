@@ -14,7 +14,7 @@ import java.util.List;
  */
 final class ClockEdition {
   private static final String CLOCKS = "node/src/main/java/io/flotilla/node/proposal/Clocks.java";
-  private static final String DOOR = "node/src/main/java/io/flotilla/node/ClientDoor.java";
+  private static final String DOOR = "node/src/main/java/io/flotilla/node/ClientServer.java";
 
   private ClockEdition() {}
 

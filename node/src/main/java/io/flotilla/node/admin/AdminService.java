@@ -138,7 +138,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final ReplicaDigests digests;
   private final ExecutorService executor;
   private final SecureRandom dice = new SecureRandom();
-  private volatile @Nullable Joined joined;
+  private volatile @Nullable ClusterContext joined;
 
   public AdminService(LocalNode node, GrpcLinks links, ExecutorService executor) {
     this.node = node;
@@ -148,12 +148,12 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   /** From now on the node belongs to a cluster. */
-  public void joined(Joined cluster) {
+  public void joined(ClusterContext cluster) {
     joined = cluster;
   }
 
-  private Joined cluster() {
-    Joined j = joined;
+  private ClusterContext cluster() {
+    ClusterContext j = joined;
     if (j == null || j.state().get().getClusterId().isEmpty()) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
@@ -180,7 +180,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         ASKED,
         out,
         () -> {
-          Joined cluster = cluster();
+          ClusterContext cluster = cluster();
           return statuses(cluster, request.getLocalOnly()).cluster(self());
         });
   }
@@ -202,7 +202,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         ASKED,
         out,
         () -> {
-          Joined cluster = cluster();
+          ClusterContext cluster = cluster();
           List<Shard> shards = Names.shards(cluster.state().get(), request.getShardsList());
           return ListShardsResponse.newBuilder()
               .addAllShards(statuses(cluster, request.getLocalOnly()).shards(shards))
@@ -215,7 +215,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     Calls.answer(ASKED, out, () -> slots(cluster()));
   }
 
-  private static ListSlotsResponse slots(Joined cluster) {
+  private static ListSlotsResponse slots(ClusterContext cluster) {
     MetadataState state = cluster.state().get();
     ListSlotsResponse.Builder b = ListSlotsResponse.newBuilder();
     int assigned = 0;
@@ -253,7 +253,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     return b.setUnassigned(ClusterView.SLOTS - assigned).build();
   }
 
-  private ClusterStatuses statuses(Joined cluster, boolean localOnly) throws InterruptedException {
+  private ClusterStatuses statuses(ClusterContext cluster, boolean localOnly)
+      throws InterruptedException {
     MetadataState state = cluster.state().get();
     Map<String, LocalStatusResponse> answers = new LinkedHashMap<>();
     if (localOnly) {
@@ -327,7 +328,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     Calls.answer(ASKED, out, () -> transfer(cluster(), request));
   }
 
-  private TransferLeaderResponse transfer(Joined cluster, TransferLeaderRequest request)
+  private TransferLeaderResponse transfer(ClusterContext cluster, TransferLeaderRequest request)
       throws InterruptedException {
     MetadataState state = cluster.state().get();
     long begin = System.nanoTime();
@@ -393,7 +394,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   /** From now on the shard should be led there, so that nobody brings it back. */
-  private static void prefer(Joined cluster, String shard, String to) {
+  private static void prefer(ClusterContext cluster, String shard, String to) {
     for (int attempt = 1; ; attempt++) {
       MetadataState state = cluster.state().get();
       Map<String, String> changes =
@@ -424,7 +425,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   /** Who leads the group; asks all nodes, because a hint may be old. */
-  private LeaderHint leader(Joined cluster, GroupId group) throws InterruptedException {
+  private LeaderHint leader(ClusterContext cluster, GroupId group) throws InterruptedException {
     LeaderHint leader = statuses(cluster, false).leader(group);
     if (leader == null || Names.maybeNode(cluster.state().get(), leader.node().hex()) == null) {
       throw new AdminException(
@@ -438,7 +439,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     Calls.answer(ASKED, out, () -> snapshots(cluster(), request));
   }
 
-  private TakeSnapshotResponse snapshots(Joined cluster, TakeSnapshotRequest request)
+  private TakeSnapshotResponse snapshots(ClusterContext cluster, TakeSnapshotRequest request)
       throws InterruptedException {
     MetadataState state = cluster.state().get();
     Duration timeout = Calls.timeoutOfOthers(NodeLinkService.SNAPSHOT_MOST);
@@ -503,7 +504,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         ASKED,
         out,
         () -> {
-          Joined cluster = cluster();
+          ClusterContext cluster = cluster();
           Duration timeout =
               Calls.timeout(
                   request.getTimeoutMillis() == 0
@@ -548,7 +549,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   private ShardVerification verify(
-      Joined cluster,
+      ClusterContext cluster,
       ShardVerification.Builder b,
       GroupId groupId,
       List<String> replicas,
@@ -614,7 +615,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     PathMatcher glob =
         FileSystems.getDefault().getPathMatcher("glob:" + (pattern.isEmpty() ? "*" : pattern));
     GetConfigResponse.Builder b = GetConfigResponse.newBuilder();
-    Joined j = joined;
+    ClusterContext j = joined;
     if (j != null) {
       MetadataState state = j.state().get();
       b.setVersion(state.getSettingsVersion());
@@ -643,7 +644,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     Calls.answer(ASKED, out, () -> set(cluster(), request));
   }
 
-  private SetConfigResponse set(Joined cluster, SetConfigRequest request) {
+  private SetConfigResponse set(ClusterContext cluster, SetConfigRequest request) {
     LocalNode.ClusterSetting known = clusterSetting(request.getName());
     String problem = known.problem(request.getValue());
     if (problem != null) {
@@ -663,7 +664,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     Calls.answer(ASKED, out, () -> reset(cluster(), request));
   }
 
-  private ResetConfigResponse reset(Joined cluster, ResetConfigRequest request) {
+  private ResetConfigResponse reset(ClusterContext cluster, ResetConfigRequest request) {
     LocalNode.ClusterSetting known = clusterSetting(request.getName());
     MetadataState state = cluster.state().get();
     PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName());
@@ -702,13 +703,13 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   /** Commits it, if the settings are still those that the caller expects, else those seen here. */
   private static Verdict put(
-      Joined cluster, PutSetting.Builder put, long expectedVersion, MetadataState seen) {
+      ClusterContext cluster, PutSetting.Builder put, long expectedVersion, MetadataState seen) {
     put.setIfSettingsVersion(expectedVersion != 0 ? expectedVersion : seen.getSettingsVersion());
     return change(cluster, MetadataEntry.newBuilder().setPutSetting(put).build());
   }
 
   /** Changes the metadata, or throws. */
-  private static Verdict change(Joined cluster, MetadataEntry entry) {
+  private static Verdict change(ClusterContext cluster, MetadataEntry entry) {
     Verdict verdict = cluster.client().change(entry, Calls.timeoutOfOthers(CHANGE_TIMEOUT)).join();
     return switch (verdict) {
       case Verdict.Applied a -> a;
@@ -732,7 +733,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         ASKED,
         out,
         () -> {
-          Joined cluster = cluster();
+          ClusterContext cluster = cluster();
           FinalizeUpgradeResponse done = upgrade(cluster).complete();
           if (done.getFeatureLevel() > done.getPreviousLevel()) {
             // An older program refuses a snapshot of the new level, but cannot tell by every log.
@@ -743,7 +744,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         });
   }
 
-  private Upgrade upgrade(Joined cluster) {
+  private Upgrade upgrade(ClusterContext cluster) {
     return new Upgrade(
         () -> statuses(cluster, false).cluster(self()), entry -> change(cluster, entry));
   }
@@ -753,7 +754,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void replaceNode(ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> out) {
     try {
-      Joined cluster = cluster();
+      ClusterContext cluster = cluster();
       if (passedOn(cluster, request, out)) {
         return;
       }
@@ -777,7 +778,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
    * yet.
    */
   private boolean passedOn(
-      Joined cluster, ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> out) {
+      ClusterContext cluster, ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> out) {
     MetadataState state = cluster.state().get();
     Node old = Names.maybeNode(state, request.getOldNode());
     Node me = Names.maybeNode(state, self());
@@ -822,7 +823,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             (ServerCallStreamObserver<ImportProgress>) out,
             executor,
             (begin, file, output) -> {
-              Joined cluster = cluster();
+              ClusterContext cluster = cluster();
               new RdbImport(
                       begin,
                       (group, request) -> load(cluster, group, request),
@@ -841,7 +842,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void backup(BackupRequest request, StreamObserver<BackupPart> out) {
-    Joined cluster;
+    ClusterContext cluster;
     try {
       cluster = cluster();
       for (SlotRange range : request.getSlotsList()) {
@@ -883,7 +884,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   /** What becomes of the settings, users and libraries in a backup. */
-  private SharedState shared(Joined cluster, ImportBegin begin) {
+  private SharedState shared(ClusterContext cluster, ImportBegin begin) {
     return new SharedFields(entry -> {
       if (begin.getSharedState() && !begin.getCheckOnly()) {
         Verdict unused = change(cluster, entry);
@@ -892,7 +893,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   /** Has a shard's leader do an import's work. */
-  private LoadResponse load(Joined cluster, GroupId group, LoadRequest request) {
+  private LoadResponse load(ClusterContext cluster, GroupId group, LoadRequest request) {
     LeaderHint leader = cluster.hints().leader(group);
     if (leader == null) {
       return Work.unanswered(request, LoadVerdict.LOAD_VERDICT_NOT_DONE, "no leader is known");
@@ -924,7 +925,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         ASKED,
         out,
         () -> {
-          Joined cluster = cluster();
+          ClusterContext cluster = cluster();
           if (!request.getUndrain()) {
             refuseWhereNobodyIsLeft(cluster.state().get());
           }

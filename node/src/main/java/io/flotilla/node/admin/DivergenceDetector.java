@@ -91,7 +91,7 @@ public final class DivergenceDetector {
   private final SecureRandom dice = new SecureRandom();
   private final Map<GroupId, CheckCounts> counts = new ConcurrentHashMap<>();
   private final AtomicBoolean checking = new AtomicBoolean();
-  private volatile @Nullable Joined joined;
+  private volatile @Nullable ClusterContext joined;
 
   public DivergenceDetector(LocalNode node, Site site, GrpcLinks links, ExecutorService executor) {
     this.node = node;
@@ -108,7 +108,7 @@ public final class DivergenceDetector {
    *
    * @param period zero: never
    */
-  public void joined(Joined cluster, Duration period, ScheduledExecutorService chores) {
+  public void joined(ClusterContext cluster, Duration period, ScheduledExecutorService chores) {
     joined = cluster;
     if (!period.isZero()) {
       long half = period.toMillis() / 2;
@@ -304,7 +304,7 @@ public final class DivergenceDetector {
 
   /** These nodes, where the metadata knows them; the others are silent. */
   private List<Node> nodes(Set<NodeId> ids) {
-    Joined cluster = joined;
+    ClusterContext cluster = joined;
     List<Node> known = new ArrayList<>();
     if (cluster != null) {
       MetadataState state = cluster.state().get();

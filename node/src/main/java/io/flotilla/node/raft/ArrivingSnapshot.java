@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 final class ArrivingSnapshot {
   private final RaftServer.Division replica;
   private final AppendAnswers appends;
-  private final Lane lane;
+  private final SerialExecutor lane;
   private final Executor patient;
 
   /** The piece that came last; touched in the lane only. */
@@ -53,7 +53,7 @@ final class ArrivingSnapshot {
    * @param patient threads that may block
    */
   ArrivingSnapshot(
-      RaftServer.Division replica, AppendAnswers appends, Lane lane, Executor patient) {
+      RaftServer.Division replica, AppendAnswers appends, SerialExecutor lane, Executor patient) {
     this.replica = replica;
     this.appends = appends;
     this.lane = lane;

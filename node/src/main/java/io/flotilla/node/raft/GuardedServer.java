@@ -40,7 +40,7 @@ final class GuardedServer {
                       guard.append((AppendEntriesRequestProto) arguments[0]);
                   case "installSnapshot" ->
                       guard.install((InstallSnapshotRequestProto) arguments[0]);
-                  default -> Addressee.call(server, method, arguments);
+                  default -> RecipientCheck.call(server, method, arguments);
                 });
   }
 

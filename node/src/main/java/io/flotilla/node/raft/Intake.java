@@ -45,7 +45,7 @@ final class Intake {
 
   private final RaftServer.Division replica;
   private final AppendAnswers answers;
-  private final Lane lane;
+  private final SerialExecutor lane;
   private final ArrivingSnapshot arriving;
 
   /**
@@ -57,7 +57,7 @@ final class Intake {
         new AppendAnswers(
             ((RaftServerAsynchronousProtocol) replica)::appendEntriesAsync,
             () -> replica.getRaftLog().getFlushIndex());
-    this.lane = new Lane(patient);
+    this.lane = new SerialExecutor(patient);
     this.arriving = new ArrivingSnapshot(replica, answers, lane, patient);
   }
 

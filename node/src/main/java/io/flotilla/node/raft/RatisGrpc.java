@@ -12,9 +12,9 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 
 /**
- * Ratis' gRPC transport, where a server takes only what is meant for it ({@link Addressee}), one
- * thing after the other ({@link GuardedServer}), and with log appenders that sleep while they have
- * nothing to send.
+ * Ratis' gRPC transport, where a server takes only what is meant for it ({@link RecipientCheck}),
+ * one thing after the other ({@link GuardedServer}), and with log appenders that sleep while they
+ * have nothing to send.
  *
  * <p>Ratis wakes the appender of every follower for each change of any commit index: some four
  * times for each entry, of which one has an entry to send. The others look, find nothing (a commit
@@ -38,7 +38,7 @@ public final class RatisGrpc implements RpcType {
     return new GrpcFactory(parameters) {
       @Override
       public GrpcServices newRaftServerRpc(RaftServer server) {
-        return super.newRaftServerRpc(Addressee.only(GuardedServer.of(server)));
+        return super.newRaftServerRpc(RecipientCheck.only(GuardedServer.of(server)));
       }
 
       @Override

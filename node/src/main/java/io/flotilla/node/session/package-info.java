@@ -29,8 +29,8 @@
  *   <li><b>State.</b> What it remembers of a session is a {@link
  *       io.flotilla.node.session.SessionFeature}, asked for by {@code session.feature(…)}. RESET,
  *       the end of the connection and CLIENT LIST come to it by themselves.
- *   <li><b>Wiring.</b> A line in {@code ClientDoor.features}, with the ports that it needs, and one
- *       in the tests' {@code TestNode}, with fakes of them.
+ *   <li><b>Wiring.</b> A line in {@code ClientServer.features}, with the ports that it needs, and
+ *       one in the tests' {@code TestNode}, with fakes of them.
  * </ol>
  *
  * <h2>What there is for it</h2>

@@ -66,7 +66,8 @@ class AdminServiceTest {
             node -> new Endpoint("127.0.0.1", asked.port),
             cluster.links,
             executor);
-    asked.service.joined(new Joined(ModelCluster.METADATA, cluster::state, cluster.hints, client));
+    asked.service.joined(
+        new ClusterContext(ModelCluster.METADATA, cluster::state, cluster.hints, client));
     admin = cluster.links.admin(new Endpoint("127.0.0.1", asked.port), Duration.ofSeconds(30));
   }
 

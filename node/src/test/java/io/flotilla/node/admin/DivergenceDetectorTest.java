@@ -72,7 +72,9 @@ final class DivergenceDetectorTest {
               cluster.links,
               chores);
       detector.joined(
-          new Joined(ModelCluster.METADATA, cluster::state, cluster.hints, client), period, chores);
+          new ClusterContext(ModelCluster.METADATA, cluster::state, cluster.hints, client),
+          period,
+          chores);
     }
 
     @Override

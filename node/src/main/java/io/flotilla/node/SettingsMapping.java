@@ -8,8 +8,8 @@ import io.flotilla.node.resp.RequestLimits;
 import java.time.Duration;
 
 /** The file's settings in the words of the rooms that use them. */
-final class Translations {
-  private Translations() {}
+final class SettingsMapping {
+  private SettingsMapping() {}
 
   /**
    * What Raft needs around an entry within its own bound: Ratis keeps eight bytes of its buffer,

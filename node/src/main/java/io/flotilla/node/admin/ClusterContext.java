@@ -7,7 +7,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import java.util.function.Supplier;
 
 /** What the operator's service needs of the cluster once the node belongs to one. */
-public record Joined(
+public record ClusterContext(
     GroupId metadataGroup,
     Supplier<MetadataState> state,
     LeaderHints hints,

@@ -57,7 +57,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What this node does when other nodes or operators ask it: the running node behind its admin port.
  */
-final class ServedNode implements LocalNode {
+final class RunningLocalNode implements LocalNode {
   /** How long a look at a shard's machine may take before its keys are left out of a status. */
   private static final Duration LOOK_TIMEOUT = Duration.ofMillis(200);
 
@@ -72,7 +72,7 @@ final class ServedNode implements LocalNode {
   private final Joining joining;
   private final RunningNode running;
 
-  ServedNode(NodeConfig config, Node self, Joining joining, RunningNode running) {
+  RunningLocalNode(NodeConfig config, Node self, Joining joining, RunningNode running) {
     this.config = config;
     this.self = self;
     this.joining = joining;
@@ -415,7 +415,7 @@ final class ServedNode implements LocalNode {
 
   @Override
   public int commandBytesMax() {
-    return (int) Translations.valueBytesMax(config);
+    return (int) SettingsMapping.valueBytesMax(config);
   }
 
   @Override

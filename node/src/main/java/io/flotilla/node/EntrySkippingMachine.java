@@ -20,13 +20,13 @@ import org.slf4j.LoggerFactory;
  * the same; one that is not told halts again, and one that has applied the entry shows another
  * digest.
  */
-final class Passing extends ForwardingMachine {
-  private static final Logger log = LoggerFactory.getLogger(Passing.class);
+final class EntrySkippingMachine extends ForwardingMachine {
+  private static final Logger log = LoggerFactory.getLogger(EntrySkippingMachine.class);
 
   private final GroupId group;
   private final Set<LogPosition> passed;
 
-  Passing(GroupId group, ReplicatedMachine machine, Set<LogPosition> passed) {
+  EntrySkippingMachine(GroupId group, ReplicatedMachine machine, Set<LogPosition> passed) {
     super(machine);
     this.group = group;
     this.passed = Set.copyOf(passed);

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A {@link TurnLoop} without a thread of its own: most replicas never need one. Tasks do not
  * throw. Any thread.
  */
-final class Lane {
+final class SerialExecutor {
   private final Executor others;
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
   private boolean busy;
@@ -29,7 +29,7 @@ final class Lane {
   /**
    * @param others runs what had to wait, which may block
    */
-  Lane(Executor others) {
+  SerialExecutor(Executor others) {
     this.others = others;
   }
 

@@ -30,7 +30,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** What the node's commands are told of the node. */
-final class Facts implements NodeFacts {
+final class RunningNodeFacts implements NodeFacts {
   /** How long CONFIG SET waits for the metadata group: several elections. */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(10);
 
@@ -65,7 +65,7 @@ final class Facts implements NodeFacts {
 
   private static final Counts NOTHING = new Counts(0, 0, 0, 0, 0, 0, 0);
 
-  Facts(RunningNode node) {
+  RunningNodeFacts(RunningNode node) {
     this.node = node;
   }
 

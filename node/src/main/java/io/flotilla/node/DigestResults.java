@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
  * What CHECK entries found on this node's replicas, kept for those who ask a moment later. Any
  * thread.
  */
-final class Checks {
+final class DigestResults {
   /** How many findings and askers are kept: several verifications of a large node. */
   private static final int MOST = 1024;
 

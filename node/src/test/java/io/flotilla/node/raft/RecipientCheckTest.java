@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * addresses.
  */
 @Tag("cluster")
-class AddresseeTest {
+class RecipientCheckTest {
   @TempDir Path dir;
 
   @ParameterizedTest

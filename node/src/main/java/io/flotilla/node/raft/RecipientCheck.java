@@ -29,14 +29,14 @@ import org.jspecify.annotations.Nullable;
  * connections begin by naming the node that is meant. Ratis' interface has some forty methods of
  * which six concern us, hence the proxy; a call costs some nanoseconds more.
  */
-final class Addressee {
-  private Addressee() {}
+final class RecipientCheck {
+  private RecipientCheck() {}
 
   /** The server as the transport is to see it. */
   static RaftServer only(RaftServer server) {
     return (RaftServer)
         Proxy.newProxyInstance(
-            Addressee.class.getClassLoader(),
+            RecipientCheck.class.getClassLoader(),
             new Class<?>[] {RaftServer.class},
             (proxy, method, arguments) -> {
               RaftRpcRequestProto message =

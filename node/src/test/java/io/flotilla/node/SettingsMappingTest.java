@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  * code of a fault (70), after it has taken its directory, where wrong settings should be named and
  * end with 78 before anything is touched.
  */
-final class TranslationsTest {
+final class SettingsMappingTest {
   private static final Pattern RANGE = Pattern.compile("(\\d+) to (\\d+)");
 
   /** The least file with one more setting; nothing if the reader refuses it, as contradictory. */
@@ -39,12 +39,12 @@ final class TranslationsTest {
 
   /** All that a starting node makes of its numbers before it opens a log or a port for Raft. */
   private static void translate(NodeConfig config) {
-    RaftSettings raft = Translations.raftSettings(config);
+    RaftSettings raft = SettingsMapping.raftSettings(config);
     assertThat(RaftHost.messageBytesMax(raft)).isGreaterThan(raft.entryBytesMax());
-    int entryBytesMax = Translations.proposalSettings(config).entryBytesMax();
+    int entryBytesMax = SettingsMapping.proposalSettings(config).entryBytesMax();
     assertThat(entryBytesMax).isLessThanOrEqualTo(raft.entryBytesMax());
-    assertThat(Translations.valueBytesMax(config)).isLessThan(entryBytesMax);
-    RequestLimits limits = Translations.requestLimits(config);
+    assertThat(SettingsMapping.valueBytesMax(config)).isLessThan(entryBytesMax);
+    RequestLimits limits = SettingsMapping.requestLimits(config);
     assertThat(limits.maxRequestBytes()).isGreaterThanOrEqualTo(entryBytesMax);
   }
 
@@ -104,7 +104,7 @@ final class TranslationsTest {
     for (int mebibytes = 1; mebibytes <= 60; mebibytes++) {
       NodeConfig config = with("write.max-command-mebibytes: " + mebibytes).orElseThrow();
       translate(config);
-      entries.add(Translations.raftSettings(config).entryBytesMax());
+      entries.add(SettingsMapping.raftSettings(config).entryBytesMax());
     }
     assertThat(entries).hasSize(60);
   }

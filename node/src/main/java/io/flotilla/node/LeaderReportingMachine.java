@@ -7,11 +7,11 @@ import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import org.jspecify.annotations.Nullable;
 
 /** A shard's replica whose news of leaders also reach the node's hints. */
-final class Hinted extends ForwardingMachine {
+final class LeaderReportingMachine extends ForwardingMachine {
   private final GroupId group;
   private final LeaderHints hints;
 
-  Hinted(GroupId group, ReplicatedMachine machine, LeaderHints hints) {
+  LeaderReportingMachine(GroupId group, ReplicatedMachine machine, LeaderHints hints) {
     super(machine);
     this.group = group;
     this.hints = hints;

@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * Where Redis clients come in: the listener, the sessions behind it, and the event loops that they
  * share with the peers.
  */
-final class ClientDoor implements AutoCloseable {
+final class ClientServer implements AutoCloseable {
   /** Redis's tcp-keepalive. */
   private static final int KEEP_ALIVE_SECONDS = 300;
 
@@ -62,7 +62,7 @@ final class ClientDoor implements AutoCloseable {
   private final Exchange exchange;
   private final MessageSender messages;
 
-  private ClientDoor(
+  private ClientServer(
       CommandTable table,
       Parameters parameters,
       Front front,
@@ -81,25 +81,29 @@ final class ClientDoor implements AutoCloseable {
    * Listens; until the node knows its cluster, commands wait as for a leader, then hear
    * CLUSTERDOWN.
    */
-  static ClientDoor open(NodeConfig config, RunningNode node, ClusterViews views, LeaderHints hints)
+  static ClientServer open(
+      NodeConfig config, RunningNode node, ClusterViews views, LeaderHints hints)
       throws IOException, ConfigException {
     HostPort listen = config.of(Keys.LISTEN_CLIENT);
     String password = config.secret(Keys.CLIENT_PASSWORD_FILE);
-    RequestLimits limits = Translations.requestLimits(config);
+    RequestLimits limits = SettingsMapping.requestLimits(config);
     CommandTable table = NodeCommands.table(Families.ALL);
     Parameters parameters =
         new Parameters(
             listen.host(),
             listen.port(),
             config.of(Keys.NODE_DIRECTORY).toString(),
-            Translations.valueBytesMax(config));
+            SettingsMapping.valueBytesMax(config));
     Intake intake = Intake.forHeap(Runtime.getRuntime().maxMemory());
     Exchange exchange = new Exchange(bytes(config, Keys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     MessageSender messages = new MessageSender();
     Front front =
         new Front(
             NodeCommands.book(
-                table, new Facts(node), parameters, features(config, exchange, messages)),
+                table,
+                new RunningNodeFacts(node),
+                parameters,
+                features(config, exchange, messages)),
             new Router(views, hints, new NodeId(node.self().getId())),
             hints,
             group -> {
@@ -131,7 +135,7 @@ final class ClientDoor implements AutoCloseable {
                 front,
                 () -> !front.settings().password().isEmpty(),
                 () -> isProtected(config, node, views.get())));
-    return new ClientDoor(table, parameters, front, server, exchange, messages);
+    return new ClientServer(table, parameters, front, server, exchange, messages);
   }
 
   /** The features that have packages of their own, each with what it needs of the node. */

@@ -15,11 +15,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** One at a time, in order of arrival. */
-class LaneTest {
+class SerialExecutorTest {
   @Test
   void whoFindsItFreeEntersAndOthersWaitInOrder() {
     Queue<Runnable> threads = new ArrayDeque<>();
-    Lane lane = new Lane(threads::add);
+    SerialExecutor lane = new SerialExecutor(threads::add);
     List<String> ran = new ArrayList<>();
     assertThat(lane.tryEnter()).isTrue();
     lane.execute(() -> ran.add("first"));
@@ -51,7 +51,7 @@ class LaneTest {
           done.countDown();
         };
     try (ExecutorService threads = Executors.newFixedThreadPool(6)) {
-      Lane lane = new Lane(threads);
+      SerialExecutor lane = new SerialExecutor(threads);
       for (int i = 0; i < tasks; i++) {
         threads.execute(() -> {
           if (lane.tryEnter()) {
