@@ -7,6 +7,7 @@ import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.proposal.ShardLog.Voters;
 import io.flotilla.node.proposal.ShardReplica;
+import io.flotilla.node.replicas.Groups;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 import java.util.Set;

@@ -12,6 +12,7 @@ import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.raft.Peer;
 import io.flotilla.node.raft.SurvivingReplica;
+import io.flotilla.node.replicas.Groups;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;

@@ -21,6 +21,7 @@ import io.flotilla.node.proposal.ShardReplica;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.raft.SnapshotAppointment;
+import io.flotilla.node.replicas.Groups;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;

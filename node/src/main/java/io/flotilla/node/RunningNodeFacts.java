@@ -1,6 +1,7 @@
 package io.flotilla.node;
 
 import io.flotilla.node.commands.NodeFacts;
+import io.flotilla.node.guards.MemoryGuard;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog;

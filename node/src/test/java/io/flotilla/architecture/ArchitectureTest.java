@@ -50,6 +50,8 @@ final class ArchitectureTest {
           "pubsub",
           "tracking",
           "acl",
+          "guards",
+          "replicas",
           "metrics",
           "admin");
 
@@ -109,6 +111,8 @@ final class ArchitectureTest {
         Never.touches("migration", root + ".session.."),
         Never.touches("loading", root + ".session..", root + ".raft..", root + ".admin.."),
         Never.touches("backup", root + ".session..", root + ".admin.."),
+        Never.touches("guards", root + ".session..", root + ".raft.."),
+        Never.touches("replicas", root + ".session.."),
         Never.touches("peer", machine + "keyspace.."));
   }
 

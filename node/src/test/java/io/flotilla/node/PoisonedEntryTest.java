@@ -14,6 +14,7 @@ import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.raft.JournalMachine;
 import io.flotilla.node.raft.RaftCluster;
 import io.flotilla.node.raft.TestProposal;
+import io.flotilla.node.replicas.EntrySkippingMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

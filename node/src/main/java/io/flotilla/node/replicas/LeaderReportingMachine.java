@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.proposal.GroupId;
@@ -7,11 +7,11 @@ import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import org.jspecify.annotations.Nullable;
 
 /** A shard's replica whose news of leaders also reach the node's hints. */
-final class LeaderReportingMachine extends ForwardingMachine {
+public final class LeaderReportingMachine extends ForwardingMachine {
   private final GroupId group;
   private final LeaderHints hints;
 
-  LeaderReportingMachine(GroupId group, ReplicatedMachine machine, LeaderHints hints) {
+  public LeaderReportingMachine(GroupId group, ReplicatedMachine machine, LeaderHints hints) {
     super(machine);
     this.group = group;
     this.hints = hints;

@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.Proposal;

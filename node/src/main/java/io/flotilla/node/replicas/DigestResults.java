@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
  * What CHECK entries found on this node's replicas, kept for those who ask a moment later. Any
  * thread.
  */
-final class DigestResults {
+public final class DigestResults {
   /** How many findings and askers are kept: several verifications of a large node. */
   private static final int MOST = 1024;
 
@@ -31,17 +31,17 @@ final class DigestResults {
       };
 
   /** A replica has digested its state. */
-  void found(GroupId group, Check check) {
+  public void found(GroupId group, Check check) {
     of(group, check.checkId()).complete(check);
   }
 
   /** The replica's state was replaced by another: what it has found was not about this one. */
-  synchronized void forget(GroupId group) {
+  public synchronized void forget(GroupId group) {
     findings.keySet().removeIf(name -> name.group.equals(group));
   }
 
   /** The machine whose findings these are: forgets them when its state is replaced. */
-  ReplicatedMachine watch(GroupId group, ReplicatedMachine machine) {
+  public ReplicatedMachine watch(GroupId group, ReplicatedMachine machine) {
     return new ForwardingMachine(machine) {
       @Override
       public void restore(LogPosition position, InputStream snapshot) throws IOException {
@@ -52,7 +52,7 @@ final class DigestResults {
   }
 
   /** What the replica finds, or has found. */
-  synchronized CompletableFuture<Check> of(GroupId group, long checkId) {
+  public synchronized CompletableFuture<Check> of(GroupId group, long checkId) {
     return findings.computeIfAbsent(new Name(group, checkId), n -> new CompletableFuture<>());
   }
 }

@@ -1,9 +1,8 @@
-package io.flotilla.node;
+package io.flotilla.node.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
 import io.flotilla.proto.metadata.Node;

@@ -1,7 +1,6 @@
-package io.flotilla.node;
+package io.flotilla.node.metadata;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
@@ -30,7 +29,7 @@ import java.util.function.Supplier;
  *
  * <p>One thread ticks; answers come on any.
  */
-final class Inquiry {
+public final class Inquiry {
   /** How often it asks: a few small calls, and only while something is wrong. */
   private static final Duration PERIOD = Duration.ofSeconds(5);
 
@@ -50,7 +49,7 @@ final class Inquiry {
    *
    * @param heard gets every answer
    */
-  Inquiry(Node self, NodeLinks links, Consumer<Greeting> heard) {
+  public Inquiry(Node self, NodeLinks links, Consumer<Greeting> heard) {
     this.self = self;
     this.links = links;
     this.heard = heard;
@@ -62,7 +61,7 @@ final class Inquiry {
    * @param cutOff whether no leader of the metadata group is known
    * @param places the admin endpoints at which other nodes may be
    */
-  void tick(boolean cutOff, Supplier<Set<Endpoint>> places, long nowNanos) {
+  public void tick(boolean cutOff, Supplier<Set<Endpoint>> places, long nowNanos) {
     Duration period = cutOff ? PERIOD : PERIOD_WITH_LEADER;
     if (asked && nowNanos - askedNanos < period.toNanos()) {
       return;
@@ -73,7 +72,7 @@ final class Inquiry {
   }
 
   /** Asks at all these places now; done when all have answered or cannot. Never fails. */
-  CompletableFuture<Void> ask(Set<Endpoint> places) {
+  public CompletableFuture<Void> ask(Set<Endpoint> places) {
     GreetRequest request =
         GreetRequest.newBuilder().setNodeId(self.getId()).setName(self.getName()).build();
     Set<Endpoint> others = new LinkedHashSet<>(places);

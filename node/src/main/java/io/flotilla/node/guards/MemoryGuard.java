@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.guards;
 
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * <p>Marks are left again only some percent below, so that a heap at the mark does not flap. Time
  * is an argument but for its source; any thread.
  */
-final class MemoryGuard {
+public final class MemoryGuard {
   private static final Logger log = LoggerFactory.getLogger(MemoryGuard.class);
 
   /** How far above the mark, in percent of the heap, there is no time left to ask. */
@@ -73,7 +73,7 @@ final class MemoryGuard {
    * @param maxMemory the cluster's setting of this name, bytes; 0 if there is no such bound
    * @param collector begins a collection of the whole heap, and runs what it is given at its end
    */
-  MemoryGuard(
+  public MemoryGuard(
       long heapBytes,
       int refusePercent,
       LongSupplier maxMemory,
@@ -88,14 +88,14 @@ final class MemoryGuard {
   }
 
   /** A collection has left so much. */
-  synchronized void left(long bytes) {
+  public synchronized void left(long bytes) {
     liveBytes = bytes;
     others |= !collecting && sinceCollected() >= SETTLE.toNanos();
     look();
   }
 
   /** Judges what is known, now; at least every second. */
-  synchronized void look() {
+  public synchronized void look() {
     long mark = markBytes();
     boolean over = liveBytes >= mark;
     helpless &= over;
@@ -158,24 +158,24 @@ final class MemoryGuard {
    * Whether writes are to be refused. A mark that was raised counts at once: who has heard OK to
    * CONFIG SET maxmemory writes in the next moment.
    */
-  boolean isFull() {
+  public boolean isFull() {
     return refusing && liveBytes >= leaveBytes(markBytes());
   }
 
   /** What the last collection has left. */
-  long liveBytes() {
+  public long liveBytes() {
     return liveBytes;
   }
 
   /** Above this writes are refused. */
-  long markBytes() {
+  public long markBytes() {
     long ofHeap = percentOfHeap(refusePercent);
     long max = maxMemoryBytes();
     return max == 0 ? ofHeap : Math.min(max, ofHeap);
   }
 
   /** The cluster's maxmemory; 0 if there is none. */
-  long maxMemoryBytes() {
+  public long maxMemoryBytes() {
     return maxMemory.getAsLong();
   }
 

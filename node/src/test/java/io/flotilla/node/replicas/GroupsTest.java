@@ -1,8 +1,9 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.node.TestPorts;
 import io.flotilla.node.admin.AdminException;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.UnusableDirectoryException;

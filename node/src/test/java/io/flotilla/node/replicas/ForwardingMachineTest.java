@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.guards;
 
 import com.sun.management.GarbageCollectionNotificationInfo;
 import java.lang.management.GarbageCollectorMXBean;
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Told on the JVM's thread for notifications, which must not be held up.
  */
-final class LiveHeap implements AutoCloseable {
+public final class LiveHeap implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(LiveHeap.class);
 
   /** Of collectors that work beside the program: a pause of theirs has freed nothing yet. */
@@ -47,7 +47,7 @@ final class LiveHeap implements AutoCloseable {
   private final List<Runnable> ends = new ArrayList<>();
 
   /** Begins to tell. */
-  LiveHeap(LongConsumer left) {
+  public LiveHeap(LongConsumer left) {
     this.left = left;
     for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
       if (collector instanceof NotificationEmitter emitter) {

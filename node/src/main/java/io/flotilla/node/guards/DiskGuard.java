@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.guards;
 
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * <p>A mark is left again only some percent below it, so that a disk at the mark does not flap. One
  * thread looks, any may ask.
  */
-final class DiskGuard {
+public final class DiskGuard {
   private static final Logger log = LoggerFactory.getLogger(DiskGuard.class);
 
   /** How far below a mark the disk must fall before the mark counts as left. */
@@ -28,14 +28,14 @@ final class DiskGuard {
   private volatile long totalBytes;
   private volatile long freeBytes;
 
-  DiskGuard(Path directory, int refusePercent, int criticalPercent) {
+  public DiskGuard(Path directory, int refusePercent, int criticalPercent) {
     this.directory = directory;
     this.refusePercent = refusePercent;
     this.criticalPercent = criticalPercent;
   }
 
   /** Looks at the disk now. */
-  void look() throws IOException {
+  public void look() throws IOException {
     FileStore store = Files.getFileStore(directory);
     seen(store.getTotalSpace(), store.getUsableSpace());
   }
@@ -63,20 +63,20 @@ final class DiskGuard {
   }
 
   /** Whether writes are to be refused. */
-  boolean isFull() {
+  public boolean isFull() {
     return full;
   }
 
   /** Whether leaderships are to be given up. */
-  boolean isCritical() {
+  public boolean isCritical() {
     return critical;
   }
 
-  long totalBytes() {
+  public long totalBytes() {
     return totalBytes;
   }
 
-  long freeBytes() {
+  public long freeBytes() {
     return freeBytes;
   }
 }

@@ -1,8 +1,8 @@
-package io.flotilla.node;
+package io.flotilla.node.guards;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.ReplicaWatch.Sight;
+import io.flotilla.node.guards.ReplicaWatch.Sight;
 import io.flotilla.node.proposal.GroupId;
 import java.time.Duration;
 import java.util.List;

@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
@@ -20,13 +20,13 @@ import org.slf4j.LoggerFactory;
  * the same; one that is not told halts again, and one that has applied the entry shows another
  * digest.
  */
-final class EntrySkippingMachine extends ForwardingMachine {
+public final class EntrySkippingMachine extends ForwardingMachine {
   private static final Logger log = LoggerFactory.getLogger(EntrySkippingMachine.class);
 
   private final GroupId group;
   private final Set<LogPosition> passed;
 
-  EntrySkippingMachine(GroupId group, ReplicatedMachine machine, Set<LogPosition> passed) {
+  public EntrySkippingMachine(GroupId group, ReplicatedMachine machine, Set<LogPosition> passed) {
     super(machine);
     this.group = group;
     this.passed = Set.copyOf(passed);

@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.replicas;
 
 import io.flotilla.node.admin.AdminException;
 import io.flotilla.node.admin.AdminException.Kind;
@@ -39,23 +39,23 @@ import java.util.stream.Collectors;
  *
  * <p>A group that is HELD and has no files is a lost voter: the node refuses to start.
  */
-final class Groups {
+public final class Groups {
   /** How long Ratis may take to open or close a group on a busy disk. */
   private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(30);
 
   private final DataDirectory directory;
   private final RaftHost raft;
 
-  Groups(DataDirectory directory, RaftHost raft) {
+  public Groups(DataDirectory directory, RaftHost raft) {
     this.directory = directory;
     this.raft = raft;
   }
 
-  static GroupId groupId(String text) {
+  public static GroupId groupId(String text) {
     return new GroupId(UUID.fromString(text));
   }
 
-  static Peer peer(Node node) {
+  public static Peer peer(Node node) {
     return new Peer(new NodeId(node.getId()), node.getRaft().getHost(), node.getRaft().getPort());
   }
 
@@ -66,7 +66,7 @@ final class Groups {
    * @param between called once where the cluster is being formed: when the replicas are made that
    *     others should lead, and before those that this node should lead
    */
-  void open(Membership membership, BetweenReplicas between)
+  public void open(Membership membership, BetweenReplicas between)
       throws IOException, InterruptedException {
     Map<GroupId, HeldGroup.State> led = new LinkedHashMap<>();
     Map<GroupId, HeldGroup.State> others = new LinkedHashMap<>();
@@ -92,7 +92,7 @@ final class Groups {
 
   /** What a node does when it has made the replicas that others are to lead at first. */
   @FunctionalInterface
-  interface BetweenReplicas {
+  public interface BetweenReplicas {
     /** Waits for the other nodes of the plan, but not for ever. */
     void await(FormationPlan plan) throws InterruptedException;
   }
@@ -101,7 +101,7 @@ final class Groups {
    * Who should lead which group at first, as far as the plan of the cluster tells: the preferred
    * leader of each shard, and the first node for the metadata. Nothing of nodes that have gone.
    */
-  static Map<GroupId, NodeId> firstLeaders(Membership membership) {
+  public static Map<GroupId, NodeId> firstLeaders(Membership membership) {
     Map<GroupId, NodeId> leaders = new LinkedHashMap<>();
     if (!membership.hasPlan()) {
       return leaders;
@@ -122,7 +122,7 @@ final class Groups {
   }
 
   /** The groups whose replicas this node had begun to remove when it ended. */
-  static Set<GroupId> leaving(DataDirectory directory) {
+  public static Set<GroupId> leaving(DataDirectory directory) {
     return directory.groups().entrySet().stream()
         .filter(held -> held.getValue() == HeldGroup.State.STATE_LEAVING)
         .map(Map.Entry::getKey)
@@ -222,7 +222,7 @@ final class Groups {
   }
 
   /** Writes down which later replicas now count as voters or listeners; called every so often. */
-  void markCounted() throws IOException {
+  public void markCounted() throws IOException {
     for (Map.Entry<GroupId, HeldGroup.State> held : directory.groups().entrySet()) {
       ShardLog log = raft.log(held.getKey());
       boolean counted = log != null && log.voters().current().contains(directory.nodeId());
@@ -233,7 +233,7 @@ final class Groups {
   }
 
   /** Opens an empty replica for a leader to fill; nothing if there is one. */
-  void join(GroupId group) throws IOException {
+  public void join(GroupId group) throws IOException {
     if (raft.groups().contains(group)) {
       return;
     }
@@ -247,7 +247,7 @@ final class Groups {
   }
 
   /** Closes a replica that its group no longer counts, and removes its files. */
-  void leave(GroupId group) throws IOException {
+  public void leave(GroupId group) throws IOException {
     ShardLog log = raft.log(group);
     if (log != null && log.voters().current().contains(directory.nodeId())) {
       throw new AdminException(
@@ -263,7 +263,7 @@ final class Groups {
   }
 
   /** Waits for a change of members or leaders; its failure says what may have happened. */
-  static <T> T settled(CompletableFuture<T> change, Duration timeout) {
+  public static <T> T settled(CompletableFuture<T> change, Duration timeout) {
     try {
       return change.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {

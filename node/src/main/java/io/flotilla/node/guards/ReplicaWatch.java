@@ -1,4 +1,4 @@
-package io.flotilla.node;
+package io.flotilla.node.guards;
 
 import io.flotilla.node.proposal.GroupId;
 import java.time.Duration;
@@ -19,7 +19,7 @@ import java.util.Map;
  * <p>Whoever asks looks too, so an answer is never older than its question; somebody must look in
  * between, for nobody remembers how long a leader was missing otherwise. Any thread.
  */
-final class ReplicaWatch {
+public final class ReplicaWatch {
   /**
    * How long a leader may be missing at least: elections and hand-overs that go well take 0.5 to
    * 1.3 s, on a busy machine some more, and a node that flaps is worse than one that is late.
@@ -37,7 +37,8 @@ final class ReplicaWatch {
    * @param caughtUp whether it has applied all that it knows to be committed
    * @param waitsMillis where it leads: for how long entries have waited while none was committed
    */
-  record Sight(GroupId group, String name, boolean led, boolean caughtUp, long waitsMillis) {}
+  public record Sight(
+      GroupId group, String name, boolean led, boolean caughtUp, long waitsMillis) {}
 
   private static final class Seen {
     private long ledNanos;
@@ -56,12 +57,12 @@ final class ReplicaWatch {
    *
    * @param electionTimeoutMax where it is long, a leader may be missing for two of them
    */
-  ReplicaWatch(Duration electionTimeoutMax) {
+  public ReplicaWatch(Duration electionTimeoutMax) {
     leaderlessNanos = Math.max(LEADERLESS.toNanos(), electionTimeoutMax.multipliedBy(2).toNanos());
   }
 
   /** Takes note of all replicas as they are now; what is in the way, empty if nothing is. */
-  synchronized String look(List<Sight> sights, long nowNanos) {
+  public synchronized String look(List<Sight> sights, long nowNanos) {
     seen.keySet().retainAll(sights.stream().map(Sight::group).toList());
     List<String> leaderless = new ArrayList<>();
     List<String> stuck = new ArrayList<>();
