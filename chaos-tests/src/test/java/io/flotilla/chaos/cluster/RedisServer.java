@@ -51,6 +51,11 @@ public final class RedisServer implements AutoCloseable {
     return server;
   }
 
+  /** Starts one that loads the dump.rdb of this directory, and leaves it as it is. */
+  public static RedisServer onDump(Path directory) throws IOException {
+    return start(directory, "--save", "", "--cluster-require-full-coverage", "no");
+  }
+
   private Process launch() {
     List<String> command =
         new ArrayList<>(

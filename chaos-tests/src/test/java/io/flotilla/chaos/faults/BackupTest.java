@@ -59,9 +59,7 @@ final class BackupTest {
           assertThat(ended.output()).contains("Redis 7.0 and later can load it");
           assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(dump)))
               .isEqualTo("rw-------");
-          try (RedisServer redis =
-                  RedisServer.start(
-                      directory, "--save", "", "--cluster-require-full-coverage", "no");
+          try (RedisServer redis = RedisServer.onDump(directory);
               Jedis judge = jedis(redis.address())) {
             sameKeys(client, judge);
           }
@@ -237,8 +235,7 @@ final class BackupTest {
 
   private static List<Integer> counts(Path dump, Path directory) throws IOException {
     Files.copy(dump, directory.resolve("dump.rdb"));
-    try (RedisServer redis =
-            RedisServer.start(directory, "--save", "", "--cluster-require-full-coverage", "no");
+    try (RedisServer redis = RedisServer.onDump(directory);
         Jedis judge = jedis(redis.address())) {
       List<Integer> counts = new ArrayList<>();
       for (String tag : TAGS) {

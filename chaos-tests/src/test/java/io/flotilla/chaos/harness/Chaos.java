@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "chaos",
     description =
-        "Hurts a cluster of node processes or containers while clients use it, and judges what they saw.",
+        "Injects faults into a cluster of node processes or containers while clients use it, and judges what they saw.",
     mixinStandardHelpOptions = true,
     exitCodeListHeading = "Exit codes:%n",
     exitCodeList = {

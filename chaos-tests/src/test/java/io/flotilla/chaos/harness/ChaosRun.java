@@ -10,6 +10,7 @@ import io.flotilla.chaos.witness.LogArchive;
 import io.flotilla.chaos.witness.LogWitness;
 import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.chaos.workload.Actor;
+import io.flotilla.chaos.workload.BackupWorkload;
 import io.flotilla.chaos.workload.ExpiryWorkload;
 import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
@@ -190,6 +191,9 @@ final class ChaosRun {
       if (workload instanceof ExpiryWorkload expiry
           && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)) {
         expiry.clocksJump();
+      }
+      if (workload instanceof BackupWorkload backup) {
+        backup.backsUp(cluster, directory.resolve("backups"));
       }
       meters.put(workload, new Meter(beganNanos));
     }

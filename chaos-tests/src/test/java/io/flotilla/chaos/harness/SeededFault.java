@@ -254,6 +254,20 @@ record SeededFault(
             List.of(
                 "LOST_APPEND: ", "not linearizable", "and in the log 0 times", "does not have it")),
         new SeededFault(
+            "cut-one-by-one",
+            "a backup cuts one shard after the other, and holds each by itself",
+            List.of(
+                new Edit(
+                    NODE + "backup/ClusterCut.java",
+                    "      MakeCutResponse made = ",
+                    "      nodes.hold(part.leader, part.request, NO_HOLD);"
+                        + " java.util.concurrent.locks.LockSupport.parkNanos(part.shard.getNumber() * 100_000_000L);"
+                        + " nodes.hold(part.leader, part.request, HOLD); MakeCutResponse made = ")),
+            List.of("transfer"),
+            List.of("backup"),
+            30,
+            List.of("lacks write")),
+        new SeededFault(
             "out-of-order-apply",
             "followers apply the commands of an entry in the other order",
             List.of(

@@ -26,6 +26,7 @@ public final class Workloads {
     all.put("script", RegisterWorkload::scripts);
     all.put("pinned", PinnedWorkload::new);
     all.put("pubsub", PubSubWorkload::new);
+    all.put("backup", BackupWorkload::new);
     all.put("jedis", LibraryWorkload::jedis);
     all.put("lettuce", LibraryWorkload::lettuce);
     return all;
