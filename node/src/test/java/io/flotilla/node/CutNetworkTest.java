@@ -228,17 +228,15 @@ final class CutNetworkTest {
     try (Load load = new Load()) {
       load.awaitWrites(20);
       String old = leader(null);
-      RunningNode.Member member = Objects.requireNonNull(nodes.node(old).member());
-      long stepDowns = member.raft().counters().watchdogStepDowns.sum();
       String first;
       try (RespClient client = connect(old)) {
         firewall.isolate(old);
         // One of this and the loader's write is handed to the log, and unknown at the deadline; the
-        // watchdog refuses the other, and whatever comes later.
+        // other is refused, and whatever comes later. One entry in flight leaves Ratis idle, so it
+        // may step down before the watchdog says so: LeadershipTest holds the watchdog.
         first = client.call("SET y 1");
         assertThat(first).matches("\\(error\\) (TIMEOUT outcome unknown: |CLUSTERDOWN ).*");
         assertThat(log(old).isLeader()).as("the isolated node leads").isFalse();
-        assertThat(member.raft().counters().watchdogStepDowns.sum()).isGreaterThan(stepDowns);
         assertThat(client.call("SET y 2")).startsWith("(error) CLUSTERDOWN ");
         assertThat(client.call("GET y")).startsWith("(error) CLUSTERDOWN ");
       }
