@@ -10,6 +10,7 @@ import io.flotilla.proto.admin.GroupStatus;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.TransferLeaderRequest;
+import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
 import io.flotilla.proto.nodes.CloseReplicaRequest;
@@ -24,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -91,30 +93,15 @@ final class ChangingMembers {
       return nobody();
     }
     loseDisk(stage, node);
-    Thread filling =
-        Thread.ofPlatform()
-            .name("filling")
-            .daemon(true)
-            .start(() -> {
-              // It is not to succeed; whether it has is seen when the node is put back.
-              Optional<String> unused = cluster.replace(node, Duration.ofSeconds(10));
-            });
-    LockSupport.parkNanos(Duration.ofMillis(500 + random.nextInt(5_000)).toNanos());
-    cluster.kill(node);
-    String moved = moveLeadership(stage, node, random);
     boolean again = random.nextBoolean();
     return new Injected(
         target.told(List.of(node))
-            + " lost its disk, and died while it was filled; "
-            + moved
+            + " lost its disk, and died while it was filled"
             + (again ? "; then its disk was lost again" : ""),
         Duration.ofMillis(random.nextInt(2_000)),
         () -> {
-          try {
-            filling.join();
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          }
+          // Only now: no leadership can move while another fault takes the majority.
+          killWhileFilled(stage, node, random);
           if (again) {
             cluster.wipe(node);
           }
@@ -123,33 +110,37 @@ final class ChangingMembers {
         });
   }
 
-  /** Moves a leadership within a group that the node was to be a member of. */
-  private static String moveLeadership(Stage stage, int gone, Random random) {
-    long begin = System.nanoTime();
-    while (System.nanoTime() - begin < MOVE.toNanos()) {
-      Optional<String> moved =
-          stage
-              .cluster()
-              .maybeStatus()
-              .filter(status -> status.getShardsCount() > 0)
-              .map(status -> status.getShards(random.nextInt(status.getShardsCount())))
-              .flatMap(shard -> moveLeadership(stage.cluster(), shard, Cluster.nameOf(gone)));
-      if (moved.isPresent()) {
-        return moved.get();
-      }
-      LockSupport.parkNanos(PAUSE.toNanos());
+  private static void killWhileFilled(Stage stage, int node, Random random) {
+    Cluster cluster = stage.cluster();
+    if (!within(REPLACE, () -> greet(cluster, node).isPresent())) {
+      stage.violation(Cluster.nameOf(node) + " does not start with an empty disk");
     }
-    String what = "no leadership could be moved for " + MOVE.toSeconds() + " s";
-    stage.violation(
-        what
-            + " after "
-            + Cluster.nameOf(gone)
-            + " died while it was filled; last: "
-            + stage.cluster().lastFailure());
-    return what;
+    // It is not to succeed; whether it has is seen when the node is put back.
+    CompletableFuture<Optional<String>> filling =
+        CompletableFuture.supplyAsync(
+            () -> cluster.replace(node, CALL), Thread::startVirtualThread);
+    LockSupport.parkNanos(Duration.ofMillis(500 + random.nextInt(5_000)).toNanos());
+    cluster.kill(node);
+    if (!within(MOVE, () -> movesLeadership(cluster, node, random))) {
+      stage.violation(
+          "no leadership could be moved for %d s after %s died while it was filled; last: %s"
+              .formatted(MOVE.toSeconds(), Cluster.nameOf(node), cluster.lastFailure()));
+    }
+    Optional<String> unused = filling.join();
   }
 
-  private static Optional<String> moveLeadership(Cluster cluster, ShardStatus shard, String gone) {
+  /** Tries to move a leadership within a group that the node was to be a member of. */
+  private static boolean movesLeadership(Cluster cluster, int gone, Random random) {
+    return cluster
+        .maybeStatus()
+        .filter(status -> status.getShardsCount() > 0)
+        .map(status -> status.getShards(random.nextInt(status.getShardsCount())))
+        .flatMap(shard -> moveLeadership(cluster, shard, Cluster.nameOf(gone)))
+        .isPresent();
+  }
+
+  private static Optional<TransferLeaderResponse> moveLeadership(
+      Cluster cluster, ShardStatus shard, String gone) {
     GroupStatus group = shard.getGroup();
     Optional<String> to =
         group.getReplicasList().stream()
@@ -158,17 +149,15 @@ final class ChangingMembers {
             .filter(name -> !name.equals(gone) && !name.equals(group.getLeaderName()))
             .findAny();
     return to.flatMap(name ->
-        cluster
-            .maybeAsk(
-                CALL,
-                a ->
-                    a.transferLeader(
-                        TransferLeaderRequest.newBuilder()
-                            .setShard(Integer.toString(shard.getNumber()))
-                            .setToNode(name)
-                            .setTimeoutMillis(TRANSFER_MILLIS)
-                            .build()))
-            .map(done -> "shard " + shard.getNumber() + " moved to " + name + " meanwhile"));
+        cluster.maybeAsk(
+            CALL,
+            a ->
+                a.transferLeader(
+                    TransferLeaderRequest.newBuilder()
+                        .setShard(Integer.toString(shard.getNumber()))
+                        .setToNode(name)
+                        .setTimeoutMillis(TRANSFER_MILLIS)
+                        .build())));
   }
 
   // ------------------------------------------------------------------------------ removal
@@ -191,16 +180,22 @@ final class ChangingMembers {
     int node = followers.get(random.nextInt(followers.size()));
     List<Node> rest = new ArrayList<>(group.voters);
     rest.remove(group.members.indexOf(node));
-    if (rest.size() < 2 || !change(cluster, group, group.voters, rest)) {
-      return Injected.atOnce(
-          Cluster.nameOf(node) + " was not taken out of shard " + group.shard + ": another change");
+    if (rest.size() < 2) {
+      return Injected.atOnce("nobody, for shard " + group.shard + " has too few members");
     }
+    // A change that was not answered may have happened: the node is brought back in any case.
+    boolean out = change(cluster, group, group.voters, rest);
     stage.notWhole();
     stage.mayEnd(node);
-    removeAndKill(cluster, group.id, node, random);
+    if (out) {
+      removeAndKill(cluster, group.id, node, random);
+    }
     return new Injected(
-        "%s was killed while it removed its replica of shard %d"
-            .formatted(Cluster.nameOf(node), group.shard),
+        Cluster.nameOf(node)
+            + (out
+                ? " was killed while it removed its replica of shard "
+                : " was perhaps taken out of shard ")
+            + group.shard,
         Duration.ofMillis(random.nextInt(1_000)),
         () -> {
           stage.start(node);
