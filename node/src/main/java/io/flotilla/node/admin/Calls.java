@@ -15,6 +15,9 @@ final class Calls {
 
   private static final long TELLING_NANOS = 1_000_000_000;
 
+  /** How long a call may take that does not say more itself. */
+  private static final Duration MOST = Duration.ofSeconds(60);
+
   private Calls() {}
 
   static <R> void answer(String selfId, StreamObserver<R> observer, Callable<R> body) {
@@ -57,5 +60,10 @@ final class Calls {
   static Duration timeoutOfOthers(Duration most) {
     long whole = timeout(most).toNanos();
     return Duration.ofNanos(whole - Math.min(whole / 10, TELLING_NANOS));
+  }
+
+  /** As long as a request says, within the caller's deadline; 0 says nothing. */
+  static Duration timeoutAsked(int millis) {
+    return timeout(millis == 0 ? MOST : Duration.ofMillis(millis));
   }
 }

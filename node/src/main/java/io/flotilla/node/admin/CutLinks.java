@@ -33,7 +33,7 @@ final class CutLinks implements CutNodes {
   private <R> R ask(Node node, Duration timeout, Function<NodeLinkBlockingStub, R> call)
       throws IOException {
     try {
-      return call.apply(links.node(AdminService.admin(node), timeout));
+      return call.apply(links.node(NodeCalls.admin(node), timeout));
     } catch (StatusRuntimeException e) {
       throw failure(node, e);
     }
@@ -50,7 +50,7 @@ final class CutLinks implements CutNodes {
     Context.CancellableContext context = Context.current().fork().withCancellation();
     Context before = context.attach();
     try {
-      Iterator<M> messages = call.apply(links.node(AdminService.admin(node), READ));
+      Iterator<M> messages = call.apply(links.node(NodeCalls.admin(node), READ));
       while (hasNext(node, messages)) {
         output.accept(messages.next());
       }

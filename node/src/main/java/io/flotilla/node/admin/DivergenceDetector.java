@@ -213,7 +213,7 @@ public final class DivergenceDetector {
       try {
         DoubtResponse unused =
             links
-                .node(AdminService.admin(doubted), DOUBT_TIMEOUT)
+                .node(NodeCalls.admin(doubted), DOUBT_TIMEOUT)
                 .doubt(
                     DoubtRequest.newBuilder()
                         .setGroupId(group.toString())

@@ -147,9 +147,9 @@ final class NodeReplacement {
         request.hasNewAdmin()
             ? new ClusterView.Endpoint(
                 request.getNewAdmin().getHost(), request.getNewAdmin().getPort())
-            : AdminService.admin(atAddressOf(request.getOldNode()));
+            : NodeCalls.admin(atAddressOf(request.getOldNode()));
     Greeting greeting =
-        AdminService.remote(
+        NodeCalls.remote(
             admin.toString(), links.greet(admin, GreetRequest.getDefaultInstance(), CALL_TIMEOUT));
     String clusterId = state.get().getClusterId();
     if (!greeting.getClusterId().isEmpty() && !greeting.getClusterId().equals(clusterId)) {
@@ -272,7 +272,7 @@ final class NodeReplacement {
 
   private void adopt(ClusterView.Endpoint admin, String newId) throws InterruptedException {
     MetadataState now = state.get();
-    AdminService.remote(
+    NodeCalls.remote(
         admin.toString(),
         links.adopt(
             admin,
@@ -305,7 +305,7 @@ final class NodeReplacement {
         group,
         led -> led.voters().contains(newId) && !led.members().contains(oldId),
         led -> {
-          AdminService.remote(
+          NodeCalls.remote(
               "new",
               () ->
                   links
@@ -469,7 +469,7 @@ final class NodeReplacement {
     try {
       LocalStatusResponse answer =
           links
-              .node(AdminService.admin(node), CALL_TIMEOUT)
+              .node(NodeCalls.admin(node), CALL_TIMEOUT)
               .localStatus(LocalStatusRequest.getDefaultInstance());
       return answer.getNode().getNodeId().equals(node.getId()) ? answer : null;
     } catch (StatusRuntimeException e) {
@@ -507,11 +507,11 @@ final class NodeReplacement {
                     Kind.UNAVAILABLE,
                     "no-successor",
                     "the node leads it, and no other voter answers"));
-    AdminService.remote(
+    NodeCalls.remote(
         led.leader().getName(),
         () ->
             links
-                .node(AdminService.admin(led.leader()), CALL_TIMEOUT)
+                .node(NodeCalls.admin(led.leader()), CALL_TIMEOUT)
                 .handOver(
                     HandOverRequest.newBuilder()
                         .setGroupId(group.toString())
@@ -529,12 +529,12 @@ final class NodeReplacement {
             .addAllExpectedListeners(led.listeners());
     voters.forEach(v -> b.addVoters(Names.node(now, v)));
     listeners.forEach(l -> b.addListeners(Names.node(now, l)));
-    AdminService.remote(
+    NodeCalls.remote(
         led.leader().getName(),
         () -> {
           try {
             return links
-                .node(AdminService.admin(led.leader()), MEMBER_TIMEOUT)
+                .node(NodeCalls.admin(led.leader()), MEMBER_TIMEOUT)
                 .changeMembers(b.build());
           } catch (StatusRuntimeException e) {
             throw plainly(e);

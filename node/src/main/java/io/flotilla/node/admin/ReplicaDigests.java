@@ -59,7 +59,7 @@ final class ReplicaDigests {
     try {
       told =
           links
-              .node(AdminService.admin(node), timeout)
+              .node(NodeCalls.admin(node), timeout)
               .replicaDigest(
                   ReplicaDigestRequest.newBuilder()
                       .setGroupId(group.toString())

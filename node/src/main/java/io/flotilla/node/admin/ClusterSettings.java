@@ -1,0 +1,117 @@
+package io.flotilla.node.admin;
+
+import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.proto.admin.GetConfigResponse;
+import io.flotilla.proto.admin.ResetConfigRequest;
+import io.flotilla.proto.admin.ResetConfigResponse;
+import io.flotilla.proto.admin.SetConfigRequest;
+import io.flotilla.proto.admin.SetConfigResponse;
+import io.flotilla.proto.admin.Setting;
+import io.flotilla.proto.admin.SettingScope;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.statemachine.metadata.Verdict;
+import java.nio.file.FileSystems;
+import java.nio.file.Path;
+import java.nio.file.PathMatcher;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Shows the settings of the cluster and of this node, and changes the cluster's. */
+final class ClusterSettings {
+
+  private final LocalNode node;
+
+  ClusterSettings(LocalNode node) {
+    this.node = node;
+  }
+
+  /** The pattern is a shell's, with {@code {a,b}}, which those of Redis lack. */
+  GetConfigResponse matching(@Nullable ClusterContext cluster, String pattern) {
+    PathMatcher glob =
+        FileSystems.getDefault().getPathMatcher("glob:" + (pattern.isEmpty() ? "*" : pattern));
+    GetConfigResponse.Builder b = GetConfigResponse.newBuilder();
+    if (cluster != null) {
+      MetadataState state = cluster.state().get();
+      b.setVersion(state.getSettingsVersion());
+      Map<String, String> set = new LinkedHashMap<>();
+      state.getSettingsList().forEach(s -> set.put(s.getName(), s.getValue()));
+      for (LocalNode.ClusterSetting known : node.clusterSettings()) {
+        if (glob.matches(Path.of(known.name()))) {
+          b.addSettings(
+              Setting.newBuilder()
+                  .setName(known.name())
+                  .setValue(set.getOrDefault(known.name(), known.defaultValue()))
+                  .setDefaultValue(known.defaultValue())
+                  .setDescription(known.description())
+                  .setScope(SettingScope.SETTING_SCOPE_CLUSTER));
+        }
+      }
+    }
+    node.nodeSettings().stream()
+        .filter(s -> glob.matches(Path.of(s.getName())))
+        .forEach(b::addSettings);
+    return b.build();
+  }
+
+  SetConfigResponse set(ClusterContext cluster, SetConfigRequest request) {
+    LocalNode.ClusterSetting known = clusterSetting(request.getName());
+    String problem = known.problem(request.getValue());
+    if (problem != null) {
+      throw new AdminException(Kind.INVALID, "bad-value", request.getName() + ": " + problem);
+    }
+    MetadataState state = cluster.state().get();
+    PutSetting.Builder put =
+        PutSetting.newBuilder().setName(request.getName()).setValue(request.getValue());
+    return SetConfigResponse.newBuilder()
+        .setPreviousValue(valueOf(known, state))
+        .setVersion(put(cluster, put, request.getExpectedVersion(), state).version())
+        .build();
+  }
+
+  ResetConfigResponse reset(ClusterContext cluster, ResetConfigRequest request) {
+    LocalNode.ClusterSetting known = clusterSetting(request.getName());
+    MetadataState state = cluster.state().get();
+    PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName());
+    return ResetConfigResponse.newBuilder()
+        .setPreviousValue(valueOf(known, state))
+        .setDefaultValue(known.defaultValue())
+        .setVersion(put(cluster, put, request.getExpectedVersion(), state).version())
+        .build();
+  }
+
+  /** The cluster's setting of this name, or an error that says where else it may be looked for. */
+  private LocalNode.ClusterSetting clusterSetting(String name) {
+    if (node.nodeSettings().stream().anyMatch(s -> s.getName().equals(name))) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "node-setting",
+          name + " stands in each node's own file: change it there, and start the node again");
+    }
+    return node.clusterSettings().stream()
+        .filter(s -> s.name().equals(name))
+        .findFirst()
+        .orElseThrow(() ->
+            new AdminException(
+                Kind.NOT_FOUND,
+                "unknown-setting",
+                "no setting of the cluster is called \"" + name + "\""));
+  }
+
+  private static String valueOf(LocalNode.ClusterSetting setting, MetadataState state) {
+    return state.getSettingsList().stream()
+        .filter(s -> s.getName().equals(setting.name()))
+        .map(io.flotilla.proto.metadata.Setting::getValue)
+        .findFirst()
+        .orElse(setting.defaultValue());
+  }
+
+  /** Commits it, if the settings are still those that the caller expects, else those seen here. */
+  private static Verdict put(
+      ClusterContext cluster, PutSetting.Builder put, long expectedVersion, MetadataState seen) {
+    put.setIfSettingsVersion(expectedVersion != 0 ? expectedVersion : seen.getSettingsVersion());
+    return cluster.change(MetadataEntry.newBuilder().setPutSetting(put).build());
+  }
+}

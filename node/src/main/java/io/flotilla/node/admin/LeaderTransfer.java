@@ -1,0 +1,130 @@
+package io.flotilla.node.admin;
+
+import static io.flotilla.node.admin.NodeCalls.admin;
+import static io.flotilla.node.admin.NodeCalls.remote;
+
+import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.metadata.PreferredLeaders;
+import io.flotilla.node.metadata.Views;
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.proto.admin.TransferLeaderRequest;
+import io.flotilla.proto.admin.TransferLeaderResponse;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.PreferLeaders;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.nodes.HandOverRequest;
+import io.flotilla.statemachine.metadata.Verdict;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/** Moves the leadership of a group at an operator's word, and keeps it there. */
+final class LeaderTransfer {
+  /** How often a preference is looked at anew when something else was written down meanwhile. */
+  private static final int PREFER_ATTEMPTS = 5;
+
+  private final NodeCalls calls;
+  private final GrpcLinks links;
+
+  LeaderTransfer(NodeCalls calls, GrpcLinks links) {
+    this.calls = calls;
+    this.links = links;
+  }
+
+  TransferLeaderResponse transfer(ClusterContext cluster, TransferLeaderRequest request)
+      throws InterruptedException {
+    MetadataState state = cluster.state().get();
+    long begin = System.nanoTime();
+    Duration timeout = Calls.timeoutAsked(request.getTimeoutMillis());
+    GroupId group;
+    List<String> voters;
+    String preferred = "";
+    Shard moved = null;
+    if (request.getShard().equals(Names.METADATA)) {
+      group = cluster.metadataGroup();
+      voters =
+          state.getNodesList().stream().filter(Node::getMetadataVoter).map(Node::getId).toList();
+    } else {
+      moved = Names.shard(state, request.getShard());
+      group = Views.group(moved);
+      voters = moved.getReplicasList();
+      preferred = moved.getPreferredLeader();
+    }
+    LeaderHint leader = calls.leader(cluster, group);
+    String from = leader.node().hex();
+    String to;
+    if (!request.getToNode().isEmpty()) {
+      to = Names.node(state, request.getToNode()).getId();
+    } else if (!preferred.isEmpty() && !preferred.equals(from)) {
+      to = preferred;
+    } else {
+      to = voters.stream().filter(v -> !v.equals(from)).findFirst().orElse("");
+    }
+    if (!voters.contains(to)) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "no-replica",
+          "node "
+              + (to.isEmpty() ? "(none)" : Names.nodeName(state, to))
+              + " is no voting replica of it");
+    }
+    if (moved != null) {
+      prefer(cluster, moved.getId(), to);
+    }
+    if (!to.equals(from)) {
+      remote(
+          Names.nodeName(state, from),
+          () ->
+              links
+                  .node(admin(Names.node(state, from)), timeout)
+                  .handOver(
+                      HandOverRequest.newBuilder()
+                          .setGroupId(group.toString())
+                          .setToNodeId(to)
+                          .build()));
+    }
+    LeaderHint now = calls.statuses(cluster, false).leader(group);
+    return TransferLeaderResponse.newBuilder()
+        .setFromNodeId(from)
+        .setFromNodeName(Names.nodeName(state, from))
+        .setToNodeId(to)
+        .setToNodeName(Names.nodeName(state, to))
+        .setTerm(now == null ? 0 : now.term())
+        .setTookMillis(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin))
+        .build();
+  }
+
+  /** From now on the shard should be led there, so that nobody brings it back. */
+  private static void prefer(ClusterContext cluster, String shard, String to) {
+    for (int attempt = 1; ; attempt++) {
+      MetadataState state = cluster.state().get();
+      Map<String, String> changes =
+          PreferredLeaders.moved(state.getShardsList(), Names.shard(state, shard), to);
+      if (changes.isEmpty()) {
+        return;
+      }
+      PreferLeaders.Builder preferences = PreferLeaders.newBuilder();
+      changes.forEach((id, node) ->
+          preferences.addPreferences(
+              PreferLeaders.Preference.newBuilder().setShard(id).setNode(node)));
+      try {
+        Verdict unused =
+            cluster.change(
+                MetadataEntry.newBuilder()
+                    .setIfVersion(state.getVersion())
+                    .setPreferLeaders(preferences)
+                    .build());
+        return;
+      } catch (AdminException e) {
+        // The metadata's leader writes down other things all the time.
+        if (e.kind() != Kind.OVERTAKEN || attempt == PREFER_ATTEMPTS) {
+          throw e;
+        }
+      }
+    }
+  }
+}
