@@ -14,10 +14,8 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -33,7 +31,7 @@ import picocli.CommandLine.Parameters;
           + " A stream that breaks off has no end, and is refused by whoever reads it.",
       "Exit code 0 if the backup is whole; with any other there is none. In a pipe, use `set -o pipefail`."
     })
-final class BackupCommand implements Callable<Integer> {
+final class BackupCommand extends ClusterCommand {
   private static final Duration CALL = Duration.ofSeconds(10);
 
   /** How often a file is begun anew when the way to a node breaks; each time it is another cut. */
@@ -44,10 +42,6 @@ final class BackupCommand implements Callable<Integer> {
 
   /** A node tells how far it is twice a second; one that is silent for so long hangs. */
   private static final Duration SILENCE = Duration.ofSeconds(90);
-
-  private final Context context;
-  @Mixin private ConnectionOptions connection = new ConnectionOptions();
-  @Mixin private OutputOptions output = new OutputOptions();
 
   @Parameters(
       index = "0",
@@ -64,7 +58,7 @@ final class BackupCommand implements Callable<Integer> {
   private List<String> slots = new ArrayList<>();
 
   BackupCommand(Context context) {
-    this.context = context;
+    super(context);
   }
 
   @Override

@@ -14,9 +14,7 @@ import io.flotilla.proto.admin.VerifyVerdict;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -34,12 +32,8 @@ final class ChangeCommands {
         "Forms a cluster of running nodes that belong to none; happens once.",
         "Repeated with the same nodes, it answers what stands. `flotilla up` needs no init."
       })
-  static final class InitCommand implements Callable<Integer> {
+  static final class InitCommand extends ClusterCommand {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
 
     @Parameters(
         arity = "1..*",
@@ -61,7 +55,7 @@ final class ChangeCommands {
     private int replicas;
 
     InitCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -100,10 +94,7 @@ final class ChangeCommands {
         "Moves a shard's leadership to another replica, which is preferred from then on; returns when it leads.",
         "Leaderships stay spread over the nodes: if they would not, the new leader gives one of its shards in exchange."
       })
-  static final class TransferLeaderCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class TransferLeaderCommand extends ClusterCommand {
 
     @Parameters(
         index = "0",
@@ -120,7 +111,7 @@ final class ChangeCommands {
     private String to = "";
 
     TransferLeaderCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -159,10 +150,7 @@ final class ChangeCommands {
       name = "snapshot",
       description =
           "Writes snapshots and shortens the logs; returns when all are durable. Nothing waits for it.")
-  static final class SnapshotCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class SnapshotCommand extends ClusterCommand {
 
     @Parameters(
         arity = "0..*",
@@ -177,7 +165,7 @@ final class ChangeCommands {
     private List<String> nodes = new ArrayList<>();
 
     SnapshotCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -204,10 +192,7 @@ final class ChangeCommands {
         "Has every replica digest its state at the same place in the log, and compares.",
         "Exit code 0 if all agree, 5 if replicas differ, 6 if somebody did not report."
       })
-  static final class VerifyCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class VerifyCommand extends ClusterCommand {
 
     @Parameters(
         arity = "0..*",
@@ -216,7 +201,7 @@ final class ChangeCommands {
     private List<String> shards = new ArrayList<>();
 
     VerifyCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override

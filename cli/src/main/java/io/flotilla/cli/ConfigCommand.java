@@ -6,9 +6,7 @@ import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.SetConfigResponse;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -20,10 +18,7 @@ final class ConfigCommand {
   @Command(
       name = "get",
       description = "Shows the cluster's settings, and those of the answering node's file.")
-  static final class Get implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Get extends ClusterCommand {
 
     @Parameters(
         index = "0",
@@ -34,7 +29,7 @@ final class ConfigCommand {
     private String pattern = "";
 
     Get(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -61,10 +56,7 @@ final class ConfigCommand {
 
   /** {@code flotilla config set}. */
   @Command(name = "set", description = "Changes a setting of the whole cluster.")
-  static final class Set implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Set extends ClusterCommand {
 
     @Parameters(index = "0", paramLabel = "NAME", description = "The setting.")
     private String name = "";
@@ -80,7 +72,7 @@ final class ConfigCommand {
     private long expectedVersion;
 
     Set(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -113,10 +105,7 @@ final class ConfigCommand {
   @Command(
       name = "reset",
       description = "Takes a setting of the whole cluster back to its default.")
-  static final class Reset implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Reset extends ClusterCommand {
 
     @Parameters(index = "0", paramLabel = "NAME", description = "The setting.")
     private String name = "";
@@ -129,7 +118,7 @@ final class ConfigCommand {
     private long expectedVersion;
 
     Reset(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override

@@ -28,10 +28,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -57,7 +55,7 @@ import picocli.CommandLine.Parameters;
       "If it is interrupted, the same command with --resume goes on where it stood.",
       "Exit code 0 if all is there, 10 if something could not be loaded, 11 if it stopped part-way, 12 if nothing was done because of the file."
     })
-class ImportCommand implements Callable<Integer> {
+class ImportCommand extends ClusterCommand {
   /** What becomes of a key that the cluster has with another content. */
   enum Existing {
     FAIL(ImportExisting.IMPORT_EXISTING_FAIL),
@@ -91,10 +89,6 @@ class ImportCommand implements Callable<Integer> {
 
   /** The end of a file, behind the last place in it: a mark and the checksum. */
   private static final int END_BYTES = 9;
-
-  final Context context;
-  @Mixin ConnectionOptions connection = new ConnectionOptions();
-  @Mixin private OutputOptions output = new OutputOptions();
 
   @Parameters(index = "0", paramLabel = "FILE", description = "The dump file, as dump.rdb.")
   Path file = Path.of("dump.rdb");
@@ -144,7 +138,7 @@ class ImportCommand implements Callable<Integer> {
   private @Nullable Path checkpointPath;
 
   ImportCommand(Context context) {
-    this.context = context;
+    super(context);
   }
 
   /** Refuses options that make no sense together. */

@@ -14,10 +14,8 @@ import io.flotilla.proto.admin.StopResponse;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -55,10 +53,7 @@ final class NodeCommand {
 
   /** {@code flotilla node show}. */
   @Command(name = "show", description = "Shows who a node is; also before it belongs to a cluster.")
-  static final class Show implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Show extends ClusterCommand {
 
     @Parameters(
         index = "0",
@@ -69,7 +64,7 @@ final class NodeCommand {
     private String node = "";
 
     Show(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -111,12 +106,8 @@ final class NodeCommand {
         "The new node must be running with an empty data directory; it waits to be taken in.",
         "If it is interrupted, the same command goes on where it stood. The old id is never used again."
       })
-  static final class Replace implements Callable<Integer> {
+  static final class Replace extends ClusterCommand {
     private static final Duration TIMEOUT = Duration.ofMinutes(10);
-
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
 
     @Parameters(index = "0", paramLabel = "OLD", description = "The lost node, by name or id.")
     private String old = "";
@@ -128,7 +119,7 @@ final class NodeCommand {
     private @Nullable HostPort replacement;
 
     Replace(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -185,16 +176,13 @@ final class NodeCommand {
       name = "drain",
       description =
           "Gives away a node's leaderships; it takes no new ones until `undrain` or a restart.")
-  static final class Drain implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Drain extends ClusterCommand {
 
     @Parameters(index = "0", paramLabel = "NODE", description = "By name or id.")
     private String node = "";
 
     Drain(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -206,16 +194,13 @@ final class NodeCommand {
 
   /** {@code flotilla node undrain}. */
   @Command(name = "undrain", description = "Lets a drained node take leaderships again.")
-  static final class Undrain implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Undrain extends ClusterCommand {
 
     @Parameters(index = "0", paramLabel = "NODE", description = "By name or id.")
     private String node = "";
 
     Undrain(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -257,16 +242,13 @@ final class NodeCommand {
       name = "stop",
       description =
           "Stops a node in good order: leaderships given away, replies sent, process ended.")
-  static final class Stop implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Stop extends ClusterCommand {
 
     @Parameters(index = "0", paramLabel = "NODE", description = "By name or id.")
     private String node = "";
 
     Stop(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override

@@ -6,10 +6,8 @@ import io.flotilla.proto.admin.GetUpgradeRequest;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.UpgradeStatus;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 
 /** {@code flotilla upgrade}: the last step of a change of program, which has no way back. */
 @Command(name = "upgrade", description = "Shows and ends an upgrade to a newer program.")
@@ -20,13 +18,10 @@ final class UpgradeCommand {
       name = "status",
       description =
           "Shows which feature level the cluster is at, and which one each node's program knows.")
-  static final class Status implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Status extends ClusterCommand {
 
     Status(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -51,13 +46,10 @@ final class UpgradeCommand {
         "Ends an upgrade: the cluster begins to use what is new in its nodes' program.",
         "There is no way back: from then on the old program cannot run these nodes."
       })
-  static final class Finalize implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class Finalize extends ClusterCommand {
 
     Finalize(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override

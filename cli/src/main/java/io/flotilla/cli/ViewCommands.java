@@ -12,10 +12,8 @@ import io.flotilla.proto.admin.ListSlotsResponse;
 import io.flotilla.proto.admin.StatusRequest;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.function.Function;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -41,10 +39,7 @@ final class ViewCommands {
         "Shows the cluster at a glance: what is wrong, the nodes, the shards.",
         "Exit code 0 if all is well, 7 if the next failure may not be survived, 8 if slots are not served."
       })
-  static final class StatusCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class StatusCommand extends ClusterCommand {
 
     @Option(
         names = "--local",
@@ -52,7 +47,7 @@ final class ViewCommands {
     private boolean local;
 
     StatusCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -78,16 +73,13 @@ final class ViewCommands {
   @Command(
       name = "nodes",
       description = "Lists the nodes: addresses, state, leaderships, memory, disk.")
-  static final class NodesCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class NodesCommand extends ClusterCommand {
 
     @Option(names = "--local", description = "Only what the answering node knows itself.")
     private boolean local;
 
     NodesCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -106,10 +98,7 @@ final class ViewCommands {
       name = "shards",
       description =
           "Lists the shards: leader, replicas, slots, keys; with --replicas every replica's log.")
-  static final class ShardsCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class ShardsCommand extends ClusterCommand {
 
     @Parameters(
         arity = "0..*",
@@ -124,7 +113,7 @@ final class ViewCommands {
     private boolean local;
 
     ShardsCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
@@ -150,13 +139,10 @@ final class ViewCommands {
   @Command(
       name = "slots",
       description = "Lists which shard owns which hash slots, and who leads it.")
-  static final class SlotsCommand implements Callable<Integer> {
-    private final Context context;
-    @Mixin private ConnectionOptions connection = new ConnectionOptions();
-    @Mixin private OutputOptions output = new OutputOptions();
+  static final class SlotsCommand extends ClusterCommand {
 
     SlotsCommand(Context context) {
-      this.context = context;
+      super(context);
     }
 
     @Override
