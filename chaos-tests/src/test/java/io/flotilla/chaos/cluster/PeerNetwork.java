@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -46,12 +47,14 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
   private final Sockets sockets = new Sockets(pids);
   private final Set<Direction> cut = new HashSet<>();
   private final List<Closeable> open = new ArrayList<>();
-  private final Map<Integer, ServerSocket> relays = new ConcurrentHashMap<>();
+  private final Map<Integer, Relay> relays = new ConcurrentHashMap<>();
   private Duration delay = Duration.ZERO;
   private Duration jitter = Duration.ZERO;
   private int breaksOfThousand;
   private final AtomicInteger held = new AtomicInteger();
   private boolean closed;
+
+  private record Relay(ServerSocket server, CompletableFuture<Void> accepting) {}
 
   /** Begins to relay to a port of a node; answers the port that others are to be told. */
   int relay(int node, int port) throws IOException {
@@ -62,18 +65,24 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
   int relay(int node, int port, int at) throws IOException {
     ServerSocket server = new ServerSocket(at, 128, InetAddress.getLoopbackAddress());
     keep(server);
-    relays.put(server.getLocalPort(), server);
-    Thread.ofVirtual().start(() -> accept(server, node, port));
+    relays.put(
+        server.getLocalPort(),
+        new Relay(
+            server,
+            CompletableFuture.runAsync(
+                () -> accept(server, node, port), Thread::startVirtualThread)));
     return server.getLocalPort();
   }
 
   /** Nobody is reached at this relay's port any more. */
   void end(int relay) {
-    ServerSocket server = relays.remove(relay);
-    if (server == null) {
+    Relay ended = relays.remove(relay);
+    if (ended == null) {
       throw new IllegalArgumentException("there is no relay at port " + relay);
     }
-    close(server);
+    close(ended.server());
+    // A closed socket listens on until whoever accepts on it has returned.
+    ended.accepting().join();
   }
 
   /** Tells which process a node is now. */
