@@ -107,7 +107,7 @@ final class ClientServer implements AutoCloseable {
             new Router(views, hints, new NodeId(node.self().getId())),
             hints,
             group -> {
-              RunningNode.Member member = node.member();
+              ClusterMember member = node.member();
               return member == null ? null : member.shards().shard(group);
             },
             new Guarded(node),

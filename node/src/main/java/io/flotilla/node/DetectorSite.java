@@ -9,7 +9,6 @@ import io.flotilla.node.proposal.ShardLog.Voters;
 import io.flotilla.node.proposal.ShardReplica;
 import io.flotilla.node.replicas.Groups;
 import io.flotilla.statemachine.metadata.NodeId;
-import java.time.Duration;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -21,9 +20,6 @@ import org.slf4j.LoggerFactory;
 final class DetectorSite implements DivergenceDetector.Site {
   private static final Logger log = LoggerFactory.getLogger(DetectorSite.class);
 
-  /** How long one hand-over of a leadership may take. */
-  private static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(3);
-
   private final RunningNode running;
 
   DetectorSite(RunningNode running) {
@@ -33,7 +29,7 @@ final class DetectorSite implements DivergenceDetector.Site {
   @Override
   public SortedMap<Integer, GroupId> checkable() {
     SortedMap<Integer, GroupId> led = new TreeMap<>();
-    RunningNode.Member member = running.member();
+    ClusterMember member = running.member();
     if (member != null) {
       for (ClusterView.Shard shard : running.views().get().shards()) {
         ShardReplica replica = member.shards().shard(shard.group());
@@ -47,7 +43,7 @@ final class DetectorSite implements DivergenceDetector.Site {
 
   @Override
   public @Nullable Voters voters(GroupId group) {
-    RunningNode.Member member = running.member();
+    ClusterMember member = running.member();
     ShardLog raft = member == null ? null : member.raft().log(group);
     return raft == null ? null : raft.voters();
   }
@@ -58,7 +54,7 @@ final class DetectorSite implements DivergenceDetector.Site {
    */
   @Override
   public @Nullable String objection() {
-    RunningNode.Member member = running.member();
+    ClusterMember member = running.member();
     if (member == null) {
       return "this node belongs to no cluster";
     }
@@ -73,26 +69,28 @@ final class DetectorSite implements DivergenceDetector.Site {
 
   private boolean livesWithout(Set<NodeId> voters) {
     NodeId self = running.directory().nodeId();
-    long living = voters.stream().filter(v -> !v.equals(self) && running.isAlive(v)).count();
+    long living =
+        voters.stream().filter(v -> !v.equals(self) && running.peers().isAlive(v)).count();
     return !voters.contains(self) || 2 * living > voters.size();
   }
 
   @Override
   public void stop(GroupId group, Set<NodeId> right, String why) {
     stepDown(group, right);
-    running.distrust(why);
+    running.ending().distrust(why);
   }
 
   /** Has one of those lead the group whose state is right. */
   private void stepDown(GroupId group, Set<NodeId> right) {
-    RunningNode.Member member = running.member();
+    ClusterMember member = running.member();
     for (NodeId to : right) {
       ShardLog raft = member == null ? null : member.raft().log(group);
       if (member == null || raft == null || !raft.isLeader()) {
         return;
       }
       try {
-        Groups.settled(member.raft().transferLeadership(group, to), HAND_OVER_TIMEOUT);
+        Groups.settled(
+            member.raft().transferLeadership(group, to), ClusterMember.HAND_OVER_TIMEOUT);
       } catch (AdminException e) {
         log.warn("group {}: not handed over to {}: {}", group, to.brief(), e.getMessage());
       }

@@ -110,7 +110,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   /** Registers what the groups do; once, when the node belongs to a cluster. */
-  void groups(RunningNode.Member member) {
+  void groups(ClusterMember member) {
     ProposalCounters p = member.shards().counters();
     metrics.counter("flotilla.batches", "Entries proposed for clients.", p::batches);
     metrics.counter("flotilla.batched.commands", "Commands in these entries.", p::batchedCommands);
@@ -174,7 +174,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   /** Registers the replicas that are here and not registered yet; again at each new view. */
-  synchronized void shards(RunningNode.Member member, ClusterView view) {
+  synchronized void shards(ClusterMember member, ClusterView view) {
     for (ClusterView.Shard shard : view.shards()) {
       if (member.shards().shard(shard.group()) != null && registered.add(shard.group())) {
         shard(member, shard);
@@ -182,7 +182,7 @@ final class NodeMeters implements AutoCloseable {
     }
   }
 
-  private void shard(RunningNode.Member member, ClusterView.Shard shard) {
+  private void shard(ClusterMember member, ClusterView.Shard shard) {
     String number = Integer.toString(shard.number());
     RaftHost raft = member.raft();
     metrics.gauge(
@@ -269,11 +269,11 @@ final class NodeMeters implements AutoCloseable {
 
   /** The number that the machine said last; each look asks it anew, so it is one scrape old. */
   private static final class KeyCount {
-    private final RunningNode.Member member;
+    private final ClusterMember member;
     private final ClusterView.Shard shard;
     private volatile long last;
 
-    KeyCount(RunningNode.Member member, ClusterView.Shard shard) {
+    KeyCount(ClusterMember member, ClusterView.Shard shard) {
       this.member = member;
       this.shard = shard;
     }

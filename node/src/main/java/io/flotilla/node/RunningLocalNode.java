@@ -80,8 +80,8 @@ final class RunningLocalNode implements LocalNode {
     this.running = running;
   }
 
-  private RunningNode.Member member() {
-    RunningNode.Member member = running.member();
+  private ClusterMember member() {
+    ClusterMember member = running.member();
     if (member == null) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
@@ -91,7 +91,7 @@ final class RunningLocalNode implements LocalNode {
     return member;
   }
 
-  private static ShardReplica shard(RunningNode.Member member, GroupId group) {
+  private static ShardReplica shard(ClusterMember member, GroupId group) {
     ShardReplica shard = member.shards().shard(group);
     if (shard == null) {
       throw new AdminException(
@@ -102,7 +102,7 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public Identity identity() {
-    RunningNode.Member member = running.member();
+    ClusterMember member = running.member();
     Membership membership = running.directory().membership();
     return Identity.newBuilder()
         .setNodeId(self.getId())
@@ -130,7 +130,7 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public Greeting greet(GreetRequest request) {
-    RunningNode.Member member = running.member();
+    ClusterMember member = running.member();
     boolean retired =
         running.directory().isLost(request.getNodeId())
             || (member != null
@@ -215,7 +215,7 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public LocalStatusResponse status() {
-    RunningNode.Member member = member();
+    ClusterMember member = member();
     LocalStatusResponse.Builder b = LocalStatusResponse.newBuilder();
     Runtime runtime = Runtime.getRuntime();
     NodeStatus.Builder node =
@@ -383,7 +383,7 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public void appointCut(GroupId group, long cutId) {
-    RunningNode.Member member = member();
+    ClusterMember member = member();
     ShardReplica shard = shard(member, group);
     SnapshotAppointment appointment =
         member.raft().appointSnapshot(group, () -> shard.isAtCheck(cutId), CUT_PATIENCE);
@@ -450,7 +450,7 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public void changeMembers(ChangeMembersRequest request, Duration timeout) {
-    RunningNode.Member member = member();
+    ClusterMember member = member();
     GroupId group = Groups.groupId(request.getGroupId());
     GroupStatus now = member.raft().status(group);
     if (now == null) {
@@ -495,7 +495,7 @@ final class RunningLocalNode implements LocalNode {
    * has acknowledged an entry; one that holds all of them already, from an attempt that was
    * interrupted, has none to acknowledge until somebody writes (seen on an idle metadata group).
    */
-  private static void nudge(RunningNode.Member member, GroupId group) {
+  private static void nudge(ClusterMember member, GroupId group) {
     ShardReplica shard = member.shards().shard(group);
     if (group.equals(member.metadata().id())) {
       member

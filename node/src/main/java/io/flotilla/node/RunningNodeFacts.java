@@ -100,22 +100,22 @@ final class RunningNodeFacts implements NodeFacts {
     if (other.equals(self())) {
       return isLoading() ? Health.LOADING : Health.ONLINE;
     }
-    return node.isAlive(other) ? Health.ONLINE : Health.FAIL;
+    return node.peers().isAlive(other) ? Health.ONLINE : Health.FAIL;
   }
 
   @Override
   public long lastHeardMillis(NodeId other) {
-    return node.lastHeardMillis(other);
+    return node.peers().lastHeardMillis(other);
   }
 
   @Override
   public List<Link> links() {
-    return node.peerLinks();
+    return node.peers().up();
   }
 
   @Override
   public List<Replica> replicas() {
-    RunningNode.Member member = node.member();
+    ClusterMember member = node.member();
     List<Replica> replicas = new ArrayList<>();
     if (member == null) {
       return replicas;
@@ -170,7 +170,7 @@ final class RunningNodeFacts implements NodeFacts {
   /** Done when this is done with each replica of this node. */
   private CompletableFuture<?> ofAll(
       BiFunction<ClusterView.Shard, ShardReplica, CompletableFuture<?>> each) {
-    RunningNode.Member member = node.member();
+    ClusterMember member = node.member();
     if (member == null) {
       return CompletableFuture.completedFuture(null);
     }
@@ -212,7 +212,7 @@ final class RunningNodeFacts implements NodeFacts {
 
   @Override
   public void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done) {
-    RunningNode.Member member = node.member();
+    ClusterMember member = node.member();
     if (member == null) {
       done.accept("the node belongs to no cluster yet");
       return;
@@ -251,7 +251,7 @@ final class RunningNodeFacts implements NodeFacts {
    * shard's leader takes from now on, wherever that is.
    */
   private void awaitInForce(
-      RunningNode.Member member, long version, long sinceNanos, Consumer<@Nullable String> done) {
+      ClusterMember member, long version, long sinceNanos, Consumer<@Nullable String> done) {
     CompletableFuture<?> unused =
         isInForce(member, version)
             .handle((yes, e) -> {
@@ -266,7 +266,7 @@ final class RunningNodeFacts implements NodeFacts {
             });
   }
 
-  private CompletableFuture<Boolean> isInForce(RunningNode.Member member, long version) {
+  private CompletableFuture<Boolean> isInForce(ClusterMember member, long version) {
     ClusterView view = node.views().get();
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(view.version() >= version);
     long settings = view.settings().version();

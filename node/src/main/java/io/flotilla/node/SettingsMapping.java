@@ -1,10 +1,17 @@
 package io.flotilla.node;
 
+import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.Keys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.Joining;
 import io.flotilla.node.proposal.ProposalSettings;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.proto.metadata.Endpoint;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 
 /** The file's settings in the words of the rooms that use them. */
@@ -73,5 +80,33 @@ final class SettingsMapping {
             Duration.ofMillis(config.of(Keys.WRITE_DEADLINE_MILLIS)),
             Duration.ofNanos(defaults.waitDeadlineNanos()),
             read);
+  }
+
+  static Joining.Wish wish(NodeConfig config) {
+    return new Joining.Wish(
+        config.of(Keys.CLUSTER_MEMBERS).stream()
+            .map(m ->
+                new Joining.InitialMember(
+                    m.name(), new ClusterView.Endpoint(m.admin().host(), m.admin().port())))
+            .toList(),
+        config.of(Keys.CLUSTER_SHARDS),
+        config.of(Keys.CLUSTER_REPLICAS));
+  }
+
+  private static Endpoint endpoint(HostPort e) {
+    return Endpoint.newBuilder().setHost(e.host()).setPort(e.port()).build();
+  }
+
+  static Node self(NodeConfig config, NodeId id) {
+    return Node.newBuilder()
+        .setId(id.hex())
+        .setName(config.of(Keys.NODE_NAME))
+        .setClient(endpoint(config.advertised(Keys.LISTEN_CLIENT, Keys.ADVERTISE_CLIENT)))
+        .setRaft(endpoint(config.advertised(Keys.LISTEN_RAFT, Keys.ADVERTISE_RAFT)))
+        .setPeer(endpoint(config.advertised(Keys.LISTEN_PEER, Keys.ADVERTISE_PEER)))
+        .setAdmin(endpoint(config.advertised(Keys.LISTEN_ADMIN, Keys.ADVERTISE_ADMIN)))
+        .setHttp(endpoint(config.advertised(Keys.LISTEN_HTTP, Keys.ADVERTISE_HTTP)))
+        .setFeatureLevel(MetadataMachine.FEATURE_LEVEL)
+        .build();
   }
 }

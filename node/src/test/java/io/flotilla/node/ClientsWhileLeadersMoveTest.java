@@ -173,7 +173,7 @@ final class ClientsWhileLeadersMoveTest {
     return new NodeId(node.self().getId());
   }
 
-  private static RunningNode.Member member(RunningNode node) {
+  private static ClusterMember member(RunningNode node) {
     return Objects.requireNonNull(node.member());
   }
 

@@ -69,7 +69,7 @@ final class CutNetworkTest {
   }
 
   private ShardLog log(String node) {
-    RunningNode.Member member = Objects.requireNonNull(nodes.node(node).member());
+    ClusterMember member = Objects.requireNonNull(nodes.node(node).member());
     return Objects.requireNonNull(member.raft().log(shard().group()));
   }
 
@@ -321,7 +321,7 @@ final class CutNetworkTest {
   void anIsolatedFollowerIsGivenASnapshotOnceTheLogWasPurged() throws Exception {
     String leader = leader(null);
     String follower = others(leader).getFirst();
-    RunningNode.Member member = Objects.requireNonNull(nodes.node(follower).member());
+    ClusterMember member = Objects.requireNonNull(nodes.node(follower).member());
     long installed = member.raft().counters().snapshotsInstalled.sum();
     firewall.isolate(follower);
     String value = "v".repeat(1 << 20);
@@ -333,7 +333,7 @@ final class CutNetworkTest {
       for (int i = 0; i < 2500; i++) {
         client.expect("SET small " + i, "OK");
       }
-      RunningNode.Member leading = Objects.requireNonNull(nodes.node(leader).member());
+      ClusterMember leading = Objects.requireNonNull(nodes.node(leader).member());
       leading.raft().takeSnapshot(shard().group()).get(60, java.util.concurrent.TimeUnit.SECONDS);
       await("a purged log")
           .atMost(PATIENCE)

@@ -100,7 +100,7 @@ final class DivergedReplicaTest {
         });
   }
 
-  private static RunningNode.Member member(RunningNode node) {
+  private static ClusterMember member(RunningNode node) {
     return Objects.requireNonNull(node.member());
   }
 
@@ -169,7 +169,7 @@ final class DivergedReplicaTest {
         .atMost(PATIENCE)
         .until(() ->
             nodes.names().stream()
-                .allMatch(n -> diverged.isAlive(new NodeId(nodes.node(n).self().getId()))));
+                .allMatch(n -> diverged.peers().isAlive(new NodeId(nodes.node(n).self().getId()))));
     await("the entry passed")
         .atMost(PATIENCE)
         .until(() -> log(victim).lastApplied().index() >= at.index());

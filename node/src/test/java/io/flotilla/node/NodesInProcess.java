@@ -34,7 +34,7 @@ final class NodesInProcess implements AutoCloseable {
   private final Map<String, Map<String, Integer>> ports = new LinkedHashMap<>();
   private final Map<String, RunningNode> running = new LinkedHashMap<>();
   private final Map<String, String> more = new LinkedHashMap<>();
-  private final Map<String, RunningNode.Dial> dials = new LinkedHashMap<>();
+  private final Map<String, PeerLinks.Dial> dials = new LinkedHashMap<>();
   private final ExecutorService starters = Executors.newCachedThreadPool();
   private volatile @Nullable String halted;
 
@@ -61,7 +61,7 @@ final class NodesInProcess implements AutoCloseable {
   }
 
   /** How this node reaches its peers' ports, from its next start on. */
-  void dial(String name, RunningNode.Dial dial) {
+  void dial(String name, PeerLinks.Dial dial) {
     dials.put(name, dial);
   }
 
@@ -178,7 +178,7 @@ final class NodesInProcess implements AutoCloseable {
             (why, cause) -> {
               halted = config.of(Keys.NODE_NAME) + ": " + why;
             },
-            dials.getOrDefault(name, RunningNode.Dial.DIRECT)));
+            dials.getOrDefault(name, PeerLinks.Dial.DIRECT)));
   }
 
   RunningNode node(String name) {

@@ -204,7 +204,7 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /** What first went wrong. */
-  static Throwable rootOf(Throwable e) {
+  public static Throwable rootOf(Throwable e) {
     Throwable root = e;
     while (root.getCause() != null) {
       root = root.getCause();
