@@ -61,6 +61,7 @@
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
     <nullaway.version>0.14.3</nullaway.version>
+    <record-builder.version>52</record-builder.version>
 
     <errorprone.checks>-XepExcludedPaths:.*/target/generated-.* -Xep:AvoidCommonTypeNames:OFF</errorprone.checks>
     <errorprone.nullness>-Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.nullness>
@@ -224,6 +225,11 @@
         <groupId>org.openjdk.jmh</groupId>
         <artifactId>jmh-core</artifactId>
         <version>${jmh.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.soabase.record-builder</groupId>
+        <artifactId>record-builder-core</artifactId>
+        <version>${record-builder.version}</version>
       </dependency>
     </dependencies>
   </dependencyManagement>

@@ -1,5 +1,6 @@
 package io.flotilla.node.proposal;
 
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 
 /**
@@ -24,6 +25,7 @@ import java.time.Duration;
  * @param sweepEveryNanos how often a leader looks for keys whose deadline has passed
  * @param sweepKeys the keys in one sweep at most
  */
+@RecordBuilder
 public record ProposalSettings(
     int entriesInFlight,
     long lingerNanos,
@@ -40,7 +42,8 @@ public record ProposalSettings(
     long roundResendNanos,
     long readDeadlineNanos,
     long sweepEveryNanos,
-    int sweepKeys) {
+    int sweepKeys)
+    implements ProposalSettingsBuilder.With {
 
   /**
    * Beyond eight entries in flight nothing was ever gained, and a lost leader has more unknowns.
@@ -113,85 +116,26 @@ public record ProposalSettings(
 
   /** The same with these batch bounds. */
   public ProposalSettings withBatching(int newEntriesInFlight, Duration newLinger) {
-    return new ProposalSettings(
-        newEntriesInFlight,
-        newLinger.toNanos(),
-        entryCommands,
-        entryBytes,
-        entryBytesMax,
-        queuedBytesHigh,
-        queuedBytesLow,
-        queuedBytesMax,
-        outcomeDeadlineNanos,
-        waitDeadlineNanos,
-        readLingerNanos,
-        roundDeadlineNanos,
-        roundResendNanos,
-        readDeadlineNanos,
-        sweepEveryNanos,
-        sweepKeys);
+    return with().entriesInFlight(newEntriesInFlight).lingerNanos(newLinger.toNanos()).build();
   }
 
   /** The same with these entry sizes. */
   public ProposalSettings withEntryBytes(int newEntryBytes, int newEntryBytesMax) {
-    return new ProposalSettings(
-        entriesInFlight,
-        lingerNanos,
-        entryCommands,
-        newEntryBytes,
-        newEntryBytesMax,
-        queuedBytesHigh,
-        queuedBytesLow,
-        queuedBytesMax,
-        outcomeDeadlineNanos,
-        waitDeadlineNanos,
-        readLingerNanos,
-        roundDeadlineNanos,
-        roundResendNanos,
-        readDeadlineNanos,
-        sweepEveryNanos,
-        sweepKeys);
+    return with().entryBytes(newEntryBytes).entryBytesMax(newEntryBytesMax).build();
   }
 
   /** The same with these bounds on what waits. */
   public ProposalSettings withQueuedBytes(long low, long high, long max) {
-    return new ProposalSettings(
-        entriesInFlight,
-        lingerNanos,
-        entryCommands,
-        entryBytes,
-        entryBytesMax,
-        high,
-        low,
-        max,
-        outcomeDeadlineNanos,
-        waitDeadlineNanos,
-        readLingerNanos,
-        roundDeadlineNanos,
-        roundResendNanos,
-        readDeadlineNanos,
-        sweepEveryNanos,
-        sweepKeys);
+    return with().queuedBytesHigh(high).queuedBytesLow(low).queuedBytesMax(max).build();
   }
 
   /** The same with these deadlines. */
   public ProposalSettings withDeadlines(Duration write, Duration wait, Duration read) {
-    return new ProposalSettings(
-        entriesInFlight,
-        lingerNanos,
-        entryCommands,
-        entryBytes,
-        entryBytesMax,
-        queuedBytesHigh,
-        queuedBytesLow,
-        queuedBytesMax,
-        write.toNanos(),
-        wait.toNanos(),
-        readLingerNanos,
-        Math.min(roundDeadlineNanos, read.toNanos()),
-        roundResendNanos,
-        read.toNanos(),
-        sweepEveryNanos,
-        sweepKeys);
+    return with()
+        .outcomeDeadlineNanos(write.toNanos())
+        .waitDeadlineNanos(wait.toNanos())
+        .roundDeadlineNanos(Math.min(roundDeadlineNanos, read.toNanos()))
+        .readDeadlineNanos(read.toNanos())
+        .build();
   }
 }

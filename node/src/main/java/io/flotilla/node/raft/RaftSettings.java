@@ -1,5 +1,6 @@
 package io.flotilla.node.raft;
 
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 
 /**
@@ -28,6 +29,7 @@ import java.time.Duration;
  *     that lags a little needs no snapshot
  * @param freeDiskBytesMin a log is not opened with less free space on its disk
  */
+@RecordBuilder
 public record RaftSettings(
     Transport transport,
     Duration electionTimeoutMin,
@@ -40,7 +42,8 @@ public record RaftSettings(
     long snapshotLogBytes,
     long snapshotEntries,
     long preservedEntries,
-    long freeDiskBytesMin) {
+    long freeDiskBytesMin)
+    implements RaftSettingsBuilder.With {
 
   /** How replicas talk. */
   public enum Transport {
@@ -108,56 +111,21 @@ public record RaftSettings(
         64L * MIB);
   }
 
-  /** These settings with another transport. */
-  public RaftSettings withTransport(Transport other) {
-    return new RaftSettings(
-        other,
-        electionTimeoutMin,
-        electionTimeoutMax,
-        firstElectionTimeoutMin,
-        firstElectionTimeoutMax,
-        entryBytesMax,
-        segmentBytes,
-        logCacheBytesMax,
-        snapshotLogBytes,
-        snapshotEntries,
-        preservedEntries,
-        freeDiskBytesMin);
-  }
-
   /** These settings with other election timeouts. */
   public RaftSettings withElectionTimeouts(Duration min, Duration max) {
-    return new RaftSettings(
-        transport,
-        min,
-        max,
-        firstElectionTimeoutMin,
-        firstElectionTimeoutMax,
-        entryBytesMax,
-        segmentBytes,
-        logCacheBytesMax,
-        snapshotLogBytes,
-        snapshotEntries,
-        preservedEntries,
-        freeDiskBytesMin);
+    return with().electionTimeoutMin(min).electionTimeoutMax(max).build();
   }
 
   /** These settings with smaller log files and earlier snapshots. */
   public RaftSettings withLog(
       int entryBytes, long segment, long snapshotBytes, long entries, long preserved) {
-    return new RaftSettings(
-        transport,
-        electionTimeoutMin,
-        electionTimeoutMax,
-        firstElectionTimeoutMin,
-        firstElectionTimeoutMax,
-        entryBytes,
-        segment,
-        logCacheBytesMax,
-        snapshotBytes,
-        entries,
-        preserved,
-        freeDiskBytesMin);
+    return with()
+        .entryBytesMax(entryBytes)
+        .segmentBytes(segment)
+        .snapshotLogBytes(snapshotBytes)
+        .snapshotEntries(entries)
+        .preservedEntries(preserved)
+        .build();
   }
 
   private static void check(boolean fits, String message) {

@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.resp.RequestLimits;
+import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.Map;
@@ -23,6 +24,7 @@ import java.util.concurrent.TimeUnit;
  * @param maxTransactionBytes what a MULTI queue may hold: it is one log entry, so it is bounded as
  *     a single request is; from the node's file
  */
+@RecordBuilder
 public record SessionSettings(
     String password,
     int maxClients,
@@ -33,7 +35,8 @@ public record SessionSettings(
     boolean linearizableReplicaReads,
     DebugCommand debugCommand,
     long parkMillis,
-    long maxTransactionBytes) {
+    long maxTransactionBytes)
+    implements SessionSettingsBuilder.With {
   /** Whether DEBUG is answered: Redis's enable-debug-command. */
   public enum DebugCommand {
     NO,
@@ -65,48 +68,6 @@ public record SessionSettings(
     return TimeUnit.MILLISECONDS.toNanos(parkMillis);
   }
 
-  public SessionSettings withPassword(String value) {
-    return new SessionSettings(
-        value,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withMaxClients(int value) {
-    return new SessionSettings(
-        password,
-        value,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withTimeoutSeconds(long value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        value,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
   /** The same with this limit for normal clients. */
   public SessionSettings withOutputLimit(long hardBytes, long softBytes, long softSeconds) {
     return withOutputLimit(ClientType.NORMAL, new OutputLimit(hardBytes, softBytes, softSeconds));
@@ -116,100 +77,6 @@ public record SessionSettings(
   public SessionSettings withOutputLimit(ClientType type, OutputLimit limit) {
     Map<ClientType, OutputLimit> changed = new EnumMap<>(outputLimits);
     changed.put(type, limit);
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        Collections.unmodifiableMap(changed),
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withSlowLogMicros(long value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        value,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withSlowLogLength(int value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        value,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withLinearizableReplicaReads(boolean value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        value,
-        debugCommand,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withDebugCommand(DebugCommand value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        value,
-        parkMillis,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withParkMillis(long value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        value,
-        maxTransactionBytes);
-  }
-
-  public SessionSettings withMaxTransactionBytes(long value) {
-    return new SessionSettings(
-        password,
-        maxClients,
-        timeoutSeconds,
-        outputLimits,
-        slowLogMicros,
-        slowLogLength,
-        linearizableReplicaReads,
-        debugCommand,
-        parkMillis,
-        value);
+    return withOutputLimits(Collections.unmodifiableMap(changed));
   }
 }
