@@ -1,5 +1,7 @@
 package io.flotilla.bench;
 
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -113,7 +115,7 @@ final class FailoverBenchmark implements Callable<Integer> {
   static String keyOfSlot(int slot) {
     for (int i = 0; ; i++) {
       String tag = "{" + i + "}";
-      if (Slots.of(tag) == slot) {
+      if (HashSlot.of(Ascii.bytes(tag)) == slot) {
         return "bench" + tag;
       }
     }

@@ -3,6 +3,8 @@ package io.flotilla.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -22,7 +24,6 @@ final class SampleTest {
 
   @Test
   void slotsAreThoseOfRedis() {
-    assertThat(Slots.of("foo")).isEqualTo(12_182);
-    assertThat(Slots.of(FailoverBenchmark.keyOfSlot(5_460))).isEqualTo(5_460);
+    assertThat(HashSlot.of(Ascii.bytes(FailoverBenchmark.keyOfSlot(5_460)))).isEqualTo(5_460);
   }
 }

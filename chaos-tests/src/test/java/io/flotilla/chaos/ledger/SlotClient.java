@@ -6,7 +6,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -14,6 +13,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.util.JedisClusterCRC16;
 
 /**
  * A cluster client that never hides an outcome: it says a command again only after an answer, or a
@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  * <p>It learns where slots are from MOVED alone, and where nobody says so, asks the nodes in turn.
  */
 public final class SlotClient implements Closeable {
-  private static final int SLOTS = 16_384;
   private static final Duration PAUSE = Duration.ofMillis(20);
 
   private final List<InetSocketAddress> nodes;
@@ -166,17 +165,7 @@ public final class SlotClient implements Closeable {
 
   /** CRC16 (XMODEM) of the key, or of what stands in its first braces. */
   public static int slotOf(String key) {
-    int open = key.indexOf('{');
-    int close = open < 0 ? -1 : key.indexOf('}', open + 1);
-    String hashed = close > open + 1 ? key.substring(open + 1, close) : key;
-    int crc = 0;
-    for (byte b : hashed.getBytes(StandardCharsets.UTF_8)) {
-      crc ^= (b & 0xff) << 8;
-      for (int bit = 0; bit < 8; bit++) {
-        crc = (crc & 0x8000) != 0 ? (crc << 1) ^ 0x1021 : crc << 1;
-      }
-    }
-    return (crc & 0xffff) % SLOTS;
+    return JedisClusterCRC16.getSlot(key);
   }
 
   @Override
