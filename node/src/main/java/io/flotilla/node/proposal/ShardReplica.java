@@ -28,11 +28,6 @@ import org.slf4j.LoggerFactory;
  * One shard's replica on this node: its machine between the log, which drives it, and the
  * connections, which ask it.
  *
- * <pre>
- *   connections ─► strand ─► lane ─┬─ writes ─► proposer ─► log ══► apply ─► replies ─► lane ─► connections
- *                                  └─ reads ──► rounds ───────────► reader ─► replies ─┘
- * </pre>
- *
  * <p>The machine is touched on the shard's loop only: by {@link #apply} and its kin, by the {@link
  * ShardReader}, by a snapshot's steps.
  */
