@@ -13,6 +13,8 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -24,9 +26,21 @@ final class CutLinks implements CutNodes {
   /** Far above what it takes to read the largest shard; who has gone is noticed sooner. */
   private static final Duration READ = Duration.ofHours(24);
 
+  /**
+   * A node that reads a cut speaks twice a second, but amid one huge key. Less than the command
+   * line waits.
+   */
+  private static final Duration SILENCE = Duration.ofSeconds(60);
+
   private final GrpcLinks links;
+  private final Duration silence;
 
   CutLinks(GrpcLinks links) {
+    this(links, SILENCE);
+  }
+
+  CutLinks(GrpcLinks links, Duration silence) {
+    this.silence = silence;
     this.links = links;
   }
 
@@ -51,7 +65,7 @@ final class CutLinks implements CutNodes {
     Context before = context.attach();
     try {
       Iterator<M> messages = call.apply(links.node(NodeCalls.admin(node), READ));
-      while (hasNext(node, messages)) {
+      while (hasNext(node, messages, context)) {
         output.accept(messages.next());
       }
     } finally {
@@ -60,11 +74,20 @@ final class CutLinks implements CutNodes {
     }
   }
 
-  private static boolean hasNext(Node node, Iterator<?> messages) throws IOException {
+  /** A frozen or cut-off node closes no connection: only its silence tells. */
+  private boolean hasNext(Node node, Iterator<?> messages, Context.CancellableContext call)
+      throws IOException {
+    CompletableFuture<Boolean> heard = new CompletableFuture<>();
+    var unused =
+        heard.orTimeout(silence.toMillis(), TimeUnit.MILLISECONDS).exceptionally(call::cancel);
     try {
       return messages.hasNext();
     } catch (StatusRuntimeException e) {
-      throw failure(node, e);
+      throw call.isCancelled()
+          ? new IOException("node " + node.getName() + " has fallen silent", e)
+          : failure(node, e);
+    } finally {
+      heard.complete(true);
     }
   }
 
@@ -97,6 +120,11 @@ final class CutLinks implements CutNodes {
   @Override
   public void export(Node node, CutRequest cut, Consumer<CutPiece> output) throws IOException {
     each(node, n -> n.exportCut(cut), output);
+  }
+
+  @Override
+  public void keep(Node node, CutRequest cut) throws IOException {
+    Object unused = ask(node, CALL, n -> n.keepCut(cut));
   }
 
   @Override

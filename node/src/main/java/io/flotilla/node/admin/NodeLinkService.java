@@ -25,6 +25,7 @@ import io.flotilla.proto.nodes.HandOverRequest;
 import io.flotilla.proto.nodes.HandOverResponse;
 import io.flotilla.proto.nodes.HoldWritesRequest;
 import io.flotilla.proto.nodes.HoldWritesResponse;
+import io.flotilla.proto.nodes.KeepCutResponse;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusRequest;
@@ -273,6 +274,17 @@ final class NodeLinkService extends NodeLinkGrpc.NodeLinkImplBase {
                     request.getCutId(),
                     request.getSlotsList(),
                     messages));
+  }
+
+  @Override
+  public void keepCut(CutRequest request, StreamObserver<KeepCutResponse> out) {
+    Calls.answer(
+        self(),
+        out,
+        () -> {
+          node.cuts().keep(group(request.getGroupId()), request.getCutId());
+          return KeepCutResponse.getDefaultInstance();
+        });
   }
 
   @Override

@@ -186,6 +186,7 @@ public final class ClusterBackup {
           Object unused = counting.get(TELL.toMillis(), TimeUnit.MILLISECONDS);
           return;
         } catch (TimeoutException e) {
+          cut.maybeRemind(wallMillis.getAsLong());
           long read = cut.parts().stream().mapToLong(p -> p.count.getReadBytes()).sum();
           boolean kept = cut.parts().stream().allMatch(p -> p.count.getOfBytes() > 0);
           tell(
@@ -303,6 +304,7 @@ public final class ClusterBackup {
           part.exporter,
           part.request,
           piece -> {
+            cut.maybeRemind(wallMillis.getAsLong());
             ByteString keys = piece.getKeys();
             file.keys(keys.toByteArray(), 0, keys.size());
             if (System.nanoTime() - toldNanos[0] > TELL.toNanos()) {

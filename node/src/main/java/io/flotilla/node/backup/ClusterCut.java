@@ -50,11 +50,15 @@ final class ClusterCut {
 
   private static final Duration NO_HOLD = Duration.ZERO;
 
+  /** A tenth of the time after which a node forgets a cut. */
+  private static final Duration REMIND = Duration.ofMinutes(1);
+
   private final MetadataState state;
   private final CutNodes nodes;
   private final ExecutorService executor;
   private final List<Part> parts = new ArrayList<>();
   private long cutMillis;
+  private long remindedMillis;
 
   /** One shard's. */
   static final class Part {
@@ -186,6 +190,7 @@ final class ClusterCut {
       throw e;
     }
     cutMillis = wallMillis.getAsLong();
+    remindedMillis = cutMillis;
     each(part -> {
       MakeCutResponse made = nodes.make(part.leader, part.request);
       if (made.getTerm() != part.term) {
@@ -227,6 +232,24 @@ final class ClusterCut {
       if (missing <= owned.getRange().getLast()) {
         throw new IOException("slot " + missing + " was on its way from one shard to another");
       }
+    }
+  }
+
+  /**
+   * Shards are read one after the other, perhaps for hours: those that wait must not be forgotten.
+   * One that cannot be reached fails when its turn comes.
+   */
+  void maybeRemind(long nowMillis) {
+    if (Math.abs(nowMillis - remindedMillis) < REMIND.toMillis()) {
+      return;
+    }
+    remindedMillis = nowMillis;
+    for (Part part : parts) {
+      Object unused =
+          executor.submit(() -> {
+            nodes.keep(part.exporter, part.request);
+            return true;
+          });
     }
   }
 

@@ -36,6 +36,9 @@ public interface CutNodes {
   /** Fetches the keys. */
   void export(Node node, CutRequest cut, Consumer<CutPiece> output) throws IOException;
 
+  /** The state is still needed: a node forgets what nobody asks for. */
+  void keep(Node node, CutRequest cut) throws IOException;
+
   /** The node lets go of the state; where it does not hear of it, it does so by itself. */
   void drop(Node node, CutRequest cut);
 }

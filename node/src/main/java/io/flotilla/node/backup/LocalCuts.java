@@ -215,6 +215,11 @@ public final class LocalCuts implements AutoCloseable {
     return new IOException("interrupted", e);
   }
 
+  /** A cut is still needed. */
+  public void keep(GroupId group, long cutId) throws IOException {
+    enter(cut(group, cutId), 0);
+  }
+
   /** Lets go of a cut, wherever it stands; nothing if there is none. */
   public void drop(GroupId group, long cutId) {
     Cut cut = cuts.remove(new Name(group, cutId));

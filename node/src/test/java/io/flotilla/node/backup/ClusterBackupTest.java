@@ -1,0 +1,91 @@
+package io.flotilla.node.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.proto.admin.BackupRequest;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutPiece;
+import io.flotilla.proto.nodes.CutRequest;
+import io.flotilla.proto.nodes.MakeCutResponse;
+import java.time.Duration;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Nodes forget a cut that nobody asks for; a slow pipe must not make the last shard's be forgotten.
+ */
+final class ClusterBackupTest {
+  private static final int MINUTES = 30;
+
+  private final AtomicLong nowMillis = new AtomicLong();
+  private final AtomicInteger reminders = new AtomicInteger();
+
+  @Test
+  void aShardThatWaitsForItsTurnIsAskedForEachMinute() throws BackupException {
+    MetadataState state =
+        MetadataState.newBuilder()
+            .addNodes(Node.newBuilder().setId("n1"))
+            .addShards(Shard.newBuilder().setGroupId("slow"))
+            .addShards(Shard.newBuilder().setGroupId("waiting").setNumber(1))
+            .build();
+    try (ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor()) {
+      new ClusterBackup(
+              BackupRequest.getDefaultInstance(),
+              () -> state,
+              shard -> "n1",
+              new SlowNode(),
+              calls,
+              "test",
+              nowMillis::get,
+              part -> {})
+          .run();
+    }
+
+    assertThat(reminders).hasValue(MINUTES);
+  }
+
+  private final class SlowNode implements CutNodes {
+    @Override
+    public void appoint(Node node, CutRequest cut) {}
+
+    @Override
+    public long hold(Node node, CutRequest cut, Duration most) {
+      return 1;
+    }
+
+    @Override
+    public MakeCutResponse make(Node node, CutRequest cut) {
+      return MakeCutResponse.newBuilder().setTerm(1).build();
+    }
+
+    @Override
+    public void count(Node node, CutRequest cut, Consumer<CutCount> output) {
+      output.accept(CutCount.newBuilder().setDone(true).build());
+    }
+
+    @Override
+    public void export(Node node, CutRequest cut, Consumer<CutPiece> output) {
+      for (int second = 0; second < MINUTES * 60 && cut.getGroupId().equals("slow"); second++) {
+        nowMillis.addAndGet(1000);
+        output.accept(CutPiece.getDefaultInstance());
+      }
+    }
+
+    @Override
+    public void keep(Node node, CutRequest cut) {
+      if (cut.getGroupId().equals("waiting")) {
+        reminders.incrementAndGet();
+      }
+    }
+
+    @Override
+    public void drop(Node node, CutRequest cut) {}
+  }
+}
