@@ -76,8 +76,8 @@ record FamilyLoad(Kind kind, int pipeline) {
   }
 
   /**
-   * Values that grow begin anew, so that each run sees the same; a set that is popped from holds as
-   * many members as will be popped.
+   * Values that grow begin again, so that each run sees the same; a set that is popped from holds
+   * as many members as will be popped.
    */
   private void prepare(RespConnection connection, long requests) throws IOException {
     switch (kind) {

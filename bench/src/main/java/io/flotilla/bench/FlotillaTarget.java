@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * one shard its leader serves all slots, and clients go there directly.
  */
 final class FlotillaTarget implements Target {
-  private static final Duration PATIENCE = Duration.ofMinutes(3);
+  private static final Duration PATIENCE = Duration.ofMinutes(9);
   private static final Duration CALL = Duration.ofSeconds(15);
   private static final int ADMIN_OFFSET = 300;
   private static final int[] OFFSETS = {0, 100, 200, 300, 400};

@@ -20,6 +20,7 @@ import picocli.CommandLine.Mixin;
       FamiliesBenchmark.class,
       MemoryBenchmark.class,
       LuaBenchmark.class,
+      BackupBenchmark.class,
       JmhBenchmark.class
     })
 public final class Main implements Callable<Integer> {

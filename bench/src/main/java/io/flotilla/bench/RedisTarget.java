@@ -35,7 +35,12 @@ final class RedisTarget implements Target {
 
   /** One server that keeps nothing: the yardstick for reads. */
   static RedisTarget noPersistence(Workspace workspace) {
-    return alone(workspace, "redis-memory", "--save  --appendonly no");
+    return loaded(workspace, "redis-memory");
+  }
+
+  /** One server that has loaded the dump.rdb in the workspace's directory of this name. */
+  static RedisTarget loaded(Workspace workspace, String name) {
+    return alone(workspace, name, "--save  --appendonly no");
   }
 
   private static RedisTarget alone(Workspace workspace, String name, String options) {

@@ -103,4 +103,10 @@ final class Report {
     List<Double> sorted = values.stream().sorted().toList();
     return sorted.get((sorted.size() - 1) / 2);
   }
+
+  /** Prints one figure and puts it into the file; its name ends in its unit. */
+  void figure(String target, String name, double value) {
+    row().put("target", target).put(name, value);
+    System.out.printf(Locale.ROOT, "%-16s %-44s %12.2f%n", target, name.replace('_', ' '), value);
+  }
 }

@@ -1,0 +1,99 @@
+package io.flotilla.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** A gigabyte of all types: backed up while clients write, then restored beside redis-server. */
+@Command(
+    name = "backup",
+    description =
+        "A backup of 1 GB under load, and its restore beside redis-server loading the file.")
+final class BackupBenchmark implements Callable<Integer> {
+  private static final List<DataSet> DATA =
+      List.of(
+          DataSet.STRINGS,
+          DataSet.HASHES,
+          DataSet.SORTED_SET,
+          DataSet.LISTS,
+          DataSet.INTEGER_SETS,
+          DataSet.STREAM);
+  private static final Load WRITES = new Load(Load.Kind.SET, 50, 1, 100_000);
+
+  /** Of one round of writes: some seconds. */
+  private static final long REQUESTS = 50_000;
+
+  private static final String PEER = "redis-server";
+
+  @Mixin private Options options = new Options();
+
+  @Override
+  public Integer call() throws IOException {
+    Report report = new Report("backup", options.flags());
+    try (Workspace workspace = new Workspace()) {
+      Path file = workspace.directory(PEER).resolve("dump.rdb");
+      try (FlotillaTarget source = FlotillaTarget.start(workspace, 1)) {
+        backUp(source, file, report);
+      }
+      double megabytes = Files.size(file) / 1e6;
+      report.figure("file", "megabytes", megabytes);
+      try (FlotillaTarget empty = FlotillaTarget.start(workspace, 3)) {
+        double took = seconds(() -> empty.flotilla("restore", file.toString()));
+        report.figure(empty.name(), "restore_seconds", took);
+        report.figure(empty.name(), "restore_megabytes_per_second", megabytes / took);
+      }
+      report.figure(
+          PEER, "load_seconds", seconds(() -> RedisTarget.loaded(workspace, PEER).close()));
+    }
+    report.write(options.results());
+    return 0;
+  }
+
+  private void backUp(FlotillaTarget source, Path file, Report report) {
+    source.awaitHealthy();
+    DATA.forEach(data -> data.fill(source.port(), data.elements(options.quick())));
+    source.snapshot(); // So that none is due while writes are measured in peace.
+    writeFor(source, options.warmUpOfRow());
+    tell(report, source, "in_peace", writeFor(source, options.warmUpOfRow()));
+    CompletableFuture<Double> backup =
+        CompletableFuture.supplyAsync(
+            () -> seconds(() -> source.flotilla("backup", file.toString())));
+    tell(report, source, "meanwhile", writeUntil(source, backup::isDone));
+    report.figure(source.name(), "backup_seconds", backup.join());
+  }
+
+  private static List<Sample> writeFor(Target target, Duration duration) {
+    long end = System.nanoTime() + duration.toNanos();
+    return writeUntil(target, () -> System.nanoTime() > end);
+  }
+
+  private static List<Sample> writeUntil(Target target, BooleanSupplier done) {
+    List<Sample> rounds = new ArrayList<>();
+    do {
+      rounds.add(RedisBenchmark.run(target, WRITES, REQUESTS));
+    } while (!done.getAsBoolean());
+    return rounds;
+  }
+
+  private static void tell(Report report, Target target, String when, List<Sample> rounds) {
+    List<Double> p99 = rounds.stream().map(Sample::p99Millis).toList();
+    report.figure(target.name(), "set_" + when + "_per_second", Sample.median(rounds).perSecond());
+    report.figure(target.name(), "set_" + when + "_p99_millis", Report.median(p99));
+    report.figure(target.name(), "set_" + when + "_worst_round_p99_millis", Collections.max(p99));
+  }
+
+  private static double seconds(Runnable work) {
+    long begin = System.nanoTime();
+    work.run();
+    return (System.nanoTime() - begin) / 1e9;
+  }
+}
