@@ -7,6 +7,7 @@ import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.proposal.ShardLog;
+import io.flotilla.node.proposal.ShardReplica;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.replicas.Groups;
 import io.flotilla.proto.identity.Membership;
@@ -84,7 +85,9 @@ record ClusterMember(
 
   private boolean hasCaughtUp(GroupId group) {
     ShardLog l = raft.log(group);
+    ShardReplica shard = shards.shard(group);
     return l != null
+        && (shard == null || shard.hasCaughtUp())
         && l.leader() != null
         && l.lastApplied().index() >= l.committedIndex()
         && l.committedIndex() >= 0;

@@ -33,6 +33,7 @@ import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.peer.ConfirmationFrames;
 import io.flotilla.node.peer.LeaderFrames;
 import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.peer.ProgressFrames;
 import io.flotilla.node.proposal.Clocks;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LocalShards;
@@ -359,6 +360,7 @@ final class RunningNode implements AutoCloseable {
                 proposals,
                 Clocks.SYSTEM));
     frames.serve(shards);
+    ProgressFrames.serve(met, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     met.onLongestEntry(shards::longestEntryOfPeers);
     hints.subscribe(new LeaderFrames(met, directory.nodeId(), hints::confirmed)::leaderChanged);
     PeerMesh messageLinks = parts.keep(met.beside("link for messages"));

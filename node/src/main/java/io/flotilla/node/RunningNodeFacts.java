@@ -4,8 +4,10 @@ import io.flotilla.node.commands.NodeFacts;
 import io.flotilla.node.guards.MemoryGuard;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.proposal.ShardReplica;
+import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
@@ -97,10 +99,47 @@ final class RunningNodeFacts implements NodeFacts {
 
   @Override
   public Health health(NodeId other) {
-    if (other.equals(self())) {
-      return isLoading() ? Health.LOADING : Health.ONLINE;
+    ClusterMember member = node.member();
+    if (!node.peers().isAlive(other)) {
+      return Health.FAIL;
     }
-    return node.peers().isAlive(other) ? Health.ONLINE : Health.FAIL;
+    if (member == null) {
+      return Health.LOADING;
+    }
+    LocalShards shards = member.shards();
+    boolean serves =
+        other.equals(self())
+            ? shards.shards().stream().allMatch(ShardReplica::hasCaughtUp)
+            : node.views().get().shardsOn(other).stream()
+                .allMatch(shard -> shards.progress().hasCaughtUp(other, shard.group()));
+    return serves ? Health.ONLINE : Health.LOADING;
+  }
+
+  @Override
+  public long offset(NodeId other) {
+    ClusterMember member = node.member();
+    if (member == null || other.equals(self())) {
+      return replicas().stream().mapToLong(replica -> Math.max(0, replica.appliedIndex())).sum();
+    }
+    return node.views().get().shardsOn(other).stream()
+        .mapToLong(shard -> Math.max(0, member.shards().progress().applied(other, shard.group())))
+        .sum();
+  }
+
+  @Override
+  public List<Follower> followers() {
+    ClusterMember member = node.member();
+    List<Follower> followers = new ArrayList<>();
+    for (ClusterView.Shard shard : node.views().get().shards()) {
+      GroupStatus status = member == null ? null : member.raft().status(shard.group());
+      if (status != null) {
+        for (GroupStatus.Follower each : status.followers()) {
+          long missing = Math.max(0, status.applied().index() - each.matched());
+          followers.add(new Follower(each.node(), missing, each.silentMillis()));
+        }
+      }
+    }
+    return followers;
   }
 
   @Override

@@ -308,13 +308,15 @@ final class CutNetworkTest {
       firewall.heal();
       client.expectNext("2");
     }
-    await("the follower's own state")
-        .atMost(PATIENCE)
-        .until(() -> {
-          try (RespClient stale = connect(follower)) {
-            return stale.expect("READONLY", "OK").call("GET a").equals("\"51\"");
-          }
-        });
+    try (RespClient replica = connect(follower)) { // what WAIT has counted can be read
+      replica.expect("READONLY", "OK").expect("GET a", "\"51\"").expect("DBSIZE", size(leader));
+    }
+  }
+
+  private String size(String node) {
+    try (RespClient client = connect(node)) {
+      return client.call("DBSIZE");
+    }
   }
 
   @Test

@@ -20,6 +20,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,11 +31,11 @@ import org.jspecify.annotations.Nullable;
  * <p>Redis has nodes that are masters or replicas of one; here a node holds replicas of several
  * shards and leads some of them. So a node that leads any shard is shown as a master with all slots
  * of the shards that it leads, and nowhere as a replica; one that leads none is shown as a replica
- * of whoever leads its first shard, and CLUSTER SLOTS and SHARDS list it under each shard that it
- * holds. Clients keep one role per address: redis-py and node-redis take the last one that they
- * read, so a node told as a master here and a replica there would drop out of their walks over all
- * masters (SCAN, KEYS, DBSIZE) without a word. Everything is a view of {@link RouteTable}, and no
- * command here asks another node.
+ * of whoever leads its first shard, and CLUSTER SLOTS lists it under each shard that it holds,
+ * while it can be read. Clients keep one role per address: redis-py and node-redis take the last
+ * one that they read, so a node told as a master here and a replica there would drop out of their
+ * walks over all masters (SCAN, KEYS, DBSIZE) without a word. Everything is a view of {@link
+ * RouteTable}, and no command here asks another node.
  */
 final class ClusterCommands {
   static final List<Row> ROWS =
@@ -141,7 +143,7 @@ final class ClusterCommands {
 
   // ------------------------------------------------------------------ SLOTS and SHARDS
 
-  private static Reply slots(RouteTable routes) {
+  private Reply slots(RouteTable routes) {
     record Owned(SlotRange range, Shard shard) {}
     List<Owned> all = new ArrayList<>();
     for (Shard shard : routes.view().shards()) {
@@ -153,7 +155,11 @@ final class ClusterCommands {
       List<Reply> row = new ArrayList<>();
       row.add(Reply.integer(owned.range().first()));
       row.add(Reply.integer(owned.range().last()));
+      NodeId master = master(routes, owned.shard());
       for (Node node : members(routes, owned.shard())) {
+        if (!node.id().equals(master) && facts.health(node.id()) != NodeFacts.Health.ONLINE) {
+          continue; // clients connect to all who are named here
+        }
         row.add(
             Reply.array(
                 Reply.bulk(node.client().host()),
@@ -166,60 +172,61 @@ final class ClusterCommands {
     return Reply.array(rows);
   }
 
+  /** One entry a master, as in Redis, where a node is of one shard. */
   private Reply shards(RouteTable routes) {
-    List<Reply> shards = new ArrayList<>();
-    for (Shard shard : routes.view().shards()) {
-      List<Reply> ranges = new ArrayList<>();
-      for (SlotRange range : shard.slots()) {
-        ranges.add(Reply.integer(range.first()));
-        ranges.add(Reply.integer(range.last()));
-      }
-      NodeId master = master(routes, shard);
-      List<Reply> nodes = new ArrayList<>();
-      for (Node node : members(routes, shard)) {
-        nodes.add(
-            new Reply.Map(
-                List.of(
-                    Reply.bulk("id"), Reply.bulk(node.id().hex()),
-                    Reply.bulk("port"), Reply.integer(node.client().port()),
-                    Reply.bulk("ip"), Reply.bulk(node.client().host()),
-                    Reply.bulk("endpoint"), Reply.bulk(node.client().host()),
-                    Reply.bulk("role"), Reply.bulk(node.id().equals(master) ? "master" : "replica"),
-                    Reply.bulk("replication-offset"), Reply.integer(offset(node.id(), shard)),
-                    Reply.bulk("health"), Reply.bulk(health(node.id())))));
-      }
-      shards.add(
-          new Reply.Map(
-              List.of(
-                  Reply.bulk("slots"),
-                  Reply.array(ranges),
-                  Reply.bulk("nodes"),
-                  Reply.array(nodes))));
-    }
-    return Reply.array(shards);
+    return Reply.array(
+        routes.view().shards().stream()
+            .map(shard -> master(routes, shard))
+            .filter(Objects::nonNull)
+            .distinct()
+            .map(master -> shardOf(routes, master))
+            .toList());
   }
 
-  private String health(NodeId node) {
-    NodeFacts.Health health =
-        node.equals(facts.self())
-            ? (facts.isLoading() ? NodeFacts.Health.LOADING : NodeFacts.Health.ONLINE)
-            : facts.health(node);
-    return health.name().toLowerCase(java.util.Locale.ROOT);
+  private Reply shardOf(RouteTable routes, NodeId master) {
+    List<Reply> ranges = new ArrayList<>();
+    for (SlotRange range : slotsOf(mastered(routes, master))) {
+      ranges.add(Reply.integer(range.first()));
+      ranges.add(Reply.integer(range.last()));
+    }
+    List<Reply> nodes = new ArrayList<>();
+    for (Node node : routes.view().nodes().values()) {
+      if (node.id().equals(master)) {
+        nodes.addFirst(described(node, "master"));
+      } else if (master.equals(followed(routes, node.id()))) {
+        nodes.add(described(node, "replica"));
+      }
+    }
+    return new Reply.Map(
+        List.of(Reply.bulk("slots"), Reply.array(ranges), Reply.bulk("nodes"), Reply.array(nodes)));
   }
 
-  /**
-   * How far this node's replica of the shard has applied the log; of other nodes it is not known
-   * here.
-   */
-  private long offset(NodeId node, Shard shard) {
-    if (!node.equals(facts.self())) {
-      return 0;
-    }
-    return facts.replicas().stream()
-        .filter(replica -> replica.shard().equals(shard.id()))
-        .mapToLong(NodeFacts.Replica::appliedIndex)
-        .findFirst()
-        .orElse(0);
+  private Reply described(Node node, String role) {
+    String health = facts.health(node.id()).name().toLowerCase(Locale.ROOT);
+    return new Reply.Map(
+        List.of(
+            Reply.bulk("id"), Reply.bulk(node.id().hex()),
+            Reply.bulk("port"), Reply.integer(node.client().port()),
+            Reply.bulk("ip"), Reply.bulk(node.client().host()),
+            Reply.bulk("endpoint"), Reply.bulk(node.client().host()),
+            Reply.bulk("role"), Reply.bulk(role),
+            Reply.bulk("replication-offset"), Reply.integer(facts.offset(node.id())),
+            Reply.bulk("health"), Reply.bulk(health)));
+  }
+
+  private static List<SlotRange> slotsOf(List<Shard> shards) {
+    return shards.stream()
+        .flatMap(shard -> shard.slots().stream())
+        .sorted(Comparator.comparingInt(SlotRange::first))
+        .toList();
+  }
+
+  /** Whose replica a node is shown to be; null for a master. */
+  private static @Nullable NodeId followed(RouteTable routes, NodeId node) {
+    List<Shard> held = routes.view().shardsOn(node);
+    return held.isEmpty() || !mastered(routes, node).isEmpty()
+        ? null
+        : master(routes, held.getFirst());
   }
 
   // ------------------------------------------------------------------ NODES and REPLICAS
@@ -237,7 +244,7 @@ final class ClusterCommands {
     List<Shard> held = routes.view().shardsOn(node.id());
     boolean self = node.id().equals(facts.self());
     boolean failed = !self && facts.health(node.id()) == NodeFacts.Health.FAIL;
-    NodeId master = mastered.isEmpty() && !held.isEmpty() ? master(routes, held.get(0)) : null;
+    NodeId master = followed(routes, node.id());
     long epoch =
         (mastered.isEmpty() && !held.isEmpty() ? List.of(held.get(0)) : mastered)
             .stream().mapToLong(Shard::epoch).max().orElse(0);
@@ -254,10 +261,7 @@ final class ClusterCommands {
     line.append(master == null ? "-" : master.hex());
     line.append(" 0 ").append(self ? 0 : facts.lastHeardMillis(node.id()));
     line.append(' ').append(epoch).append(failed ? " disconnected" : " connected");
-    List<SlotRange> ranges = new ArrayList<>();
-    mastered.forEach(shard -> ranges.addAll(shard.slots()));
-    ranges.sort(Comparator.comparingInt(SlotRange::first));
-    for (SlotRange range : ranges) {
+    for (SlotRange range : slotsOf(mastered)) {
       line.append(' ').append(range.first());
       if (range.last() != range.first()) {
         line.append('-').append(range.last());
@@ -308,7 +312,7 @@ final class ClusterCommands {
             .count();
     long epoch = routes.led().stream().mapToLong(Shard::epoch).max().orElse(0);
     return "cluster_state:"
-        + (served == ClusterView.SLOTS ? "ok" : "fail")
+        + (isOk(view, served) ? "ok" : "fail")
         + "\r\n"
         + "cluster_slots_assigned:"
         + assigned
@@ -335,6 +339,19 @@ final class ClusterCommands {
         + "cluster_stats_messages_sent:0\r\n"
         + "cluster_stats_messages_received:0\r\n"
         + "total_cluster_links_buffer_limit_exceeded:0\r\n";
+  }
+
+  /**
+   * As Redis without cluster-require-full-coverage: a shard without a leader does not keep clients
+   * from the others. Only a node that starts or is cut off says "fail".
+   */
+  private boolean isOk(ClusterView view, int servedSlots) {
+    long reached =
+        view.nodes().keySet().stream()
+            .filter(node -> facts.health(node) != NodeFacts.Health.FAIL)
+            .count();
+    return 2 * reached > view.nodes().size()
+        && (servedSlots == ClusterView.SLOTS || !facts.isLoading());
   }
 
   private String myShard(RouteTable routes) {

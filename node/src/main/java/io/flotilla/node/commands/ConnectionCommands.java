@@ -142,7 +142,7 @@ final class ConnectionCommands {
   }
 
   private static Reply readOnly(Session session, boolean value) {
-    session.client().readOnly(value);
+    session.readReplicas(value);
     return Reply.OK;
   }
 

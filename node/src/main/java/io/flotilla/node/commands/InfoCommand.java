@@ -269,56 +269,8 @@ final class InfoCommand {
   }
 
   private void replication(Front front, StringBuilder out) {
-    RouteTable routes = front.router().table();
-    long offset = facts.replicas().stream().mapToLong(NodeFacts.Replica::appliedIndex).sum();
-    List<Shard> held = routes.view().shardsOn(facts.self());
-    boolean master = !routes.led().isEmpty() || held.isEmpty();
-    field(out, "role", master ? "master" : "slave");
-    if (master) {
-      int index = 0;
-      long replicas =
-          routes.led().stream()
-              .flatMap(shard -> shard.replicas().stream())
-              .filter(id -> !id.equals(facts.self()))
-              .distinct()
-              .count();
-      field(out, "connected_slaves", replicas);
-      for (NodeId id :
-          routes.led().stream().flatMap(shard -> shard.replicas().stream()).distinct().toList()) {
-        Node node = routes.view().node(id);
-        if (node != null && !id.equals(facts.self())) {
-          String state = facts.health(id) == NodeFacts.Health.ONLINE ? "online" : "wait_bgsave";
-          field(
-              out,
-              "slave" + index++,
-              "ip="
-                  + node.client().host()
-                  + ",port="
-                  + node.client().port()
-                  + ",state="
-                  + state
-                  + ",offset="
-                  + offset
-                  + ",lag=0");
-        }
-      }
-    } else {
-      NodeId leader = routes.leader(held.get(0));
-      Node node = leader == null ? null : routes.view().node(leader);
-      field(out, "master_host", node == null ? "" : node.client().host());
-      field(out, "master_port", node == null ? 0 : node.client().port());
-      field(out, "master_link_status", node == null ? "down" : "up");
-      field(out, "master_last_io_seconds_ago", node == null ? -1 : 0);
-      field(out, "master_sync_in_progress", 0);
-      field(out, "slave_read_repl_offset", offset);
-      field(out, "slave_repl_offset", offset);
-      field(out, "slave_priority", 100);
-      field(out, "slave_read_only", 1);
-      field(out, "connected_slaves", 0);
-    }
-    field(out, "master_failover_state", "no-failover");
-    field(out, "master_replid", (routes.view().clusterId() + "0".repeat(40)).substring(0, 40));
-    field(out, "master_repl_offset", offset);
+    new Replication(facts, front.router().table())
+        .info(front.wallMillis(), (name, value) -> field(out, name, value));
   }
 
   private static void cpu(Front front, StringBuilder out) {

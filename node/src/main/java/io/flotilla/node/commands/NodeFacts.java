@@ -28,8 +28,14 @@ public interface NodeFacts {
   /** Whether a replica of this node still replays its log or loads a snapshot. */
   boolean isLoading();
 
-  /** How another node looks from here. */
+  /** How a node looks from here; it is loading until each of its replicas has caught up. */
   Health health(NodeId node);
+
+  /** The entries that a node is known to have applied, summed over its shards: Redis's offset. */
+  long offset(NodeId node);
+
+  /** The other replicas of the shards that this node leads: a node is there once for each. */
+  List<Follower> followers();
 
   /** When another node was last heard of, Unix milliseconds; 0 if never. */
   long lastHeardMillis(NodeId node);
@@ -75,6 +81,15 @@ public interface NodeFacts {
     LOADING,
     FAIL
   }
+
+  /**
+   * A replica as its leader sees it.
+   *
+   * @param missingEntries how many of the entries that the leader has applied it is not known to
+   *     hold
+   * @param silentMillis the time since its last answer
+   */
+  record Follower(NodeId node, long missingEntries, long silentMillis) {}
 
   /**
    * A connection to another node.

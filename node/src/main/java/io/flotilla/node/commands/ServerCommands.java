@@ -9,12 +9,8 @@ import static io.flotilla.statemachine.command.Flag.NO_MULTI;
 import static io.flotilla.statemachine.command.Flag.READONLY;
 import static io.flotilla.statemachine.command.Flag.STALE;
 
-import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.metadata.ClusterView.Node;
-import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.metrics.Durations;
 import io.flotilla.node.resp.Protocol;
-import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandBook;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.NodeCommand;
@@ -25,7 +21,6 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Row;
-import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -187,33 +182,7 @@ final class ServerCommands {
   }
 
   private Reply role(Session session, byte[][] argv) {
-    RouteTable routes = session.front().router().table();
-    ClusterView view = routes.view();
-    long offset = facts.replicas().stream().mapToLong(NodeFacts.Replica::appliedIndex).sum();
-    if (!routes.led().isEmpty() || view.shardsOn(facts.self()).isEmpty()) {
-      List<Reply> replicas = new ArrayList<>();
-      for (Shard shard : routes.led()) {
-        for (NodeId id : shard.replicas()) {
-          Node node = view.node(id);
-          if (node != null && !id.equals(facts.self())) {
-            replicas.add(
-                Reply.array(
-                    Reply.bulk(node.client().host()),
-                    Reply.bulk(Integer.toString(node.client().port())),
-                    Reply.bulk(Long.toString(offset))));
-          }
-        }
-      }
-      return Reply.array(Reply.bulk("master"), Reply.integer(offset), Reply.array(replicas));
-    }
-    NodeId leader = routes.leader(view.shardsOn(facts.self()).get(0));
-    Node node = leader == null ? null : view.node(leader);
-    return Reply.array(
-        Reply.bulk("slave"),
-        Reply.bulk(node == null ? "" : node.client().host()),
-        Reply.integer(node == null ? 0 : node.client().port()),
-        Reply.bulk(node == null ? "connect" : "connected"),
-        Reply.integer(offset));
+    return new Replication(facts, session.front().router().table()).role();
   }
 
   private Reply lolwut() {

@@ -2,6 +2,7 @@ package io.flotilla.node.commands;
 
 import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
 
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeCommand.Later;
@@ -12,15 +13,16 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * WAIT and WAITAOF: on how many replicas a connection's writes are.
  *
  * <p>In Redis a client asks because an acknowledged write may be on no replica. Here an
- * acknowledged write is on the disks of a majority, so at least that many less one are answered at
- * once; the leader knows how far each of the others is, so who asks for more waits until it is true
- * or the time is over, as in Redis. What is on a replica's disk is what WAITAOF asks for too.
+ * acknowledged write is on the disks of a majority, so WAITAOF answers at least that many less one
+ * at once. WAIT counts the replicas that have applied the writes, where they can be read. Who asks
+ * for more waits until it is true or the time is over, as in Redis.
  *
  * <p>They are taken in turn, when all earlier commands of the connection have their replies, and
  * what comes behind them waits. Inside a transaction nothing waits: the answer is what is so by
@@ -30,8 +32,7 @@ final class WaitCommands {
   static final List<Row> ROWS =
       List.of(
           Row.node("WAIT numreplicas timeout")
-              .summary(
-                  "Blocks until the connection's writes are on the disks of so many replicas; acknowledged writes are on a majority's.")
+              .summary("Blocks until so many replicas show the connection's writes.")
               .since("3.0.0")
               .complexity("O(1)")
               .tips("request_policy:all_shards", "response_policy:agg_min"),
@@ -81,7 +82,13 @@ final class WaitCommands {
       later.answer(problem == null ? Errors.NOT_AN_INTEGER : problem);
       return;
     }
-    begin(session, wanted, argv[2], later, Reply::integer);
+    // Programs of the first level do not tell what they have applied, and a transaction cannot wait
+    // to be told.
+    ClusterView view = session.front().router().table().view();
+    boolean untold =
+        session.isInTransaction() || view.nodes().keySet().stream().anyMatch(view::runsFirstLevel);
+    IntSupplier count = untold ? session::replicasHolding : session::replicasShowing;
+    begin(session, count, wanted, argv[2], later, Reply::integer);
   }
 
   private static void awaitDisks(Session session, byte[][] argv, Later later) {
@@ -103,6 +110,7 @@ final class WaitCommands {
     }
     begin(
         session,
+        session::replicasHolding,
         wanted,
         argv[3],
         later,
@@ -121,8 +129,13 @@ final class WaitCommands {
   }
 
   private static void begin(
-      Session session, long wanted, byte[] timeout, Later later, IntFunction<Reply> reply) {
-    int now = session.replicasHolding();
+      Session session,
+      IntSupplier count,
+      long wanted,
+      byte[] timeout,
+      Later later,
+      IntFunction<Reply> reply) {
+    int now = count.getAsInt();
     if (now >= wanted || session.isInTransaction()) {
       later.answer(reply.apply(now));
       return;
@@ -134,11 +147,12 @@ final class WaitCommands {
             : session.front().nanoTime()
                 + Math.min(TimeUnit.MILLISECONDS.toNanos(millis), Long.MAX_VALUE / 2);
     session.block(true);
-    lookLater(session, wanted, deadline, FIRST_LOOK_NANOS, later, reply);
+    lookLater(session, count, wanted, deadline, FIRST_LOOK_NANOS, later, reply);
   }
 
   private static void lookLater(
       Session session,
+      IntSupplier count,
       long wanted,
       long deadline,
       long pause,
@@ -152,7 +166,7 @@ final class WaitCommands {
               if (session.isGone()) {
                 return;
               }
-              int now = session.replicasHolding();
+              int now = count.getAsInt();
               boolean over =
                   deadline != Long.MAX_VALUE && session.front().nanoTime() - deadline >= 0;
               if (now >= wanted || over) {
@@ -160,7 +174,7 @@ final class WaitCommands {
                 later.answer(reply.apply(now));
               } else {
                 long next = Math.min(2 * pause, LAST_LOOK_NANOS);
-                lookLater(session, wanted, deadline, next, later, reply);
+                lookLater(session, count, wanted, deadline, next, later, reply);
               }
             },
             pause);

@@ -103,6 +103,12 @@ public final class ClusterView {
     return nodes.get(id);
   }
 
+  /** Whether the node's program is known to have the first feature level only. */
+  public boolean runsFirstLevel(NodeId id) {
+    Node node = nodes.get(id);
+    return node != null && node.featureLevel() <= 1;
+  }
+
   /** All shards, by number. */
   public List<Shard> shards() {
     return shards;

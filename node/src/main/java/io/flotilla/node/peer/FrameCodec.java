@@ -4,6 +4,8 @@ import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.Confirmed;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.GroupTerm;
+import io.flotilla.node.proposal.ProgressReport;
+import io.flotilla.node.proposal.ProgressReport.Progress;
 import io.flotilla.node.proposal.ReadIndexAnswer;
 import io.flotilla.node.proposal.ReadIndexRequest;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
@@ -11,8 +13,10 @@ import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 
 /**
@@ -24,6 +28,8 @@ import java.util.UUID;
  *   INDEX_ASK          := incarnation:u64 number:u64 group:16 bytes
  *   INDEX_ANSWER       := incarnation:u64 number:u64 index:i64
  *   LEADER_HINT        := group:16 bytes term:u64 node:20 bytes
+ *   PROGRESS           := wantsAnswer:u8 count:u16 (group:16 bytes applied:i64 flags:u8)*
+ *                         flags: 1 leads, 2 has caught up, 4 wants hurry
  * </pre>
  *
  * <p>Golden bytes in the tests keep them as they are: during a rolling upgrade two releases speak.
@@ -31,6 +37,10 @@ import java.util.UUID;
 final class FrameCodec {
   private static final int GROUP_TERM_BYTES = 24;
   private static final int NODE_BYTES = 20;
+  private static final int PROGRESS_BYTES = 25;
+  private static final int LEADS = 1;
+  private static final int CAUGHT_UP = 2;
+  private static final int WANTS_HURRY = 4;
 
   private FrameCodec() {}
 
@@ -140,6 +150,45 @@ final class FrameCodec {
       return new Hint(group, new LeaderHint(term, new NodeId(HexFormat.of().formatHex(node))));
     } catch (BufferUnderflowException e) {
       throw cutShort(FrameKind.LEADER_HINT);
+    }
+  }
+
+  static byte[] progress(ProgressReport report) {
+    int count = report.replicas().size();
+    ByteBuffer out = ByteBuffer.allocate(1 + Short.BYTES + count * PROGRESS_BYTES);
+    out.put((byte) (report.wantsAnswer() ? 1 : 0)).putShort((short) count);
+    report
+        .replicas()
+        .forEach((group, each) -> {
+          int flags =
+              (each.leads() ? LEADS : 0)
+                  | (each.caughtUp() ? CAUGHT_UP : 0)
+                  | (each.wantsHurry() ? WANTS_HURRY : 0);
+          put(out, group).putLong(each.applied()).put((byte) flags);
+        });
+    return out.array();
+  }
+
+  static ProgressReport progress(ByteBuffer in) {
+    try {
+      boolean wantsAnswer = in.get() != 0;
+      Map<GroupId, Progress> replicas = new HashMap<>();
+      for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
+        GroupId group = group(in);
+        long applied = in.getLong();
+        int flags = in.get();
+        replicas.put(
+            group,
+            new Progress(
+                applied,
+                (flags & LEADS) != 0,
+                (flags & CAUGHT_UP) != 0,
+                (flags & WANTS_HURRY) != 0));
+      }
+      end(in);
+      return new ProgressReport(wantsAnswer, replicas);
+    } catch (BufferUnderflowException e) {
+      throw cutShort(FrameKind.PROGRESS);
     }
   }
 

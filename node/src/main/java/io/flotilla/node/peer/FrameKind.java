@@ -32,6 +32,9 @@ public record FrameKind(int number, String name) {
   /** Where nodes are met. */
   public static final FrameKind WHEREABOUTS = new FrameKind(21, "WHEREABOUTS");
 
+  /** How far a node's replicas have applied. */
+  public static final FrameKind PROGRESS = new FrameKind(22, "PROGRESS");
+
   /** A question of {@link PeerCalls}. */
   public static final FrameKind ASK = new FrameKind(32, "ASK");
 

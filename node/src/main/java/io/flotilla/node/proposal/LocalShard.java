@@ -36,6 +36,18 @@ public interface LocalShard {
    */
   int replicasHolding(long index);
 
+  /**
+   * How many other replicas are known to have applied the entry of this index. The rest are asked,
+   * so that a later call knows more.
+   */
+  int replicasShowing(long index);
+
+  /** Whether this replica has applied what was acknowledged before it was opened. */
+  boolean hasCaughtUp();
+
+  /** A client is about to read this replica, which should hear of commits at once from now on. */
+  void expectReplicaReads();
+
   /** About how many bytes this node's clients that wait for keys of the shard take on a replica. */
   long waitingBytes();
 

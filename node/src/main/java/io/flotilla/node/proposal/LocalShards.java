@@ -45,6 +45,7 @@ public final class LocalShards implements AutoCloseable {
   final ProposalCounters counters = new ProposalCounters();
 
   private final ReadRounds rounds;
+  private final ReplicaProgress progress;
   private final AtomicLong batches = new AtomicLong();
   private final AtomicLong questions = new AtomicLong();
   private final ConcurrentMap<GroupId, ShardReplica> shards = new ConcurrentHashMap<>();
@@ -75,6 +76,7 @@ public final class LocalShards implements AutoCloseable {
     this.peers = peers;
     this.settings = settings;
     this.clocks = clocks;
+    this.progress = new ReplicaProgress(clocks.nanoTime());
     this.rounds = new ReadRounds(self, incarnation, home, peers, settings, clocks, counters);
   }
 
@@ -108,6 +110,7 @@ public final class LocalShards implements AutoCloseable {
   public void forget(GroupId group) {
     queues.remove(group);
     logs.remove(group);
+    progress.forget(group);
     ShardReplica shard = shards.remove(group);
     if (shard != null) {
       shard.close();
@@ -143,6 +146,11 @@ public final class LocalShards implements AutoCloseable {
   /** All shards that have a replica here. */
   public Collection<ShardReplica> shards() {
     return Collections.unmodifiableCollection(shards.values());
+  }
+
+  /** How far they and their fellows on other nodes have applied. */
+  public ReplicaProgress progress() {
+    return progress;
   }
 
   /** What they have done so far. */
@@ -253,6 +261,7 @@ public final class LocalShards implements AutoCloseable {
     for (ShardReplica shard : shards.values()) {
       shard.tick(now);
     }
+    progress.tick(now);
     home.schedule(this::tick, TICK_NANOS);
   }
 

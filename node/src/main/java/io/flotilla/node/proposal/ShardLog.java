@@ -59,6 +59,12 @@ public interface ShardLog {
    */
   int followersHolding(long index);
 
+  /**
+   * For the next seconds this leader tells the follower of each commit at once, not with the next
+   * entry or heartbeat. It costs a message an entry. A wish that a log may pass over.
+   */
+  default void hurryCommits(NodeId follower) {}
+
   /** Steps down if leader; a hint of who may lead next is allowed. Never blocks. */
   void stepDown(String reason);
 

@@ -53,6 +53,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private final ReplicaReads replicaReads;
   private final WaitingRequests waiting;
   private final Pressure pressure;
+  private final ReplicaProgress.Local progress;
   private final ConcurrentMap<ConnectionLoop, LoopBatcher> lanes = new ConcurrentHashMap<>();
 
   // Touched on the loop only.
@@ -77,6 +78,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     this.settings = node.settings;
     this.counters = node.counters;
     this.rounds = rounds;
+    this.progress = node.progress().open(log);
     this.machine =
         new ShardMachine(
             table,
@@ -157,6 +159,21 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   @Override
+  public int replicasShowing(long index) {
+    return progress.othersShowing(index);
+  }
+
+  @Override
+  public boolean hasCaughtUp() {
+    return progress.hasCaughtUp();
+  }
+
+  @Override
+  public void expectReplicaReads() {
+    progress.read();
+  }
+
+  @Override
   public @Nullable LeaderHint leader() {
     return log.leader();
   }
@@ -184,12 +201,14 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   void pourReplicaReads(BatchSlice share) {
+    progress.read();
     if (held(share)) {
       onHome(() -> replicaReads.read(share));
     }
   }
 
   void pourStaleReads(BatchSlice share) {
+    progress.read();
     if (held(share)) {
       List<BatchSlice> shares = new ArrayList<>(1);
       shares.add(share);

@@ -52,6 +52,10 @@ import org.slf4j.event.Level;
  * An answer that comes for an earlier generation still counts where it says what the follower has;
  * it never moves the next index back.
  *
+ * <p><b>A commit</b> is told with the next entry or heartbeat. Where somebody waits for the
+ * follower to apply it ({@link #hurryCommits}), a heartbeat goes out early, as soon as the follower
+ * has answered all: it is an ordinary one, so Raft's rules are untouched.
+ *
  * <p><b>Locks.</b> {@link #making} is held while an append is put together, which may read the disk
  * for a follower that is far behind; whoever appends does not wait for it but leaves the follower
  * to its own thread. {@link #lock} guards the rest, for a moment at a time. Both are taken under
@@ -87,12 +91,17 @@ final class LinkedAppender extends LogAppenderBase {
   /** How long the appender's own thread waits for a piece of a snapshot between two heartbeats. */
   private static final long INSTALL_LOOK_MILLIS = 50;
 
+  /** How long one wish for hurry lasts; it is renewed each second. */
+  private static final Duration HURRY = Duration.ofSeconds(3);
+
   private final NodeId node;
   private final RaftLinks links;
   private final RetryPolicy retryPolicy;
 
   private final ReentrantLock making = new ReentrantLock();
   private final Object lock = new Object();
+
+  private volatile long hurryEndsNanos = System.nanoTime();
 
   // All below is guarded by the lock.
   private final ArrayDeque<Sent> unanswered = new ArrayDeque<>();
@@ -101,6 +110,7 @@ final class LinkedAppender extends LogAppenderBase {
   private long lastCall;
   private int errors;
   private long retryNanos;
+  private long toldCommit;
 
   /** Until the first success of a generation: one append at a time. */
   private boolean probing = true;
@@ -178,6 +188,28 @@ final class LinkedAppender extends LogAppenderBase {
       }
     } else if (getHeartbeatWaitTimeMs() <= 0) {
       super.notifyLogAppender();
+    } else if (hurryEndsNanos - System.nanoTime() > 0) {
+      maybeTellCommit();
+    }
+  }
+
+  /** Tells of each commit at once, for a while. Any thread. */
+  void hurryCommits() {
+    hurryEndsNanos = System.nanoTime() + HURRY.toNanos();
+    maybeTellCommit();
+  }
+
+  private void maybeTellCommit() {
+    long commit = Math.min(getRaftLog().getLastCommittedIndex(), getFollower().getMatchIndex());
+    try {
+      synchronized (lock) {
+        if (commit > toldCommit && unanswered.isEmpty() && maySend()) {
+          toldCommit = commit;
+          sendHeartbeat();
+        }
+      }
+    } catch (RaftLogIOException | RuntimeException e) {
+      super.notifyLogAppender(); // Its own thread will meet it too.
     }
   }
 
@@ -262,6 +294,7 @@ final class LinkedAppender extends LogAppenderBase {
       unanswered.add(sent);
       unansweredBytes += sent.bytes;
     }
+    toldCommit = Math.max(toldCommit, request.getLeaderCommit());
     resetHeartbeatTrigger();
     getFollower().updateLastRpcSendTime(sent.heartbeat);
     var unused =
@@ -404,6 +437,20 @@ final class LinkedAppender extends LogAppenderBase {
 
   @Override
   public void run() throws InterruptedException, IOException {
+    if (!(getServer().getStateMachine() instanceof RatisMachine machine)) {
+      serve();
+      return;
+    }
+    Replica replica = machine.replica();
+    replica.appenderBegan(node, this);
+    try {
+      serve();
+    } finally {
+      replica.appenderEnded(node, this);
+    }
+  }
+
+  private void serve() throws InterruptedException, IOException {
     while (isRunning()) {
       if (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower())) {
         SnapshotInfo snapshot = mayInstall() ? shouldInstallSnapshot() : null;
@@ -428,11 +475,16 @@ final class LinkedAppender extends LogAppenderBase {
   private void beat() throws RaftLogIOException {
     synchronized (lock) {
       if (getHeartbeatWaitTimeMs() <= 0 && isRunning()) {
-        AppendEntriesRequestProto heartbeat = newAppendEntriesRequest(++lastCall, true);
-        if (heartbeat != null) {
-          send(heartbeat);
-        }
+        sendHeartbeat();
       }
+    }
+  }
+
+  /** Under the lock. */
+  private void sendHeartbeat() throws RaftLogIOException {
+    AppendEntriesRequestProto heartbeat = newAppendEntriesRequest(++lastCall, true);
+    if (heartbeat != null) {
+      send(heartbeat);
     }
   }
 

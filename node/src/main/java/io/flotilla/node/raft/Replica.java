@@ -88,6 +88,9 @@ final class Replica implements ShardLog {
   private final NewMembers newMembers = new NewMembers();
   private final int entryBytesMax;
 
+  /** The ways to the followers, while this replica leads over links. */
+  private final ConcurrentHashMap<NodeId, LinkedAppender> appenders = new ConcurrentHashMap<>();
+
   /** Appended here and not yet known to be applied or overtaken. */
   private final ConcurrentHashMap<Long, Submission> inFlight = new ConcurrentHashMap<>();
 
@@ -541,6 +544,22 @@ final class Replica implements ShardLog {
         followers(d, d.getInfo().getRoleInfoProto()).stream()
             .filter(f -> f.matched() >= index && current.contains(f.node()))
             .count();
+  }
+
+  @Override
+  public void hurryCommits(NodeId follower) {
+    LinkedAppender appender = appenders.get(follower);
+    if (appender != null) {
+      appender.hurryCommits();
+    }
+  }
+
+  void appenderBegan(NodeId follower, LinkedAppender appender) {
+    appenders.put(follower, appender);
+  }
+
+  void appenderEnded(NodeId follower, LinkedAppender appender) {
+    appenders.remove(follower, appender);
   }
 
   /** What this division, if it leads, knows of its followers; empty if it does not. */

@@ -114,6 +114,11 @@ public final class RouteTable {
     return led;
   }
 
+  /** The shards of which this node has a replica, by number. */
+  public List<Shard> held() {
+    return view.shardsOn(self);
+  }
+
   /** Who leads the shard, as far as is known. */
   public @Nullable NodeId leader(Shard shard) {
     Standing standing = standings.get(shard.group());

@@ -176,7 +176,7 @@ public final class CommandBook {
 
     /** Whether a replica may answer it to clients who want that. */
     boolean readsReplicas() {
-      return target == Target.KEYS && !changes;
+      return (target == Target.KEYS || target == Target.SLOT) && !changes;
     }
 
     boolean isExec() {

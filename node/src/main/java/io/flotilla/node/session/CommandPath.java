@@ -192,7 +192,7 @@ final class CommandPath {
     if (slot < 0) {
       return true;
     }
-    if (named && !(front.router().table().route(slot, false) instanceof Route.Local)) {
+    if (named && !isCovered(slot)) {
       line.add(request);
       request.answer(KeyedCommand.nothing(request));
       return false;
@@ -205,6 +205,12 @@ final class CommandPath {
     return true;
   }
 
+  /** Whether the slot's keys count as this node's, for this connection. */
+  private boolean isCovered(int slot) {
+    RouteTable routes = front.router().table();
+    return routes.route(slot, shards.coversReplicas(routes)) instanceof Route.Local;
+  }
+
   /**
    * The slot's shard, if it is served here. Else the request has been told where to go, or waits
    * until that is known.
@@ -214,6 +220,9 @@ final class CommandPath {
   Route.@Nullable Local reach(ClientRequest request, int slot, boolean ofReplica) {
     RouteTable routes = front.router().table();
     Route route = routes.route(slot, ofReplica);
+    if (ofReplica && route instanceof Route.Local here && shards.isCatchingUp(here.shard())) {
+      route = routes.route(slot, false);
+    }
     if (route instanceof Route.Local local) {
       return local;
     }

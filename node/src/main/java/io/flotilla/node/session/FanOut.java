@@ -34,8 +34,16 @@ final class FanOut implements CommandRunner {
 
   @Override
   public void run(Session session, ClientRequest request) {
+    RouteTable routes = session.front().router().table();
+    ShardRequests shards = session.shards();
+    boolean ofReplicas = spread.readsKeys() && shards.coversReplicas(routes);
+    if (ofReplicas && routes.held().stream().anyMatch(shards::isCatchingUp)) {
+      request.answer(Refusals.LOADING);
+      return;
+    }
+    Kind read = ofReplicas ? shards.replicaRead() : Kind.READ;
     if (spread == ShardCoverage.WALK) {
-      walk(session, request);
+      walk(session, request, routes, read);
       return;
     }
     ShardRound round =
@@ -46,23 +54,22 @@ final class FanOut implements CommandRunner {
                 request.answer(
                     replies.isEmpty() ? spread.ofNone(request.arguments()) : spread.fold(replies)));
     Command command = request.entry().command();
-    Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : Kind.READ;
-    for (Shard shard : spread.shards(session.front().router().table())) {
+    Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : read;
+    for (Shard shard : ofReplicas ? routes.held() : spread.shards(routes)) {
       round.add(shard, ShardRequest.NO_SLOT, kind, command, request.arguments());
       if (spread == ShardCoverage.CHOICE) {
         Command size = session.front().book().command(DBSIZE);
-        round.add(shard, ShardRequest.NO_SLOT, Kind.READ, size, DBSIZE);
+        round.add(shard, ShardRequest.NO_SLOT, read, size, DBSIZE);
       }
     }
     round.begin();
   }
 
-  private static void walk(Session session, ClientRequest request) {
-    RouteTable routes = session.front().router().table();
+  private static void walk(Session session, ClientRequest request, RouteTable routes, Kind read) {
     byte[][] argv = request.arguments();
     ScanStep step;
     try {
-      step = ScanStep.from(routes, argv);
+      step = ScanStep.from(routes, read != Kind.READ, argv);
     } catch (CommandException e) {
       request.answer(e.reply());
       return;
@@ -77,7 +84,7 @@ final class FanOut implements CommandRunner {
                   session,
                   step.shard(),
                   ShardRequest.NO_SLOT,
-                  step.ofReplica() ? Kind.REPLICA_READ : Kind.READ,
+                  step.ofReplica() ? Kind.REPLICA_READ : read,
                   step.command(),
                   argv,
                   request,

@@ -16,6 +16,9 @@ import java.util.Set;
  * of what certainly had no effect; an outcome that is not known is always {@code TIMEOUT}.
  */
 final class Refusals {
+  /** Of a replica that has not caught up, where there is no key by which to name its leader. */
+  static final Reply LOADING = Reply.error("LOADING Redis is loading the dataset in memory");
+
   static final Reply.Error CLUSTER_DOWN = new Reply.Error("CLUSTERDOWN The cluster is down");
   static final Reply.Error NOT_SERVED = new Reply.Error("CLUSTERDOWN Hash slot not served");
   static final Reply.Error CROSS_SLOT =

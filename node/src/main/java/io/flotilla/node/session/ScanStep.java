@@ -25,27 +25,28 @@ import org.jspecify.annotations.Nullable;
  * having asked the leader how far it must have applied.
  *
  * @param shard the shard to ask
- * @param ofReplica whether another node leads it
+ * @param allHeld whether the walk is over all shards that the node holds, not those that it leads
+ * @param ofReplica whether the node has ceased to lead it
  * @param first the first slot of the range
  * @param last its last slot
  */
-record ScanStep(Shard shard, boolean ofReplica, int first, int last) {
+record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int last) {
   /** The end of a walk over no slots at all. */
   static final Reply NOTHING = Reply.array(Reply.bulk("0"), Reply.EMPTY_ARRAY);
 
   /**
-   * The step from this cursor; null if this node leads no slot from there on.
+   * The step from this cursor; null if this node walks no slot from there on.
    *
    * @throws CommandException if the walk cannot go on here
    */
-  static @Nullable ScanStep from(RouteTable routes, byte[][] argv) {
+  static @Nullable ScanStep from(RouteTable routes, boolean allHeld, byte[][] argv) {
     ScanCursor cursor = cursor(argv);
     boolean begins = cursor.equals(ScanCursor.of(0)) || cursor.equals(ScanCursor.END);
-    boolean ofReplica = !begins && !leads(routes, cursor.slot());
+    boolean ofReplica = !begins && !isWalked(routes, allHeld, cursor.slot());
     if (ofReplica) {
       checkReplica(routes.route(cursor.slot(), true));
     }
-    int first = ofReplica ? cursor.slot() : nextLed(routes, cursor.slot());
+    int first = ofReplica ? cursor.slot() : nextWalked(routes, allHeld, cursor.slot());
     Shard shard = first == HashSlot.COUNT ? null : routes.view().shardOf(first);
     if (shard == null) {
       return null;
@@ -54,7 +55,7 @@ record ScanStep(Shard shard, boolean ofReplica, int first, int last) {
     while (last + 1 < HashSlot.COUNT && isOf(shard, routes, last + 1)) {
       last++;
     }
-    return new ScanStep(shard, ofReplica, first, last);
+    return new ScanStep(shard, allHeld, ofReplica, first, last);
   }
 
   private static ScanCursor cursor(byte[][] argv) {
@@ -88,7 +89,7 @@ record ScanStep(Shard shard, boolean ofReplica, int first, int last) {
     }
     int slot = last + 1;
     while (slot < HashSlot.COUNT
-        && !leads(routes, slot)
+        && !isWalked(routes, allHeld, slot)
         && !(ofReplica && isOf(shard, routes, slot))) {
       slot++;
     }
@@ -96,16 +97,16 @@ record ScanStep(Shard shard, boolean ofReplica, int first, int last) {
     return Reply.array(Reply.bulk(Long.toString(number)), array.elements().get(1));
   }
 
-  private static int nextLed(RouteTable routes, int from) {
+  private static int nextWalked(RouteTable routes, boolean allHeld, int from) {
     int slot = from;
-    while (slot < HashSlot.COUNT && !leads(routes, slot)) {
+    while (slot < HashSlot.COUNT && !isWalked(routes, allHeld, slot)) {
       slot++;
     }
     return slot;
   }
 
-  private static boolean leads(RouteTable routes, int slot) {
-    return routes.route(slot, false) instanceof Route.Local;
+  private static boolean isWalked(RouteTable routes, boolean allHeld, int slot) {
+    return routes.route(slot, allHeld) instanceof Route.Local;
   }
 
   private static boolean isOf(Shard shard, RouteTable routes, int slot) {

@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.proposal.ConnectionListener;
+import io.flotilla.node.proposal.LocalShard;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -363,7 +364,18 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * shards to which it wrote, or those that this node leads if it wrote to none.
    */
   public int replicasHolding() {
-    return shards.replicasHolding();
+    return shards.leastReplicas(LocalShard::replicasHolding);
+  }
+
+  /** As {@link #replicasHolding}, of those that have applied it too. */
+  public int replicasShowing() {
+    return shards.leastReplicas(LocalShard::replicasShowing);
+  }
+
+  /** READONLY and READWRITE: whether replicas may answer this connection's reads. */
+  public void readReplicas(boolean value) {
+    client().readOnly(value);
+    shards.expectReplicaReads();
   }
 
   // ------------------------------------------------------------------ what a client sets

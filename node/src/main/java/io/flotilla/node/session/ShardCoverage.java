@@ -166,6 +166,11 @@ enum ShardCoverage {
     return fold(List.of());
   }
 
+  /** Whether it tells of keys, as a replica can too. */
+  boolean readsKeys() {
+    return this == SUM || this == CONCATENATION || this == CHOICE || this == WALK;
+  }
+
   /** The shards to ask; none where this node leads none. */
   List<Shard> shards(RouteTable routes) {
     List<Shard> led = routes.led();

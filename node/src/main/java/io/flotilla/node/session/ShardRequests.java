@@ -14,6 +14,7 @@ import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.ToIntBiFunction;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -124,19 +125,47 @@ final class ShardRequests {
     return strand(local).isIdle();
   }
 
-  /** See {@link Session#replicasHolding}. */
-  int replicasHolding() {
+  /** Whether the replica here is too far behind after its start to be read. */
+  boolean isCatchingUp(Shard shard) {
+    LocalShard local = front.shards().local(shard.group());
+    return local == null || !local.hasCaughtUp();
+  }
+
+  /**
+   * Whether this connection's reads without keys are of the replicas here: it reads replicas, and
+   * the node is a master to nobody.
+   */
+  boolean coversReplicas(RouteTable routes) {
+    return session.client().isReadOnly() && routes.led().isEmpty();
+  }
+
+  /** See {@link Session#readReplicas}. */
+  void expectReplicaReads() {
+    RouteTable routes = front.router().table();
+    if (!coversReplicas(routes)) {
+      return; // clients say READONLY to masters too, whose replicas they never read
+    }
+    for (Shard shard : routes.held()) {
+      LocalShard local = front.shards().local(shard.group());
+      if (local != null) {
+        local.expectReplicaReads();
+      }
+    }
+  }
+
+  /** The least of a count of replicas, by shard and the index of this connection's last write. */
+  int leastReplicas(ToIntBiFunction<LocalShard, Long> count) {
     int least = Integer.MAX_VALUE;
     for (OpenStrand open : strands.values()) {
       long index = open.strand().lastIndex();
       if (index > 0) {
-        least = Math.min(least, open.shard().replicasHolding(index));
+        least = Math.min(least, count.applyAsInt(open.shard(), index));
       }
     }
     if (least == Integer.MAX_VALUE) {
       for (Shard shard : front.router().table().led()) {
         LocalShard local = front.shards().local(shard.group());
-        least = Math.min(least, local == null ? 0 : local.replicasHolding(0));
+        least = Math.min(least, local == null ? 0 : count.applyAsInt(local, 0L));
       }
     }
     return least == Integer.MAX_VALUE ? 0 : least;

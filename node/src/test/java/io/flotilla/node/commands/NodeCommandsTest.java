@@ -181,6 +181,7 @@ class NodeCommandsTest {
   @Test
   void slotsNameTheLeaderFirstAndCoverAll() {
     use(new TestNode(2, 1, SessionSettings.DEFAULTS));
+    node.health.clear();
     try (RespClient client = node.connect()) {
       String a = "[\"127.0.0.1\", 7000, \"" + A + "\", []]";
       String b = "[\"127.0.0.1\", 7001, \"" + B + "\", []]";
@@ -192,8 +193,29 @@ class NodeCommandsTest {
       node.router.refresh();
       assertThat(client.call("CLUSTER SLOTS")).contains("[8192, 16383, ");
       assertThat(client.call("CLUSTER INFO"))
-          .contains("cluster_state:fail")
+          .contains("cluster_state:ok")
           .contains("cluster_slots_ok:8192");
+    }
+  }
+
+  /** node-redis connects to all who are named, and never became ready with one of them dead. */
+  @Test
+  void slotsNameNoReplicaThatIsDeadOrStarts() {
+    try (RespClient client = node.connect()) {
+      assertThat(client.call("CLUSTER SLOTS")).contains(A, B).doesNotContain(C);
+      node.health.put(TestNode.C, NodeFacts.Health.LOADING);
+      assertThat(client.call("CLUSTER SLOTS")).contains(A, B).doesNotContain(C);
+    }
+  }
+
+  @Test
+  void aNodeThatIsCutOffSaysSo() {
+    use(new TestNode(1, 0, SessionSettings.DEFAULTS));
+    node.health.put(TestNode.B, NodeFacts.Health.FAIL);
+    try (RespClient client = node.connect()) {
+      assertThat(client.call("CLUSTER INFO")).contains("cluster_state:fail");
+      assertThat(client.call("INFO replication"))
+          .contains("master_link_status:down", "master_link_down_since_seconds:");
     }
   }
 
@@ -205,12 +227,16 @@ class NodeCommandsTest {
   void aMasterIsNowhereListedAsAReplica() {
     use(new TestNode(4, 2, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {
-      for (String view : List.of("CLUSTER SLOTS", "CLUSTER SHARDS")) {
-        String told = client.call(view);
-        assertThat(told.split(A, -1)).as("%s tells of A twice", view).hasSize(3);
-        assertThat(told.split(B, -1)).as("%s tells of B twice", view).hasSize(3);
-        assertThat(told.split(C, -1)).as("%s tells of C four times", view).hasSize(5);
-      }
+      node.health.clear();
+      String told = client.call("CLUSTER SLOTS");
+      assertThat(told.split(A, -1)).as("A is told twice").hasSize(3);
+      assertThat(told.split(B, -1)).as("B is told twice").hasSize(3);
+      assertThat(told.split(C, -1)).as("C is told four times").hasSize(5);
+      assertThat(client.call("CLUSTER SHARDS"))
+          .containsOnlyOnce(A)
+          .containsOnlyOnce(B)
+          .containsOnlyOnce(C)
+          .contains("[0, 4095, 4096, 8191]");
     }
   }
 
@@ -225,7 +251,7 @@ class NodeCommandsTest {
               "[{\"slots\": [0, 8191], \"nodes\": [{\"id\": \""
                   + A
                   + "\", \"port\": 7000, \"ip\": \"127.0.0.1\", \"endpoint\": \"127.0.0.1\","
-                  + " \"role\": \"master\", \"replication-offset\": 10, \"health\": \"online\"}, ")
+                  + " \"role\": \"master\", \"replication-offset\": 20, \"health\": \"online\"}, ")
           .contains("{\"slots\": [8192, 16383], \"nodes\": [{\"id\": \"" + B)
           .contains("\"health\": \"fail\"");
     }
@@ -398,7 +424,8 @@ class NodeCommandsTest {
               "uptime_in_seconds:90",
               "# Raft",
               "shard0:role=leader,leader=aaaaaaaa,term=1",
-              "connected_slaves:2",
+              "connected_slaves:1",
+              "slave0:ip=127.0.0.1,port=7001,state=online,offset=7,lag=1",
               "errorstat_ERR:count=1")) {
         assertThat(info).contains(field);
       }
@@ -513,10 +540,7 @@ class NodeCommandsTest {
   @Test
   void roleTellsTheLeaderToItsReplicas() {
     try (RespClient client = node.connect()) {
-      client.expect(
-          "ROLE",
-          "[\"master\", 10, [[\"127.0.0.1\", \"7001\", \"10\"], [\"127.0.0.1\", \"7002\","
-              + " \"10\"]]]");
+      client.expect("ROLE", "[\"master\", 10, [[\"127.0.0.1\", \"7001\", \"7\"]]]");
     }
     use(new TestNode(1, 0, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {

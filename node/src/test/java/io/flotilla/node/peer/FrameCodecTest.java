@@ -7,6 +7,7 @@ import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.Confirmed;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.GroupTerm;
+import io.flotilla.node.proposal.ProgressReport;
 import io.flotilla.node.proposal.ReadIndexAnswer;
 import io.flotilla.node.proposal.ReadIndexRequest;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
@@ -14,6 +15,7 @@ import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -44,11 +46,18 @@ final class FrameCodecTest {
   private static final ReadIndexAnswer ANSWER =
       new ReadIndexAnswer(0x1111, 7, ReadIndexAnswer.REFUSED);
   private static final LeaderHint HINT = new LeaderHint(9, NODE);
+  private static final ProgressReport PROGRESS =
+      new ProgressReport(true, Map.of(GROUP, new ProgressReport.Progress(7, false, true, true)));
 
   private static final String GROUP_HEX = "0102030405060708090a0b0c0d0e0f10";
 
   static Stream<Arguments> golden() {
     return Stream.of(
+        golden(
+            FrameCodec.progress(PROGRESS),
+            "010001" + GROUP_HEX + "000000000000000706",
+            FrameCodec::progress,
+            PROGRESS),
         golden(
             FrameCodec.confirm(CONFIRM),
             "00000000000011110000000000002222"

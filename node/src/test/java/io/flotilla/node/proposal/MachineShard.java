@@ -35,6 +35,7 @@ public final class MachineShard implements LocalShard {
   private @Nullable Failure failure;
   private long index;
   private long term = 1;
+  private boolean starting;
   private int replicas = 1;
   private @Nullable LeaderHint leader = new LeaderHint(1, new NodeId("a".repeat(40)));
   private long nowMillis = 1_000_000;
@@ -239,6 +240,24 @@ public final class MachineShard implements LocalShard {
   public synchronized int replicasHolding(long upTo) {
     return replicas;
   }
+
+  @Override
+  public synchronized int replicasShowing(long upTo) {
+    return replicas;
+  }
+
+  /** Whether the replica is still behind after its start. */
+  public synchronized void starting(boolean value) {
+    starting = value;
+  }
+
+  @Override
+  public synchronized boolean hasCaughtUp() {
+    return !starting;
+  }
+
+  @Override
+  public void expectReplicaReads() {}
 
   /** What its machine has counted. */
   public synchronized long keyspaceHits() {

@@ -2,7 +2,9 @@ package io.flotilla.node.proposal;
 
 import io.flotilla.statemachine.metadata.NodeId;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +24,7 @@ final class ScriptedLog implements ShardLog {
   Voters voters;
   @Nullable LeaderHint hint;
   int stepDowns;
+  final List<NodeId> hurried = new ArrayList<>();
 
   ScriptedLog(GroupId group, NodeId self) {
     this.group = group;
@@ -108,5 +111,10 @@ final class ScriptedLog implements ShardLog {
   public void stepDown(String reason) {
     stepDowns++;
     fall();
+  }
+
+  @Override
+  public void hurryCommits(NodeId follower) {
+    hurried.add(follower);
   }
 }

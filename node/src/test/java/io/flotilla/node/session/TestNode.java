@@ -40,6 +40,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -79,6 +80,9 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   public volatile OtherNodes others = new NoOtherNodes();
 
   public volatile boolean shutDown;
+
+  /** The nodes that are not online. */
+  public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
 
   /** What the node's guards say. */
   public volatile Admission admission = Admission.OPEN;
@@ -284,7 +288,17 @@ public final class TestNode implements AutoCloseable, NodeFacts {
 
   @Override
   public Health health(NodeId node) {
-    return node.equals(C) ? Health.FAIL : Health.ONLINE;
+    return health.getOrDefault(node, Health.ONLINE);
+  }
+
+  @Override
+  public long offset(NodeId node) {
+    return node.equals(A) ? 10L * shards.size() : 0;
+  }
+
+  @Override
+  public List<Follower> followers() {
+    return List.of(new Follower(B, 3, 1200), new Follower(C, 9, 60_000));
   }
 
   @Override

@@ -1,0 +1,66 @@
+package io.flotilla.node.session;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Why: a replica answered "no such key" while it started, and "no keys" to whoever scanned it. An
+ * empty answer looks like an answer.
+ */
+final class ReplicaKeysTest {
+  /** Has a key in each of two shards, and leads neither any more. */
+  private static TestNode replica() {
+    TestNode node = TestNode.leading(2);
+    try (RespClient client = node.connect()) {
+      client.expect("SET a 1", "OK").expect("SET b 2", "OK");
+    }
+    node.shards.forEach(shard -> node.hints.offer(shard.group(), new LeaderHint(2, TestNode.B)));
+    return node;
+  }
+
+  @Test
+  void afterReadonlyAReplicaTellsOfItsKeys() {
+    try (TestNode node = replica();
+        RespClient client = node.connect()) {
+      client
+          .expect("DBSIZE", "0")
+          .expect("READONLY", "OK")
+          .expect("DBSIZE", "2")
+          .expect("KEYS *", "[\"b\", \"a\"]")
+          .expect("CLUSTER COUNTKEYSINSLOT 15495", "1")
+          .expect("CLUSTER GETKEYSINSLOT 15495 9", "[\"a\"]");
+      assertThat(client.call("RANDOMKEY")).isIn("\"a\"", "\"b\"");
+      String first = client.call("SCAN 0");
+      assertThat(first).endsWith("[\"b\"]]");
+      client.expect("SCAN " + first.split("\"", -1)[1], "[\"0\", [\"a\"]]");
+      assertThat(client.call("FLUSHALL")).startsWith("(error) READONLY");
+    }
+  }
+
+  /** Clients say READONLY to masters too, and add up what those tell. */
+  @Test
+  void aMasterTellsOnlyOfWhatItLeads() {
+    try (TestNode node = replica();
+        RespClient client = node.connect()) {
+      node.hints.offer(TestNode.group(0), new LeaderHint(3, TestNode.A));
+      client.expect("READONLY", "OK").expect("DBSIZE", "1").expect("SCAN 0", "[\"0\", [\"b\"]]");
+    }
+  }
+
+  @Test
+  void aReplicaThatStartsIsNotRead() {
+    try (TestNode node = replica();
+        RespClient client = node.connect()) {
+      node.shards.get(1).starting(true);
+      client
+          .expect("READONLY", "OK")
+          .expect("GET a", "(error) MOVED 15495 127.0.0.1:7001")
+          .expect("GET b", "\"2\"");
+      assertThat(client.call("SCAN 0")).startsWith("(error) LOADING");
+      node.shards.get(1).starting(false);
+      client.expect("GET a", "\"1\"");
+    }
+  }
+}
