@@ -14,11 +14,13 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.pubsub.Exchange;
 import io.flotilla.node.pubsub.MessageReceiver;
 import io.flotilla.node.pubsub.MessageSender;
 import io.flotilla.node.pubsub.OtherNodes;
 import io.flotilla.node.pubsub.PubSubCommands;
+import io.flotilla.node.pubsub.ShardMessages;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
@@ -28,6 +30,8 @@ import io.flotilla.node.session.Admission;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.SessionSettings;
+import io.flotilla.node.tracking.TrackingCommands;
+import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -61,6 +65,7 @@ final class ClientServer implements AutoCloseable {
   private final RespServer server;
   private final Exchange exchange;
   private final MessageSender messages;
+  private final TrackingTable tracked;
 
   private ClientServer(
       CommandTable table,
@@ -68,13 +73,15 @@ final class ClientServer implements AutoCloseable {
       Front front,
       RespServer server,
       Exchange exchange,
-      MessageSender messages) {
+      MessageSender messages,
+      TrackingTable tracked) {
     this.table = table;
     this.parameters = parameters;
     this.front = front;
     this.server = server;
     this.exchange = exchange;
     this.messages = messages;
+    this.tracked = tracked;
   }
 
   /**
@@ -97,13 +104,15 @@ final class ClientServer implements AutoCloseable {
     Intake intake = Intake.forHeap(Runtime.getRuntime().maxMemory());
     Exchange exchange = new Exchange(bytes(config, Keys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     MessageSender messages = new MessageSender();
+    TrackingTable tracked = new TrackingTable(bytes(config, Keys.CLIENT_TRACKING_MEBIBYTES));
+    parameters.follow("tracking-table-max-keys", tracked::mostKeys);
     Front front =
         new Front(
             NodeCommands.book(
                 table,
                 new RunningNodeFacts(node),
                 parameters,
-                features(config, exchange, messages)),
+                features(config, exchange, messages, tracked)),
             new Router(views, hints, new NodeId(node.self().getId())),
             hints,
             group -> {
@@ -135,15 +144,16 @@ final class ClientServer implements AutoCloseable {
                 front,
                 () -> !front.settings().password().isEmpty(),
                 () -> isProtected(config, node, views.get())));
-    return new ClientServer(table, parameters, front, server, exchange, messages);
+    return new ClientServer(table, parameters, front, server, exchange, messages, tracked);
   }
 
   /** The features that have packages of their own, each with what it needs of the node. */
   private static List<NodeFeature> features(
-      NodeConfig config, Exchange exchange, OtherNodes others) {
+      NodeConfig config, Exchange exchange, OtherNodes others, TrackingTable tracked) {
     return List.of(
         new BlockingCommands(bytes(config, Keys.CLIENT_WAITING_MEBIBYTES)),
-        new PubSubCommands(exchange, others));
+        new PubSubCommands(exchange, others),
+        new TrackingCommands(tracked));
   }
 
   private static long bytes(NodeConfig config, Key<Integer> mebibytes) {
@@ -159,6 +169,13 @@ final class ClientServer implements AutoCloseable {
   void exchangeMessages(PeerMesh peers, PeerMesh links, long incarnation) {
     MessageReceiver.serve(peers, exchange);
     messages.connect(loops().home(), links, incarnation);
+  }
+
+  /**
+   * Subscribers and clients' caches hear what happens in these shards, none of which is open yet.
+   */
+  void listenTo(LocalShards shards) {
+    shards.tell(new ShardMessages(exchange, messages), tracked);
   }
 
   /** Whether this node refuses clients of other machines while it has no password. */

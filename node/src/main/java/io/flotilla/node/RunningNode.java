@@ -361,6 +361,7 @@ final class RunningNode implements AutoCloseable {
                 Clocks.SYSTEM));
     frames.serve(shards);
     ProgressFrames.serve(met, shards.progress(), peer -> views.get().runsFirstLevel(peer));
+    door.listenTo(shards);
     met.onLongestEntry(shards::longestEntryOfPeers);
     hints.subscribe(new LeaderFrames(met, directory.nodeId(), hints::confirmed)::leaderChanged);
     PeerMesh messageLinks = parts.keep(met.beside("link for messages"));

@@ -86,8 +86,6 @@ final class ClientCommands {
 
   static final Reply BAD_NAME =
       Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
-  private static final Reply TRACKING_LATER =
-      Reply.error("ERR CLIENT TRACKING is not supported by this version of Flotilla");
 
   private static Row own(String reference, String since, String summary) {
     return Row.node(reference)
@@ -104,18 +102,11 @@ final class ClientCommands {
   static void bind(Bindings bindings) {
     bindings
         .inTurn(
-            "client|caching",
-            Words.prompt((session, argv) ->
-                Reply.error(
-                    "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode"
-                        + " enabled")))
-        .inTurn(
             "client|getname",
             Words.prompt((session, argv) ->
                 session.client().name().length == 0
                     ? Reply.NIL
                     : Reply.bulk(session.client().name())))
-        .inTurn("client|getredir", Words.prompt((session, argv) -> Reply.integer(-1)))
         .atOnce("client|id", Words.prompt((session, argv) -> Reply.integer(session.id())))
         .inTurn(
             "client|no-evict",
@@ -127,18 +118,6 @@ final class ClientCommands {
         .inTurn("client|reply", Words.prompt(ClientCommands::reply))
         .inTurn("client|setinfo", Words.prompt(ClientCommands::setInfo))
         .inTurn("client|setname", Words.prompt(ClientCommands::setName))
-        .inTurn("client|tracking", Words.prompt(ClientCommands::tracking))
-        .inTurn(
-            "client|trackinginfo",
-            Words.prompt((session, argv) ->
-                new Reply.Map(
-                    List.of(
-                        Reply.bulk("flags"),
-                        new Reply.Set(List.of(Reply.bulk("off"))),
-                        Reply.bulk("redirect"),
-                        Reply.integer(-1),
-                        Reply.bulk("prefixes"),
-                        Reply.EMPTY_ARRAY))))
         .inTurn(
             "client|unpause",
             Words.prompt((session, argv) -> {
@@ -232,13 +211,5 @@ final class ClientCommands {
     }
     session.front().clients().pause(now, now + millis, all);
     return Reply.OK;
-  }
-
-  private static Reply tracking(Session session, byte[][] argv) {
-    return switch (Words.upper(argv[2])) {
-      case "OFF" -> Reply.OK;
-      case "ON" -> TRACKING_LATER;
-      default -> Errors.SYNTAX;
-    };
   }
 }

@@ -179,7 +179,7 @@ final class InfoCommand {
     field(out, "client_recent_max_input_buffer", 0);
     field(out, "client_recent_max_output_buffer", 0);
     field(out, "blocked_clients", front.clients().blockedCount() + front.clients().pausedCount());
-    field(out, "tracking_clients", 0);
+    field(out, "tracking_clients", front.book().gauge("tracking_clients"));
     field(out, "clients_in_timeout_table", 0);
     field(out, "requests_in_flight_bytes", front.intake().heldBytes());
   }
@@ -260,7 +260,14 @@ final class InfoCommand {
     field(out, "evicted_keys", 0); // a write that would need it is refused
     field(out, "keyspace_hits", sumOfAll(NodeFacts.Replica::keyspaceHits));
     field(out, "keyspace_misses", sumOfAll(NodeFacts.Replica::keyspaceMisses));
-    for (String each : List.of("pubsub_channels", "pubsub_patterns", "pubsubshard_channels")) {
+    for (String each :
+        List.of(
+            "pubsub_channels",
+            "pubsub_patterns",
+            "pubsubshard_channels",
+            "tracking_total_keys",
+            "tracking_total_items",
+            "tracking_total_prefixes")) {
       field(out, each, front.book().gauge(each));
     }
     field(out, "migrate_cached_sockets", 0);

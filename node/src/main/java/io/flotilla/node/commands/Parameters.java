@@ -5,6 +5,7 @@ import io.flotilla.node.session.Front;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.SessionSettings.DebugCommand;
+import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -13,6 +14,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  * change is committed by the metadata group and reaches every shard as a log entry. <i>Local</i>
  * ones are this node's sessions'. <i>Fixed</i> ones tell what Flotilla always does, or what only
  * the node's file can change. <i>Kept</i> ones tune what Flotilla does not have; they are
- * remembered so that tools which set them go on, and change nothing.
+ * remembered so that tools which set them go on, and change nothing, unless a feature {@link
+ * #follow}s them.
  *
  * <p>Any thread.
  */
@@ -72,6 +75,7 @@ public final class Parameters {
 
   private final Map<String, Parameter> byName = new TreeMap<>();
   private final Map<String, String> kept = new ConcurrentHashMap<>();
+  private final Map<String, LongConsumer> followers = new ConcurrentHashMap<>();
 
   /**
    * The parameters of a node.
@@ -100,6 +104,7 @@ public final class Parameters {
     shared("stream-node-max-bytes", null, memory(0), "4096");
     shared("stream-node-max-entries", null, integer(0, Long.MAX_VALUE), "100");
     shared("hll-sparse-max-bytes", null, memory(0), "3000");
+    shared(KeyEventChoice.SETTING, null, Parameters::keyEvents, "");
     shared("maxmemory", null, memory(0), "0");
     shared("protected-mode", null, YES_NO, "no"); // new clusters have it set
     shared(
@@ -168,7 +173,7 @@ public final class Parameters {
     fixed("cluster-enabled", "yes");
     fixed("cluster-require-full-coverage", "no");
     fixed("proto-max-bulk-len", "" + maxBulkBytes);
-    fixed("notify-keyspace-events", "");
+
     fixed("replicaof", "");
     fixed("slaveof", "");
     fixed("daemonize", "no");
@@ -252,6 +257,15 @@ public final class Parameters {
     };
   }
 
+  /** Tells a feature the value of a kept number: now, and whenever it is set. */
+  public void follow(String name, LongConsumer follower) {
+    if (!(parameter(name).sort() instanceof Sort.Kept sort)) {
+      throw new IllegalArgumentException(name + " is not kept here");
+    }
+    followers.put(name, follower);
+    follower.accept(number(kept.getOrDefault(name, sort.initial())));
+  }
+
   /** Whether there is such a parameter. */
   boolean exists(String name) {
     return byName.containsKey(name);
@@ -290,7 +304,13 @@ public final class Parameters {
   void apply(Front front, String name, String value) {
     switch (parameter(name).sort()) {
       case Sort.Local local -> front.settings(settings -> local.write().apply(settings, value));
-      case Sort.Kept remembered -> kept.put(name, value);
+      case Sort.Kept remembered -> {
+        kept.put(name, value);
+        LongConsumer follower = followers.get(name);
+        if (follower != null) {
+          follower.accept(number(value));
+        }
+      }
       case Sort.Fixed fixed -> {}
       case Sort.Refused refused -> {}
       case Sort.Shared shared -> throw new IllegalArgumentException(name + " is the cluster's");
@@ -415,6 +435,14 @@ public final class Parameters {
       throw new BadValue(otherwise);
     }
     return number * unit;
+  }
+
+  private static String keyEvents(String value) throws BadValue {
+    KeyEventChoice choice = KeyEventChoice.maybeOf(value);
+    if (choice == null) {
+      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+    }
+    return choice.shown();
   }
 
   /** Pairs of seconds and changes; nothing for never. */

@@ -210,6 +210,17 @@ public final class Keys {
                   + " refused.",
               "Some 400 000 subscriptions with short names."));
 
+  public static final Key<Integer> CLIENT_TRACKING_MEBIBYTES =
+      key(
+          Key.integer(
+              "client.tracking-mebibytes",
+              64,
+              1,
+              4_096,
+              "What the keys and prefixes may take that this node tracks for its clients' caches; beyond it the oldest keys are invalidated,"
+                  + " and prefixes refused.",
+              "Some 200 000 short keys."));
+
   // Writes
 
   public static final Key<Integer> WRITE_DEADLINE_MILLIS =

@@ -43,6 +43,8 @@ public final class LocalShards implements AutoCloseable {
   final ProposalSettings settings;
   final Clocks clocks;
   final ProposalCounters counters = new ProposalCounters();
+  volatile Subscribers subscribers = NoListeners.INSTANCE;
+  volatile ClientCaches caches = NoListeners.INSTANCE;
 
   private final ReadRounds rounds;
   private final ReplicaProgress progress;
@@ -98,6 +100,12 @@ public final class LocalShards implements AutoCloseable {
     queues.put(group, shard.queue());
     logs.put(group, log);
     return shard;
+  }
+
+  /** Who hears what happens in the shards that are opened from now on. */
+  public void tell(Subscribers newSubscribers, ClientCaches newCaches) {
+    subscribers = newSubscribers;
+    caches = newCaches;
   }
 
   /** A group that is no shard takes part in rounds: this node answers for its term, and may ask. */

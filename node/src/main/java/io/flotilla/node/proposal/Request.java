@@ -135,6 +135,22 @@ public abstract class Request {
   /** There is no reply of the machine. */
   protected abstract void failed(Failure failure);
 
+  /** The number of its client. On the shard's loop. */
+  protected long clientId() {
+    return ClientCaches.NOBODY;
+  }
+
+  /** Whether its client keeps what it reads, until it is told of a change. On the shard's loop. */
+  protected boolean isCached() {
+    return false;
+  }
+
+  /**
+   * Its reply is made: what its client is told from now on must come behind that. On the shard's
+   * loop.
+   */
+  protected void begun() {}
+
   /** Whether it stands in the log: a read that rides in a batch does not. */
   final boolean isLogged() {
     return logged != null;

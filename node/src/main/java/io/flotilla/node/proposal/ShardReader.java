@@ -96,6 +96,7 @@ final class ShardReader {
 
   private void answer(ReadBatch batch, long nowMillis) {
     ItemListener laps = Stopwatch.of(nanoTime, batch.shares);
+    shard.news.begin(true);
     for (BatchSlice share : batch.shares) {
       @Nullable Reply[] replies = new Reply[share.count];
       BatchSlice lateShare = null;
@@ -107,6 +108,7 @@ final class ShardReader {
         ShardStrand strand = request.strand;
         if (strand == null || strand.waitingForTime == 0) {
           replies[i] = machine.read(request.command(), request.argv(), nowMillis, dice.nextLong());
+          shard.hasRead(request, replies[i]);
         }
         laps.answered();
         if (replies[i] == null) {

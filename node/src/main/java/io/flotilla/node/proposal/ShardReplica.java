@@ -39,6 +39,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
 
   final ConnectionLoop home;
   final LeaderClock clock;
+  final ShardNews news;
 
   private final LocalShards node;
   private final ShardLog log;
@@ -58,6 +59,8 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
 
   // Touched on the loop only.
   private boolean leading;
+  private long ledTerm = -1; // the last in which this process led: its entries are all from here
+
   private volatile boolean checking; // read anywhere
   private long lastCheck;
   private long sweptNanos;
@@ -101,7 +104,8 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
         new ShardProposer(this, log, settings, node::entryBytesMax, node.clocks, counters);
     this.waiting = new WaitingRequests(proposer::propose);
     machine.effects().tell(waiting::happened);
-    machine.effects().tellOfKeys(false); // nobody here listens to them
+    this.news = new ShardNews(log.group(), machine, node.subscribers, node.caches, waiting::find);
+    machine.observer(news);
     this.reader = new ShardReader(this, loop, machine, node.clocks.nanoTime(), counters);
     this.queue = new ReadRounds.Queue(log, reader, settings);
     this.replicaReads =
@@ -405,6 +409,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
 
   @Override
   public void apply(long term, long index, ByteBuffer bytes, @Nullable Proposal own) {
+    news.begin(own != null || term == ledTerm);
     switch (own) {
       case WriteBatch batch -> apply(term, index, batch);
       case ControlProposal control -> {
@@ -421,12 +426,14 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
         }
       }
     }
+    news.end();
     machine.effects().release();
     reader.applied();
   }
 
   private void apply(long term, long index, WriteBatch batch) {
     ItemListener laps = Stopwatch.of(node.clocks.nanoTime(), batch.shares);
+    news.begin(batch::request);
     Reply[] replies = machine.apply(term, index, batch.batch(), laps);
     batch.index = index;
     boolean heard = proposer.applied(batch, replies);
@@ -480,6 +487,11 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
       clock.elected(machine.machineTimeMillis());
     }
     boolean lost = leading && !selfIsLeader;
+    if (lost || leader == null) {
+      news.lostTrack(lost);
+    } else if (selfIsLeader) {
+      ledTerm = leader.term();
+    }
     leading = selfIsLeader;
     if (lost) {
       proposer.leadershipLost();
@@ -492,6 +504,14 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
    */
   long readersNowMillis() {
     return clock.nowMillis();
+  }
+
+  /** A read has run. One that has outlived its leadership must not stay in a cache. On the loop. */
+  void hasRead(Request read, @Nullable Reply reply) {
+    news.answered(read, reply);
+    if (!leading && read.kind == Request.Kind.READ && read.isCached()) {
+      news.lostTrack(false);
+    }
   }
 
   @Override
@@ -508,6 +528,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
     checking = false;
     waiting.restored(machine);
+    news.lostTrack(false);
     reader.applied();
   }
 
@@ -570,6 +591,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private void closeOnLoop() {
     reader.close();
     waiting.close();
+    news.lostTrack(leading);
   }
 
   @Override

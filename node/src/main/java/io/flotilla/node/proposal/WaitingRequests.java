@@ -81,6 +81,10 @@ final class WaitingRequests {
     }
   }
 
+  @Nullable Request find(Waiter.Name name) {
+    return waiting.get(name);
+  }
+
   private @Nullable Request remove(Waiter.Name name) {
     Request request = waiting.remove(name);
     if (request != null) {
@@ -154,7 +158,6 @@ final class WaitingRequests {
       case Effect.Served served -> answer(served.waiter(), served.reply());
       case Effect.Withdrawn withdrawn -> answer(withdrawn.waiter(), withdrawn.reply());
       case Effect.Dropped dropped -> fail(dropped.waiter(), new Failure.NotLeader(null));
-      case Effect.KeyEvent event -> {}
     }
   }
 

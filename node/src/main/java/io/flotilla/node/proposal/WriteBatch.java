@@ -85,6 +85,18 @@ final class WriteBatch implements Proposal {
     entryBytes += request.entryBytes;
   }
 
+  /** The request of the item at this place. */
+  Request request(int place) {
+    int left = place;
+    for (BatchSlice share : shares) {
+      if (left < share.count) {
+        return share.requests[left];
+      }
+      left -= share.count;
+    }
+    throw new IndexOutOfBoundsException(this + " has no item " + place);
+  }
+
   /** Gives it its name, and closes it: from here on no request joins. */
   void name(BatchId name) {
     id = name;

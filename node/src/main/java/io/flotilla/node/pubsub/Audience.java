@@ -16,6 +16,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The subscribers whose connections live on one event loop.
@@ -33,6 +34,11 @@ final class Audience {
   /** So many bytes cost about as much as one more subscriber. */
   private static final int UNIT_BYTES = 1024;
 
+  /**
+   * What may wait here: well above where publishing clients are held back, so only shards reach it.
+   */
+  private static final long MOST_QUEUED_BYTES = 64L << 20;
+
   private record Subject(Topic topic, String name) {}
 
   private final ConnectionLoop loop;
@@ -40,6 +46,7 @@ final class Audience {
   private final Map<Subject, Set<Subscriber>> subscribers = new HashMap<>();
   private final Queue<Message> queue = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean posted = new AtomicBoolean();
+  private final AtomicLong queuedBytes = new AtomicLong();
   private List<Subscriber> unflushed = new ArrayList<>();
   private boolean following;
 
@@ -67,6 +74,7 @@ final class Audience {
   /** Passes a message on, soon, behind those before it. Any thread. */
   void offer(Message message) {
     backlog.add(message.bytes());
+    queuedBytes.addAndGet(message.bytes());
     queue.add(message);
     post();
   }
@@ -87,7 +95,12 @@ final class Audience {
         break;
       }
       bytes += message.bytes();
-      units += 1 + (long) passOn(message) * (1 + message.text().length / UNIT_BYTES);
+      if (queuedBytes.addAndGet(-message.bytes()) > MOST_QUEUED_BYTES) {
+        drop(message);
+        units++;
+      } else {
+        units += 1 + (long) passOn(message) * (1 + message.text().length / UNIT_BYTES);
+      }
     }
     List<Subscriber> told = unflushed;
     unflushed = new ArrayList<>();
@@ -106,6 +119,19 @@ final class Audience {
     return told;
   }
 
+  /** Who does not hear a message that was for him is closed. */
+  private void drop(Message message) {
+    close(new Subject(message.topic(), message.channel()));
+    message.patterns().forEach(pattern -> close(new Subject(Topic.PATTERN, pattern)));
+  }
+
+  private void close(Subject subject) {
+    Set<Subscriber> all = subscribers.remove(subject);
+    if (all != null) {
+      all.forEach(each -> each.session().connection().abort());
+    }
+  }
+
   private int tell(Subject subject, Reply message) {
     Set<Subscriber> all = subscribers.getOrDefault(subject, Set.of());
     for (Subscriber each : all) {
@@ -118,11 +144,9 @@ final class Audience {
 
   /** Closes all who may have missed a message of another node. */
   void closeListeners() {
-    subscribers.forEach((subject, all) -> {
-      if (subject.topic() != Topic.SHARD_CHANNEL) {
-        all.forEach(each -> each.session().connection().abort());
-      }
-    });
+    List.copyOf(subscribers.keySet()).stream()
+        .filter(subject -> subject.topic() != Topic.SHARD_CHANNEL)
+        .forEach(this::close);
   }
 
   // ------------------------------------------------------------------ shard channels

@@ -30,7 +30,9 @@ public final class ClientRequest implements Later {
   private boolean notRun;
 
   /** Whether a part of its reply was made, and may grow old while the rest is awaited. */
-  private boolean partlyAnswered;
+  private volatile boolean partlyAnswered;
+
+  private boolean cached;
 
   private int slot = KeySlot.NO_KEYS;
   private Route.@Nullable Local route;
@@ -95,6 +97,15 @@ public final class ClientRequest implements Later {
     route = itsRoute;
   }
 
+  /** Says, before it runs, whether the client keeps what it reads (CLIENT TRACKING). */
+  public void cached(boolean value) {
+    cached = value;
+  }
+
+  boolean isCached() {
+    return cached;
+  }
+
   long cost() {
     return cost;
   }
@@ -126,7 +137,9 @@ public final class ClientRequest implements Later {
     answer(SILENCE);
   }
 
-  /** A part of its reply is there: nothing that is newer may reach the client before it. */
+  /**
+   * A part of its reply is there: nothing that is newer may reach the client before it. Any thread.
+   */
   void partlyAnswered() {
     partlyAnswered = true;
   }

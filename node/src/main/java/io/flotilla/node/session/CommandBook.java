@@ -106,7 +106,11 @@ public final class CommandBook {
       this.noAuth = command.has(Flag.NO_AUTH);
       this.noMulti = command.has(Flag.NO_MULTI);
       this.denyOom = command.has(Flag.DENYOOM) || command.runsScriptThatWrites();
-      this.changes = command.has(Flag.WRITE) || command.has(Flag.MAY_REPLICATE) || command.writes();
+      this.changes =
+          command.has(Flag.WRITE)
+              || command.has(Flag.MAY_REPLICATE)
+              || command.writes()
+              || PUBLISHING.contains(command.fullName());
       this.ofReplies = command.fullName().equals("client|reply");
       this.exec = command.fullName().equals("exec");
       this.watch = command.fullName().equals("watch");
@@ -242,6 +246,9 @@ public final class CommandBook {
   /** What runs at once even behind MULTI, by {@code processCommand}. */
   private static final Set<String> NEVER_QUEUED =
       Set.of("exec", "discard", "multi", "watch", "quit", "reset");
+
+  /** What counts as a change, as for CLIENT PAUSE WRITE, though COMMAND shows no such flag. */
+  private static final Set<String> PUBLISHING = Set.of("publish", "spublish");
 
   /** What names a slot instead of a key. */
   private static final Set<String> BY_SLOT =

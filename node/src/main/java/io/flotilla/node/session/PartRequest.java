@@ -67,4 +67,9 @@ final class PartRequest extends ShardRequest {
   boolean isFilled() {
     return filled;
   }
+
+  @Override
+  ClientRequest whole() {
+    return whole;
+  }
 }

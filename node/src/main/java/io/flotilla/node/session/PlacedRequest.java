@@ -42,4 +42,9 @@ final class PlacedRequest extends ShardRequest {
   boolean isFilled() {
     return request.reply() != null;
   }
+
+  @Override
+  ClientRequest whole() {
+    return request;
+  }
 }

@@ -50,6 +50,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** When the requests of this pass over the socket arrived; 0 until it is asked for. */
   private long passNanos;
 
+  private long requests;
   private long reportedIn;
   private long reportedOut;
 
@@ -79,6 +80,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
       passNanos = front.nanoTime();
       client.active(passNanos);
     }
+    requests++;
     path.arrive(argv, cost, takeMuted(), passNanos);
     if (!line.isEmpty()) {
       drain();
@@ -87,6 +89,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Override
   public void dropped(Drop why) {
+    requests++;
     transactions.spoil();
     answerUnread(
         takeMuted(),
@@ -352,6 +355,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** Whether the command that begins now is part of a transaction, where nothing blocks. */
   public boolean isInTransaction() {
     return transactions.isAssembling();
+  }
+
+  /** How many requests have arrived, the refused ones too. */
+  public long requests() {
+    return requests;
   }
 
   /** Whether the connection is gone. */

@@ -45,6 +45,24 @@ abstract class ShardRequest extends Request {
   /** Whether the reply is there. */
   abstract boolean isFilled();
 
+  /** What the client has asked: this, or more. */
+  abstract ClientRequest whole();
+
+  @Override
+  protected final long clientId() {
+    return session.id();
+  }
+
+  @Override
+  protected final boolean isCached() {
+    return whole().isCached();
+  }
+
+  @Override
+  protected final void begun() {
+    whole().partlyAnswered();
+  }
+
   @Override
   protected final void answered(Reply reply) {
     if (reply instanceof Reply.Elsewhere elsewhere) {

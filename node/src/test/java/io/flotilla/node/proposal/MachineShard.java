@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 public final class MachineShard implements LocalShard {
   private final GroupId group;
   private final ShardMachine machine;
+  private final ShardNews news;
   private final List<Runnable> held = new ArrayList<>();
   private final Map<Waiter.Name, Consumer<Reply>> waiting = new HashMap<>();
   private final IdentityHashMap<Request, Waiter.Name> names = new IdentityHashMap<>();
@@ -41,14 +43,34 @@ public final class MachineShard implements LocalShard {
   private long nowMillis = 1_000_000;
 
   /** An empty shard that owns these slots. */
-  public MachineShard(GroupId group, CommandTable table, int firstSlot, int lastSlot) {
+  public MachineShard(
+      GroupId group,
+      CommandTable table,
+      int firstSlot,
+      int lastSlot,
+      Subscribers subscribers,
+      ClientCaches caches) {
     this.group = group;
     this.machine = new ShardMachine(table, 1, check -> {});
     machine.effects().tell(this::happened);
+    this.news = new ShardNews(group, machine, subscribers, caches, this::requestOf);
+    machine.observer(news);
     machine.apply(1, 0, new Entry.Raise(nowMillis, FeatureLevel.NEWEST));
     machine.apply(1, ++index, new Entry.Genesis(nowMillis, new SipHash(1, 2)));
     machine.apply(
         1, ++index, new Entry.Own(nowMillis, List.of(new Entry.SlotRange(firstSlot, lastSlot, 1))));
+  }
+
+  private @Nullable Request requestOf(Waiter.Name name) {
+    return names.keySet().stream()
+        .filter(each -> name.equals(names.get(each)))
+        .findAny()
+        .orElse(null);
+  }
+
+  /** The cluster's settings reach the shard. */
+  public synchronized void settle(long version, Map<String, String> settings) {
+    machine.apply(1, ++index, new Entry.Settle(nowMillis, version, new TreeMap<>(settings)));
   }
 
   /** From now on requests wait for {@link #release}. */
@@ -179,7 +201,6 @@ public final class MachineShard implements LocalShard {
       case Effect.Served served -> end(served.waiter(), served.reply());
       case Effect.Withdrawn withdrawn -> end(withdrawn.waiter(), withdrawn.reply());
       case Effect.Dropped dropped -> throw new AssertionError("there is one term only");
-      case Effect.KeyEvent event -> {}
     }
   }
 
@@ -208,8 +229,10 @@ public final class MachineShard implements LocalShard {
   private Reply answer(Request request) {
     nowMillis++;
     Item item = request.item();
+    news.begin(place -> request);
     if (item instanceof Item.LocalRead read) {
       Reply reply = machine.read(read.command(), read.argv(), nowMillis, index);
+      news.answered(request, reply);
       return reply == null ? Reply.error("ERR a deadline lies ahead") : reply;
     }
     BatchId id = new BatchId(new NodeId("a".repeat(40)), 1, index);

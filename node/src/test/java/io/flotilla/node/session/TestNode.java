@@ -19,10 +19,13 @@ import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.pubsub.Exchange;
 import io.flotilla.node.pubsub.OtherNodes;
 import io.flotilla.node.pubsub.PubSubCommands;
+import io.flotilla.node.pubsub.ShardMessages;
 import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
+import io.flotilla.node.tracking.TrackingCommands;
+import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -79,6 +82,9 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** Takes what is published here to other nodes; there are none until a test says so. */
   public volatile OtherNodes others = new NoOtherNodes();
 
+  /** Who keeps which keys; a few thousand of them. */
+  private final TrackingTable tracked = new TrackingTable(1 << 20);
+
   public volatile boolean shutDown;
 
   /** The nodes that are not online. */
@@ -108,7 +114,9 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** The features that every node has, with fakes of what they need of it. */
   private List<NodeFeature> features() {
     return List.of(
-        new BlockingCommands(MAX_WAITING_BYTES), new PubSubCommands(exchange, new ToOthers()));
+        new BlockingCommands(MAX_WAITING_BYTES),
+        new PubSubCommands(exchange, new ToOthers()),
+        new TrackingCommands(tracked));
   }
 
   private static final class NoOtherNodes implements OtherNodes {
@@ -147,7 +155,14 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     table = NodeCommands.table(families);
     for (int i = 0; i < count; i++) {
       SlotRange range = range(i, count);
-      MachineShard shard = new MachineShard(group(i), table, range.first(), range.last());
+      MachineShard shard =
+          new MachineShard(
+              group(i),
+              table,
+              range.first(),
+              range.last(),
+              new ShardMessages(exchange, new ToOthers()),
+              tracked);
       shards.add(shard);
       local.put(shard.group(), shard);
       hints.offer(shard.group(), new LeaderHint(1, i < led ? A : B));
@@ -156,6 +171,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     router = new Router(views, hints, A);
     Parameters parameters =
         new Parameters("127.0.0.1", 7000, "/data", RequestLimits.DEFAULT_MAX_BULK_BYTES);
+    parameters.follow("tracking-table-max-keys", tracked::mostKeys);
     Intake intake = new Intake(1 << 24, 1 << 28);
     front =
         new Front(
@@ -355,6 +371,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   public void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done) {
     if (settingsProblem == null) {
       settings.putAll(changes);
+      shards.forEach(shard -> shard.settle(version, settings));
       publish(shards.size());
     }
     done.accept(settingsProblem);

@@ -44,6 +44,7 @@ final class Execution {
   private WriteContext context;
   private long scriptsBegun;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
+  private MachineObserver observer = MachineObserver.NONE;
 
   /** Runs the commands of this table on this state. */
   Execution(CommandTable table, ShardState state) {
@@ -69,6 +70,15 @@ final class Execution {
   /** Who hears of write calls from now on. */
   void writeCalls(WriteCalls listener) {
     writeCalls = listener;
+  }
+
+  /** Who looks on from now on. */
+  void observer(MachineObserver newObserver) {
+    observer = newObserver;
+  }
+
+  MachineObserver observer() {
+    return observer;
   }
 
   /** The command that these arguments name, if the shard knows it at its feature level. */
@@ -138,7 +148,7 @@ final class Execution {
     try {
       return switch (command.body()) {
         case Body.Write write -> call(write, argv);
-        case Body.Read read -> read.function().answer(context, new Arguments(argv));
+        case Body.Read read -> answer(command, read, context, argv);
         case Body.Fixed fixed -> fixed.reply();
         case Body.Node node ->
             new Reply.Error("ERR '" + command.fullName() + "' is not a command for a shard");
@@ -182,19 +192,31 @@ final class Execution {
       return new Reply.Elsewhere(elsewhere);
     }
     return switch (command.body()) {
-      case Body.Read read -> answer(read, outer, argv);
+      case Body.Read read -> answer(command, read, outer, argv);
       case Body.Fixed fixed -> fixed.reply();
       default -> new Reply.Error("ERR '" + command.fullName() + "' is not a read");
     };
   }
 
-  private static Reply answer(Body.Read read, ReadContext reading, byte[][] argv) {
+  /** A script's PUBLISH or SPUBLISH. How many hear it differs between replicas, so it says 0. */
+  Reply publish(byte[] channel, byte[] text, boolean inShard) {
+    if (inShard && !state.ownership.owns(keyspace.slotOf(channel))) {
+      return new Reply.Elsewhere(keyspace.slotOf(channel));
+    }
+    observer.published(channel, text, inShard);
+    return Reply.ZERO;
+  }
+
+  private Reply answer(Command command, Body.Read read, ReadContext reading, byte[][] argv) {
+    observer.readBegins(command, argv);
     try {
       return read.function().answer(reading, new Arguments(argv));
     } catch (CommandException refused) {
       return refused.reply();
     } catch (WrongTypeException wrongType) {
       return new Reply.Error(String.valueOf(wrongType.getMessage()));
+    } finally {
+      observer.readEnded();
     }
   }
 
@@ -242,7 +264,7 @@ final class Execution {
     dice.reseed(diceSeed);
     ReadContext reading =
         new ReadContext(keyspace, state.settings.limits(), dice, state.featureLevel, scripts);
-    Reply reply = answer(read, reading, argv);
+    Reply reply = answer(command, read, reading, argv);
     if (keyspace.metDeadlineAhead()) {
       keyspace.giveUpRead();
       return null;

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.Map;
 
@@ -10,6 +11,7 @@ final class ReplicatedSettings implements HeadPart {
   private long version;
   private Map<String, String> values = Map.of();
   private EncodingLimits limits = EncodingLimits.DEFAULT;
+  private KeyEventChoice keyEvents = KeyEventChoice.NONE;
 
   long version() {
     return version;
@@ -20,14 +22,17 @@ final class ReplicatedSettings implements HeadPart {
     return limits;
   }
 
+  KeyEventChoice keyEvents() {
+    return keyEvents;
+  }
+
   /** Takes these settings if they are newer; whether they are. */
   boolean settle(long newVersion, Map<String, String> newValues) {
     if (newVersion <= version) {
       return false;
     }
     version = newVersion;
-    values = newValues;
-    limits = EncodingLimits.of(newValues);
+    take(newValues);
     return true;
   }
 
@@ -39,7 +44,13 @@ final class ReplicatedSettings implements HeadPart {
   @Override
   public void restore(ShardHead head) {
     version = head.getSettingsVersion();
-    values = EntryCodec.settings(head.getSettingsList());
-    limits = EncodingLimits.of(values);
+    take(EntryCodec.settings(head.getSettingsList()));
+  }
+
+  private void take(Map<String, String> newValues) {
+    values = newValues;
+    limits = EncodingLimits.of(newValues);
+    KeyEventChoice chosen = KeyEventChoice.maybeOf(values.getOrDefault(KeyEventChoice.SETTING, ""));
+    keyEvents = chosen == null ? KeyEventChoice.NONE : chosen;
   }
 }

@@ -46,7 +46,10 @@ final class ScriptCalls implements Host {
     budget.steps(CALL_STEPS);
     Command command = execution.find(argv);
     if (command == null || command.body() instanceof Body.Node) {
-      Reply answer = NodeAnswers.answer(context, argv);
+      Reply answer =
+          ScriptMessages.isOne(argv)
+              ? ScriptMessages.publish(execution, budget, mayWrite, argv)
+              : NodeAnswers.answer(context, argv);
       if (answer != null) {
         return answer;
       }

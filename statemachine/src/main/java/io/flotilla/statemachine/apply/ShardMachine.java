@@ -7,6 +7,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Dice;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.Item;
@@ -151,7 +152,7 @@ public final class ShardMachine {
   private void renew() {
     keyspace = state.databases().at(Databases.FIRST);
     keyspace.beginWrite(state.machineTimeMillis, state.index);
-    keyspace.events(effects::keyEvent);
+    keyspace.events(execution.observer());
     execution.renew(state);
     waiting.renew(state);
   }
@@ -192,6 +193,7 @@ public final class ShardMachine {
           keyspace.beginWrite(state.machineTimeMillis, state.index);
         }
       }
+      execution.observer().itemEnded(i, replies[i]);
       if (state.waiting.waiters.hasReady()) {
         waiting.serve();
       }
@@ -234,6 +236,17 @@ public final class ShardMachine {
   /** What applied entries bring besides replies. */
   public Effects effects() {
     return effects;
+  }
+
+  /** Who looks on from now on. */
+  public void observer(MachineObserver observer) {
+    execution.observer(observer);
+    keyspace.events(observer);
+  }
+
+  /** Which key events the cluster wants published, as of the last entry. */
+  public KeyEventChoice keyEvents() {
+    return state.settings.keyEvents();
   }
 
   /** Who hears of write calls from now on. */

@@ -21,7 +21,9 @@ public enum EventClass {
   /** A key that was removed to make room. */
   EVICTED('e'),
   /** A key that did not exist before. */
-  NEW('n');
+  NEW('n'),
+  /** A key that a read did not find. */
+  MISSED('m');
 
   private final char letter;
 

@@ -8,4 +8,10 @@ public interface KeyEvents {
 
   /** Something happened to a key. */
   void happened(EventClass eventClass, String event, byte[] key);
+
+  /** A key was looked up that is not there. */
+  default void missed(byte[] key) {}
+
+  /** Whole slots were emptied, without an event for each key. */
+  default void cleared() {}
 }

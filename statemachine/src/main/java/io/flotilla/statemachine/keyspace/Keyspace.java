@@ -470,6 +470,7 @@ public final class Keyspace {
         clearSlot(slot);
       }
     }
+    events.cleared();
   }
 
   private void clearSlot(int slot) {
@@ -617,6 +618,9 @@ public final class Keyspace {
       "ReferenceEquality") // the same argument, not the same key: MGET a a looks twice
   private @Nullable Entry lookUp(byte[] key) {
     Entry entry = live(key);
+    if (entry == null) {
+      events.missed(key);
+    }
     if (!writing && key != counted) {
       counted = key;
       if (entry == null) {

@@ -52,7 +52,7 @@ final class ScriptsTest {
             heard.add(Notation.inline(served.reply()));
           }
         });
-    fresh.effects().tellOfKeys(false);
+
     fresh.writeCalls((time, seed, argv) -> writeCalls.add(Ascii.text(argv[0])));
     return fresh;
   }

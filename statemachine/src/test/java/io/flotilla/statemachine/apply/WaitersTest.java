@@ -51,9 +51,8 @@ final class WaitersTest {
                   case Effect.Withdrawn withdrawn ->
                       name(withdrawn.waiter()) + " over " + Notation.inline(withdrawn.reply());
                   case Effect.Dropped dropped -> name(dropped.waiter()) + " dropped";
-                  case Effect.KeyEvent event -> throw new AssertionError("not asked for: " + event);
                 }));
-    fresh.effects().tellOfKeys(false);
+
     return fresh;
   }
 

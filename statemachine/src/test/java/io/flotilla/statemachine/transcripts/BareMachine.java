@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.transcripts;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -70,20 +69,11 @@ public final class BareMachine implements Subject {
 
   private ShardMachine empty() {
     ShardMachine fresh = new ShardMachine(table, GROUP_SEED, check -> {});
-    fresh
-        .effects()
-        .tell(effect -> {
-          switch (effect) {
-            case Effect.KeyEvent happened -> {
-              if (listening && happened.eventClass() != EventClass.NEW) {
-                events.add(Transcript.event(happened.event(), happened.key()));
-              }
-            }
-            case Effect.Served served -> {}
-            case Effect.Withdrawn withdrawn -> {}
-            case Effect.Dropped dropped -> {}
-          }
-        });
+    fresh.observer((eventClass, event, key) -> {
+      if (listening && eventClass != EventClass.NEW) {
+        events.add(Transcript.event(event, key));
+      }
+    });
     return fresh;
   }
 
@@ -174,7 +164,7 @@ public final class BareMachine implements Subject {
     index++;
     Entry entry = new Entry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(item));
     Reply reply = machine.apply(1, index, entry)[0];
-    machine.effects().release();
+
     return reply;
   }
 
@@ -187,7 +177,7 @@ public final class BareMachine implements Subject {
     Reply reply = readOnce(command, argv);
     if (reply == null) { // it met a deadline ahead of machine time: time goes first
       machine.apply(1, ++index, new Entry.Advance(nowMillis));
-      machine.effects().release();
+
       reply = readOnce(command, argv);
     }
     if (reply == null) {

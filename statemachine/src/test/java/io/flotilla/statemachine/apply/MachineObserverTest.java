@@ -3,7 +3,6 @@ package io.flotilla.statemachine.apply;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
@@ -19,14 +18,17 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Nobody may hear of a change before its author has been answered. */
-final class EffectsTest {
+/**
+ * Subscribers and caches depend on an observer that misses nothing, whatever becomes of the
+ * machine.
+ */
+final class MachineObserverTest {
   private final ShardMachine machine =
       new ShardMachine(new CommandTable(Families.ALL), 1, check -> {});
   private final List<String> heard = new ArrayList<>();
   private long index;
 
-  EffectsTest() {
+  MachineObserverTest() {
     apply(new Entry.Genesis(1, new SipHash(1, 2)));
     apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
   }
@@ -44,32 +46,21 @@ final class EffectsTest {
   }
 
   private void listen() {
-    machine
-        .effects()
-        .tell(effect -> {
-          switch (effect) {
-            case Effect.KeyEvent happened -> heard.add(happened.event());
-            default -> throw new AssertionError("nobody waits here: " + effect);
-          }
-        });
+    machine.observer((eventClass, event, key) -> heard.add(event));
   }
 
   @Test
-  void effectsWaitUntilTheRepliesHaveGone() {
+  void eventsAreToldInTheirOrder() {
     listen();
     write("SET a 1", "APPEND a 2");
-    assertThat(heard).isEmpty();
-    machine.effects().release();
     assertThat(heard).containsExactly("new", "set", "append");
-    machine.effects().release();
-    assertThat(heard).hasSize(3);
   }
 
   @Test
   void whatHappenedBeforeAnybodyListenedIsNotKept() {
     write("SET a 1");
     listen();
-    machine.effects().release();
+
     assertThat(heard).isEmpty();
   }
 
@@ -83,7 +74,7 @@ final class EffectsTest {
     }
     machine.restore(new ByteArrayInputStream(snapshot.toByteArray()));
     write("DEL a", "SET a 1");
-    machine.effects().release();
+
     assertThat(heard).containsExactly("new", "set");
   }
 

@@ -1,0 +1,162 @@
+package io.flotilla.node.tracking;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.MachineShard;
+import io.flotilla.node.session.RespClient;
+import io.flotilla.node.session.TestNode;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * A cache that is not told of a change, or told before the reply that it concerns, is stale for
+ * ever.
+ */
+final class TrackingCommandsTest {
+  private static final String ALL = "push[\"invalidate\", nil]";
+
+  private final TestNode node = TestNode.leading(1);
+  private final RespClient cache = node.connect();
+  private final RespClient writer = node.connect();
+
+  @AfterEach
+  void close() {
+    cache.close();
+    writer.close();
+    node.close();
+  }
+
+  private void track(String options) {
+    cache.call("HELLO 3");
+    cache.expect(("CLIENT TRACKING ON " + options).strip(), "OK");
+  }
+
+  private static String invalid(String key) {
+    return "push[\"invalidate\", [\"" + key + "\"]]";
+  }
+
+  private void write(String... keys) {
+    for (String key : keys) {
+      writer.expect("SET " + key + " 1", "OK");
+    }
+  }
+
+  @Test
+  void aKeyIsToldOnceForEachRead() {
+    track("");
+    cache.expect("GET a", "nil").expect("GET z", "nil");
+    write("b", "a", "a", "z");
+    cache.expectNext(invalid("a")).expectNext(invalid("z"));
+  }
+
+  @Test
+  void anInvalidationDoesNotOvertakeAnOlderReply() {
+    track("");
+    MachineShard shard = node.shards.getFirst();
+    shard.hold();
+    cache.pipeline("GET a");
+    await().until(() -> shard.held() == 1);
+    writer.pipeline("SET a 1");
+    await().until(() -> shard.held() == 2);
+    shard.release(1);
+    writer.expectNext("OK");
+    shard.releaseAll();
+    cache.expectNext("nil").expectNext(invalid("a"));
+  }
+
+  @Test
+  void aClientThatWaitsIsToldMeanwhile() {
+    track("");
+    cache.expect("GET a", "nil").pipeline("XREAD BLOCK 0 STREAMS s $");
+    await().until(() -> node.shards.getFirst().waiting() == 1);
+    write("a");
+    cache.expectNext(invalid("a"));
+  }
+
+  @Test
+  void whatScriptsReadAndWriteCounts() {
+    track("");
+    cache
+        .expect("EVAL redis.call('get','a') 1 declared", "nil")
+        .expect("EVAL_RO redis.call('get','b') 1 declared", "nil");
+    write("declared");
+    writer.expect("EVAL redis.call('set','a',1);redis.call('set','b',1) 0", "nil");
+    cache.expectNext(invalid("a")).expectNext(invalid("b"));
+  }
+
+  @Test
+  void whoIsNotToldOfHisOwnWriteIsToldOfTheNext() {
+    track("NOLOOP");
+    cache.expect("GET a", "nil").expect("SET a 0", "OK").expect("GET b", "nil");
+    write("a");
+    cache.expectNext(invalid("a"));
+  }
+
+  @Test
+  void cachingCoversTheNextTransactionAndNoMore() {
+    track("OPTIN");
+    cache.pipeline(
+        "GET before", "CLIENT CACHING YES", "MULTI", "PING", "GET a", "EXEC", "GET after");
+    List.of("nil", "OK", "OK", "QUEUED", "QUEUED", "[PONG, nil]", "nil").forEach(cache::expectNext);
+    write("before", "after", "a");
+    cache.expectNext(invalid("a"));
+  }
+
+  @Test
+  void aRefusedCommandUsesUpCachingNo() {
+    track("OPTOUT");
+    cache
+        .expect("CLIENT CACHING NO", "OK")
+        .expect("GET b", "nil")
+        .expect("CLIENT CACHING NO", "OK");
+    assertThat(cache.call("GET")).contains("wrong number");
+    cache.expect("GET a", "nil");
+    write("b", "a");
+    cache.expectNext(invalid("a"));
+  }
+
+  @Test
+  void prefixesAreToldToTheSubscriberThatWasNamed() {
+    String id = cache.call("CLIENT ID");
+    cache.call("SUBSCRIBE __redis__:invalidate");
+    writer.expect("CLIENT TRACKING ON BCAST PREFIX user: REDIRECT " + id, "OK");
+    write("use", "user:1");
+    cache.expectNext("[\"message\", \"__redis__:invalidate\", [\"user:1\"]]");
+    assertThat(writer.call("CLIENT INFO")).contains(" flags=tB ", " redir=" + id);
+  }
+
+  @Test
+  void aFlushInvalidatesAll() {
+    track("");
+    cache.expect("GET a", "nil").expect("FLUSHALL", "OK").expectNext(ALL);
+  }
+
+  @Test
+  void whatMakesRoomIsTold() {
+    track("");
+    String large = "k".repeat(600_000);
+    cache
+        .expect("GET " + large, "nil")
+        .expect("GET b" + large, "nil")
+        .expectNext(invalid(large))
+        .expect("GET c", "nil");
+    writer.expect("CONFIG SET tracking-table-max-keys 1", "OK");
+    cache.expectNext(invalid("b" + large));
+    assertThat(writer.call("CLIENT TRACKING ON BCAST PREFIX " + large + large))
+        .contains("client.tracking-mebibytes");
+  }
+
+  @Test
+  void aClientThatGoesLeavesNothing() {
+    track("");
+    cache.expect("GET a", "nil");
+    assertThat(writer.call("INFO")).contains("tracking_clients:1", "tracking_total_keys:1");
+    cache.close();
+    await()
+        .untilAsserted(() ->
+            assertThat(writer.call("INFO"))
+                .contains("tracking_clients:0", "tracking_total_keys:0", "tracking_total_items:0"));
+  }
+}

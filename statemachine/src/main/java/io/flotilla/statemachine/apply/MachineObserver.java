@@ -1,0 +1,32 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.keyspace.KeyEvents;
+import io.flotilla.statemachine.reply.Reply;
+
+/**
+ * Looks on while a machine runs commands: for those who tell subscribers and clients' caches.
+ *
+ * <p>Nothing comes back from it, so replicas may have different ones, or none. What it is told
+ * belongs to the item or the waiter whose end comes next. On the shard's loop.
+ */
+public interface MachineObserver extends KeyEvents {
+  /** Sees nothing. */
+  MachineObserver NONE = (eventClass, event, key) -> {};
+
+  /** A command begins that only reads: alone, in a transaction or in a script. */
+  default void readBegins(Command command, byte[][] argv) {}
+
+  /** That command has ended. */
+  default void readEnded() {}
+
+  /** A script has called PUBLISH, or SPUBLISH. */
+  default void published(byte[] channel, byte[] text, boolean inShard) {}
+
+  /** The item at this place of the batch has run. */
+  default void itemEnded(int place, Reply reply) {}
+
+  /** The command of a client that waits has run once more. */
+  default void waiterEnded(Waiter.Name waiter, Reply reply) {}
+}
