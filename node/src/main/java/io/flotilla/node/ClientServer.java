@@ -225,7 +225,9 @@ final class ClientServer implements AutoCloseable {
 
   List<LocalNode.ClusterSetting> clusterSettings() {
     List<LocalNode.ClusterSetting> settings = new ArrayList<>();
-    parameters.shared().forEach((name, initial) -> settings.add(new Shared(name, initial)));
+    parameters
+        .shared(front.router().table().view().featureLevel())
+        .forEach((name, initial) -> settings.add(new Shared(name, initial)));
     return settings;
   }
 
@@ -254,8 +256,8 @@ final class ClientServer implements AutoCloseable {
     }
 
     @Override
-    public @Nullable String problem(String value) {
-      return parameters.problem(name, value);
+    public String normal(String value) {
+      return parameters.normal(name, value);
     }
   }
 

@@ -53,7 +53,8 @@ final class RunningNodeFacts implements NodeFacts {
       long expiredKeys,
       long keyspaceHits,
       long keyspaceMisses,
-      long machineTimeMillis) {
+      long machineTimeMillis,
+      long meanDeadlineMillis) {
     static Counts of(ShardMachine machine) {
       return new Counts(
           machine.keys(),
@@ -62,11 +63,12 @@ final class RunningNodeFacts implements NodeFacts {
           machine.expiredKeys(),
           machine.keyspaceHits(),
           machine.keyspaceMisses(),
-          machine.machineTimeMillis());
+          machine.machineTimeMillis(),
+          machine.meanDeadlineMillis());
     }
   }
 
-  private static final Counts NOTHING = new Counts(0, 0, 0, 0, 0, 0, 0);
+  private static final Counts NOTHING = new Counts(0, 0, 0, 0, 0, 0, 0, 0);
 
   RunningNodeFacts(RunningNode node) {
     this.node = node;
@@ -181,7 +183,8 @@ final class RunningNodeFacts implements NodeFacts {
               c.expiredKeys(),
               c.keyspaceHits(),
               c.keyspaceMisses(),
-              c.machineTimeMillis()));
+              c.machineTimeMillis(),
+              c.meanDeadlineMillis()));
     }
     return replicas;
   }

@@ -58,13 +58,15 @@ final class ClusterSettings {
 
   SetConfigResponse set(ClusterContext cluster, SetConfigRequest request) {
     LocalNode.ClusterSetting known = clusterSetting(request.getName());
-    String problem = known.problem(request.getValue());
-    if (problem != null) {
-      throw new AdminException(Kind.INVALID, "bad-value", request.getName() + ": " + problem);
+    String value;
+    try {
+      value = known.normal(request.getValue());
+    } catch (IllegalArgumentException wrong) {
+      throw new AdminException(
+          Kind.INVALID, "bad-value", request.getName() + ": " + wrong.getMessage());
     }
     MetadataState state = cluster.state().get();
-    PutSetting.Builder put =
-        PutSetting.newBuilder().setName(request.getName()).setValue(request.getValue());
+    PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName()).setValue(value);
     return SetConfigResponse.newBuilder()
         .setPreviousValue(valueOf(known, state))
         .setVersion(put(cluster, put, request.getExpectedVersion(), state).version())

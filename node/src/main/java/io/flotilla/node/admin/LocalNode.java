@@ -19,7 +19,6 @@ import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What this node can do by itself when it is asked over the network: the port that the wiring
@@ -120,7 +119,11 @@ public interface LocalNode {
 
     String description();
 
-    /** Why the value is wrong; null if it is right. */
-    @Nullable String problem(String value);
+    /**
+     * The value in the form that is kept.
+     *
+     * @throws IllegalArgumentException with what is wrong with it
+     */
+    String normal(String value);
   }
 }

@@ -192,8 +192,15 @@ final class InfoCommand {
     field(out, "used_memory_rss_human", human(memory.resident()));
     field(out, "used_memory_peak", memory.peak());
     field(out, "used_memory_peak_human", human(memory.peak()));
-    field(out, "total_system_memory", Runtime.getRuntime().maxMemory());
-    field(out, "total_system_memory_human", human(Runtime.getRuntime().maxMemory()));
+    field(
+        out,
+        "used_memory_peak_perc",
+        decimal(100.0 * memory.used() / Math.max(1, memory.peak())) + "%");
+    long dataset = Math.min(memory.live(), memory.used());
+    field(out, "used_memory_overhead", memory.used() - dataset);
+    field(out, "used_memory_dataset", dataset);
+    field(out, "total_system_memory", ProcessUsage.SYSTEM_BYTES);
+    field(out, "total_system_memory_human", human(ProcessUsage.SYSTEM_BYTES));
     field(out, "used_memory_lua", 0);
     field(out, "maxmemory", memory.max());
     field(out, "maxmemory_human", human(memory.max()));
@@ -206,14 +213,17 @@ final class InfoCommand {
     field(
         out,
         "mem_fragmentation_ratio",
-        String.format(
-            Locale.ROOT,
-            "%.2f",
-            memory.used() == 0 ? 1.0 : (double) memory.resident() / memory.used()));
+        decimal(memory.used() == 0 ? 1.0 : (double) memory.resident() / memory.used()));
+    field(out, "mem_fragmentation_bytes", memory.resident() - memory.used());
+    field(out, "mem_clients_normal", front.clientBytes());
     field(out, "mem_allocator", "jvm");
     field(out, "active_defrag_running", 0);
     field(out, "lazyfree_pending_objects", 0); // what is removed is the collector's at once
     field(out, "lazyfreed_objects", 0);
+  }
+
+  private static String decimal(double value) {
+    return String.format(Locale.ROOT, "%.2f", value);
   }
 
   private static String human(long bytes) {
@@ -252,6 +262,9 @@ final class InfoCommand {
     field(out, "instantaneous_ops_per_sec", front.commandsPerSecond());
     field(out, "total_net_input_bytes", counters.bytesIn.sum());
     field(out, "total_net_output_bytes", counters.bytesOut.sum());
+    field(out, "instantaneous_input_kbps", decimal(counters.bytesInPerSecond() / 1024.0));
+    field(out, "instantaneous_output_kbps", decimal(counters.bytesOutPerSecond() / 1024.0));
+    field(out, "total_reads_processed", counters.reads.sum());
     field(out, "rejected_connections", counters.rejectedConnections.sum());
     field(
         out, "client_output_buffer_limit_disconnections", counters.outputLimitDisconnections.sum());
@@ -281,16 +294,11 @@ final class InfoCommand {
   }
 
   private static void cpu(Front front, StringBuilder out) {
-    long nanos =
-        ProcessHandle.current()
-            .info()
-            .totalCpuDuration()
-            .map(java.time.Duration::toNanos)
-            .orElse(0L);
-    field(
-        out,
-        "used_cpu_user",
-        String.format(Locale.ROOT, "%.6f", nanos / 1e9)); // user and system together
+    ProcessUsage usage = ProcessUsage.now();
+    field(out, "used_cpu_sys", String.format(Locale.ROOT, "%.6f", usage.systemSeconds()));
+    field(out, "used_cpu_user", String.format(Locale.ROOT, "%.6f", usage.userSeconds()));
+    field(out, "used_cpu_sys_children", "0.000000");
+    field(out, "used_cpu_user_children", "0.000000");
   }
 
   private static void commandStats(Front front, StringBuilder out) {
@@ -305,7 +313,7 @@ final class InfoCommand {
                 + ",usec="
                 + entry.micros()
                 + ",usec_per_call="
-                + String.format(Locale.ROOT, "%.2f", each)
+                + decimal(each)
                 + ",rejected_calls="
                 + entry.rejectedCalls()
                 + ",failed_calls="
@@ -337,8 +345,23 @@ final class InfoCommand {
     long keys = sumOfReplicas(NodeFacts.Replica::keys);
     long expires = sumOfReplicas(NodeFacts.Replica::keysWithDeadline);
     if (keys > 0) {
-      field(out, "db0", "keys=" + keys + ",expires=" + expires + ",avg_ttl=0");
+      field(
+          out,
+          "db0",
+          "keys="
+              + keys
+              + ",expires="
+              + expires
+              + ",avg_ttl="
+              + meanTtlMillis(front.wallMillis(), expires));
     }
+  }
+
+  private long meanTtlMillis(long nowMillis, long expires) {
+    return sumOfReplicas(replica -> {
+      double share = replica.keysWithDeadline() / (double) Math.max(1, expires);
+      return (long) (share * Math.max(0, replica.meanDeadlineMillis() - nowMillis));
+    });
   }
 
   private void raft(Front front, StringBuilder out) {

@@ -114,6 +114,7 @@ public interface NodeFacts {
    * @param keyspaceHits how many keys the reads that it answered have found since then
    * @param keyspaceMisses how many they have not found
    * @param machineTimeMillis its machine time
+   * @param meanDeadlineMillis about when the keys that expire do so, on average
    */
   record Replica(
       ShardId shard,
@@ -128,7 +129,8 @@ public interface NodeFacts {
       long expiredKeys,
       long keyspaceHits,
       long keyspaceMisses,
-      long machineTimeMillis) {}
+      long machineTimeMillis,
+      long meanDeadlineMillis) {}
 
   /**
    * Memory in bytes.

@@ -5,6 +5,7 @@ import io.flotilla.node.session.Front;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.SessionSettings.DebugCommand;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import java.util.List;
 import java.util.Locale;
@@ -14,6 +15,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -49,8 +51,8 @@ public final class Parameters {
   }
 
   private sealed interface Sort {
-    /** Of the whole cluster. */
-    record Shared(String sharedName, String initial) implements Sort {}
+    /** Of the whole cluster; what stands if nothing is set goes by the feature level. */
+    record Shared(String sharedName, IntFunction<String> initial) implements Sort {}
 
     /** Of this node's sessions. */
     record Local(
@@ -87,7 +89,10 @@ public final class Parameters {
    */
   public Parameters(String host, int port, String directory, long maxBulkBytes) {
     shared(
-        "hash-max-listpack-entries", "hash-max-ziplist-entries", integer(0, Long.MAX_VALUE), "128");
+        "hash-max-listpack-entries",
+        "hash-max-ziplist-entries",
+        integer(0, Long.MAX_VALUE),
+        level -> Integer.toString(EncodingLimits.defaultHashEntries(level)));
     shared("hash-max-listpack-value", "hash-max-ziplist-value", memory(0), "64");
     shared(
         "list-max-listpack-size",
@@ -181,6 +186,7 @@ public final class Parameters {
     fixed("tcp-backlog", "511");
 
     kept("save", Parameters::savePoints, "");
+    kept("stop-writes-on-bgsave-error", YES_NO, "yes");
     kept("repl-backlog-size", memory(1), "1048576");
     kept("maxmemory-clients", Parameters::memoryOrPercent, "0");
     kept("key-load-delay", integer(Integer.MIN_VALUE, INT_MAX), "0");
@@ -245,7 +251,9 @@ public final class Parameters {
     return switch (parameter.sort()) {
       case Sort.Shared shared -> {
         String value = front.router().table().view().settings().values().get(shared.sharedName());
-        yield value == null ? shared.initial() : value;
+        yield value == null
+            ? shared.initial().apply(front.router().table().view().featureLevel())
+            : value;
       }
       case Sort.Local local -> local.read().apply(front.settings());
       case Sort.Fixed fixed -> fixed.value();
@@ -321,23 +329,26 @@ public final class Parameters {
    * The parameters that the whole cluster shares, by the names under which it keeps them, with what
    * stands if nothing is set.
    */
-  public Map<String, String> shared() {
+  public Map<String, String> shared(int featureLevel) {
     Map<String, String> shared = new TreeMap<>();
     for (Parameter parameter : byName.values()) {
       if (parameter.sort() instanceof Sort.Shared s) {
-        shared.put(s.sharedName(), s.initial());
+        shared.put(s.sharedName(), s.initial().apply(featureLevel));
       }
     }
     return shared;
   }
 
-  /** What is wrong with this value for a parameter that the cluster shares; null if it is right. */
-  public @Nullable String problem(String name, String value) {
+  /**
+   * A value for a parameter in the form that is kept: 1024 for 1kb.
+   *
+   * @throws IllegalArgumentException with what is wrong with it
+   */
+  public String normal(String name, String value) {
     try {
-      String normal = parameter(name).type().normal(value);
-      return normal.equals(value) ? null : "write " + normal + " instead of " + value;
+      return parameter(name).type().normal(value);
     } catch (BadValue wrong) {
-      return String.valueOf(wrong.getMessage());
+      throw new IllegalArgumentException(wrong.getMessage(), wrong);
     }
   }
 
@@ -350,6 +361,11 @@ public final class Parameters {
   }
 
   private void shared(String name, @Nullable String olderName, Type type, String initial) {
+    shared(name, olderName, type, level -> initial);
+  }
+
+  private void shared(
+      String name, @Nullable String olderName, Type type, IntFunction<String> initial) {
     Parameter parameter = new Parameter(type, new Sort.Shared(name, initial));
     byName.put(name, parameter);
     if (olderName != null) {

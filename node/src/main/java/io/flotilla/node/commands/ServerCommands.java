@@ -71,6 +71,21 @@ final class ServerCommands {
               .summary("A command for debugging.")
               .complexity("Depends on subcommand.")
               .flags(ADMIN, NOSCRIPT, LOADING, STALE),
+          Row.container("MODULE")
+              .since("4.0.0")
+              .summary("A container for module commands.")
+              .complexity("Depends on subcommand."),
+          Row.node("MODULE LIST")
+              .since("4.0.0")
+              .summary("Returns the loaded modules: none.")
+              .complexity("O(1)")
+              .flags(ADMIN, NOSCRIPT)
+              .tips("nondeterministic_output_order"),
+          Row.node("MODULE HELP")
+              .since("5.0.0")
+              .summary("Returns helpful text about the different subcommands.")
+              .complexity("O(1)")
+              .flags(LOADING, STALE),
           Row.container("SLOWLOG")
               .since("2.2.12")
               .summary("A container for slow log commands.")
@@ -164,6 +179,7 @@ final class ServerCommands {
               session.front().slowLog().reset();
               return Reply.OK;
             }))
+        .atOnce("module|list", Words.prompt((session, argv) -> Reply.EMPTY_ARRAY))
         .atOnce("latency|latest", Words.prompt((session, argv) -> Reply.EMPTY_ARRAY))
         .atOnce("latency|history", Words.prompt((session, argv) -> Reply.EMPTY_ARRAY))
         .atOnce("latency|reset", Words.prompt((session, argv) -> Reply.ZERO))
@@ -314,9 +330,7 @@ final class ServerCommands {
             || session.connection().remote().startsWith("[0:0:0:0:0:0:0:1]");
     if (allowed == DebugCommand.NO || (allowed == DebugCommand.LOCAL && !local)) {
       later.answer(
-          Reply.error(
-              "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local"
-                  + " connection, otherwise you need to set this option in the configuration file, and then restart the server."));
+          Reply.error("ERR DEBUG command not allowed. Flotilla has no setting that allows it."));
       return;
     }
     switch (Words.upper(argv[1])) {

@@ -55,7 +55,7 @@ public final class Unsupported implements Front.Unsupported {
     instead(
         "failures are noticed by Raft, not by gossip; see 'flotilla status'",
         "cluster|count-failure-reports");
-    instead("there are no modules", "module");
+    instead("there are no modules", "module|load", "module|loadex", "module|unload");
     instead(
         "every acknowledged write is on disk already; see 'flotilla snapshot'",
         "save",

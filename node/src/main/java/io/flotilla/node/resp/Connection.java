@@ -71,6 +71,9 @@ public interface Connection {
   /** Bytes received since the connection was opened. Any thread; about. */
   long bytesIn();
 
+  /** How many reads of the socket brought them. On the connection's loop. */
+  long reads();
+
   /** Bytes sent since the connection was opened. Any thread; about. */
   long bytesOut();
 

@@ -88,6 +88,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** What {@link Intake} was told last. */
   private long reported;
 
+  private long reads;
   private volatile long bytesIn;
   private volatile long bytesOut;
   private volatile long inputBytes;
@@ -119,6 +120,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         return;
       }
       bytesIn += bytes.readableBytes();
+      reads++;
       byte[] scratch = loop.scratch();
       while (bytes.isReadable() && state == State.OPEN) {
         int length = Math.min(scratch.length, bytes.readableBytes());
@@ -411,6 +413,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   @Override
   public long bytesIn() {
     return bytesIn;
+  }
+
+  @Override
+  public long reads() {
+    return reads;
   }
 
   @Override

@@ -14,6 +14,7 @@ public final class Counters {
   public final LongAdder rejectedConnections = new LongAdder();
   public final LongAdder commands = new LongAdder();
   public final LongAdder errorReplies = new LongAdder();
+  public final LongAdder reads = new LongAdder();
   public final LongAdder bytesIn = new LongAdder();
   public final LongAdder bytesOut = new LongAdder();
   public final LongAdder outputLimitDisconnections = new LongAdder();
@@ -25,6 +26,24 @@ public final class Counters {
   public final LongAdder parkedInVain = new LongAdder();
 
   private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
+
+  private final Rate inRate = new Rate();
+  private final Rate outRate = new Rate();
+
+  void tick(long nowNanos) {
+    inRate.tell(bytesIn.sum(), nowNanos);
+    outRate.tell(bytesOut.sum(), nowNanos);
+  }
+
+  /** Bytes received a second, in the last seconds. */
+  public long bytesInPerSecond() {
+    return inRate.perSecond();
+  }
+
+  /** Bytes sent a second, in the last seconds. */
+  public long bytesOutPerSecond() {
+    return outRate.perSecond();
+  }
 
   void error(String code) {
     errorReplies.increment();
@@ -52,6 +71,7 @@ public final class Counters {
           rejectedConnections,
           commands,
           errorReplies,
+          reads,
           bytesIn,
           bytesOut,
           outputLimitDisconnections,

@@ -115,6 +115,12 @@ public final class Front implements RespServer.Sessions {
   /** Notes how many commands ran so far; to be called about once a second. */
   public void tick() {
     commandRate.tell(book.calls(), nanoTime());
+    counters().tick(nanoTime());
+  }
+
+  /** What requests and unsent replies of all clients take. */
+  public long clientBytes() {
+    return intake().heldBytes() + output.get();
   }
 
   /** How many commands a second ran in the last seconds. */

@@ -52,6 +52,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   private long requests;
   private long reportedIn;
+  private long reportedReads;
   private long reportedOut;
 
   Session(Front front, Connection connection) {
@@ -172,6 +173,8 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     long out = connection.bytesOut();
     front.counters().bytesIn.add(in - reportedIn);
     front.counters().bytesOut.add(out - reportedOut);
+    front.counters().reads.add(connection.reads() - reportedReads);
+    reportedReads = connection.reads();
     reportedIn = in;
     reportedOut = out;
   }

@@ -202,8 +202,11 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public @Nullable String problem(String value) {
-      return value.matches("[0-9]+") ? null : value + " is no length";
+    public String normal(String value) {
+      if (!value.matches("[0-9]+")) {
+        throw new IllegalArgumentException(value + " is no length");
+      }
+      return value;
     }
   }
 

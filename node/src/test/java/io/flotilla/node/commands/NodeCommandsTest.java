@@ -537,6 +537,27 @@ class NodeCommandsTest {
     await().until(() -> node.front.clients().count() == 0);
   }
 
+  /** Tools ask for these when they connect, and end at an error or a missing field. */
+  @Test
+  void whatDashboardsReadIsThere() {
+    try (RespClient client = node.connect()) {
+      client.expect("MODULE LIST", "[]");
+      assertThat(client.call("INFO"))
+          .contains(
+              "used_cpu_sys:",
+              "used_cpu_user:",
+              "instantaneous_input_kbps:",
+              "instantaneous_output_kbps:",
+              "used_memory_dataset:900\r",
+              "used_memory_overhead:100\r",
+              "used_memory_peak_perc:50.00%",
+              "mem_fragmentation_bytes:2000\r",
+              "mem_clients_normal:",
+              "total_reads_processed:",
+              "avg_ttl=5000\r");
+    }
+  }
+
   @Test
   void roleTellsTheLeaderToItsReplicas() {
     try (RespClient client = node.connect()) {
@@ -623,6 +644,7 @@ class NodeCommandsTest {
               "LATENCY HELP",
               "MEMORY HELP",
               "PUBSUB HELP",
+              "MODULE HELP",
               "SLOWLOG HELP")) {
         assertThat(client.call(line))
             .startsWith("[" + line.replace(" HELP", "") + " <subcommand> [<arg>")

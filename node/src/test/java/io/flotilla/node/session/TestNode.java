@@ -345,7 +345,8 @@ public final class TestNode implements AutoCloseable, NodeFacts {
               3,
               shards.get(i).keyspaceHits(),
               shards.get(i).keyspaceMisses(),
-              1_000_000));
+              1_000_000,
+              wallMillis.get() + 5000));
     }
     return replicas;
   }

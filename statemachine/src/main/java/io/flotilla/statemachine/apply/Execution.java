@@ -64,7 +64,8 @@ final class Execution {
   }
 
   private WriteContext contextOf(ShardState of, Keyspace keys) {
-    return new WriteContext(keys, of.settings.limits(), dice, of.featureLevel, scripts);
+    return new WriteContext(
+        keys, of.settings.limits(of.featureLevel), dice, of.featureLevel, scripts);
   }
 
   /** Who hears of write calls from now on. */
@@ -263,7 +264,8 @@ final class Execution {
     keyspace.beginRead(Math.max(nowMillis, state.machineTimeMillis), state.machineTimeMillis);
     dice.reseed(diceSeed);
     ReadContext reading =
-        new ReadContext(keyspace, state.settings.limits(), dice, state.featureLevel, scripts);
+        new ReadContext(
+            keyspace, state.settings.limits(state.featureLevel), dice, state.featureLevel, scripts);
     Reply reply = answer(command, read, reading, argv);
     if (keyspace.metDeadlineAhead()) {
       keyspace.giveUpRead();

@@ -5,20 +5,30 @@ import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The cluster's settings that change results, under the version of the metadata group. */
 final class ReplicatedSettings implements HeadPart {
   private long version;
   private Map<String, String> values = Map.of();
-  private EncodingLimits limits = EncodingLimits.DEFAULT;
+
   private KeyEventChoice keyEvents = KeyEventChoice.NONE;
+
+  /** Worked out of the values for {@link #limitsLevel}; null when they have changed. */
+  private @Nullable EncodingLimits limits;
+
+  private int limitsLevel;
 
   long version() {
     return version;
   }
 
   /** Up to which sizes values stay compact, by these settings. */
-  EncodingLimits limits() {
+  EncodingLimits limits(int featureLevel) {
+    if (limits == null || limitsLevel != featureLevel) {
+      limits = EncodingLimits.of(values, featureLevel);
+      limitsLevel = featureLevel;
+    }
     return limits;
   }
 
@@ -49,7 +59,7 @@ final class ReplicatedSettings implements HeadPart {
 
   private void take(Map<String, String> newValues) {
     values = newValues;
-    limits = EncodingLimits.of(newValues);
+    limits = null;
     KeyEventChoice chosen = KeyEventChoice.maybeOf(values.getOrDefault(KeyEventChoice.SETTING, ""));
     keyEvents = chosen == null ? KeyEventChoice.NONE : chosen;
   }

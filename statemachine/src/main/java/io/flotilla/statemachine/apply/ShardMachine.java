@@ -332,6 +332,11 @@ public final class ShardMachine {
     return keyspace.sizeWithDeadline();
   }
 
+  /** See {@link Keyspace#meanDeadlineMillis}. */
+  public long meanDeadlineMillis() {
+    return keyspace.meanDeadlineMillis();
+  }
+
   /** How many changes of keys the last snapshot of this replica does not have. */
   public long changesSinceSnapshot() {
     return keyspace.changes() - changesAtSnapshot;

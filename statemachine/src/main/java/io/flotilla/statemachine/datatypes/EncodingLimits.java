@@ -39,12 +39,17 @@ public record EncodingLimits(
     int hllSparseMaxBytes) {
   /** Redis 7.2's defaults. */
   public static final EncodingLimits DEFAULT =
-      new EncodingLimits(128, 64, -2, 0, 512, 128, 64, 128, 64, 4096, 100, 3000);
+      new EncodingLimits(512, 64, -2, 0, 512, 128, 64, 128, 64, 4096, 100, 3000);
+
+  /** The default of {@code hash-max-listpack-entries}, which was lower than Redis's at level 1. */
+  public static int defaultHashEntries(int featureLevel) {
+    return featureLevel < 2 ? 128 : DEFAULT.hashMaxListpackEntries;
+  }
 
   /** The limits that these settings name, by Redis's names; what is not named keeps its default. */
-  public static EncodingLimits of(Map<String, String> settings) {
+  public static EncodingLimits of(Map<String, String> settings, int featureLevel) {
     return new EncodingLimits(
-        number(settings, "hash-max-listpack-entries", DEFAULT.hashMaxListpackEntries),
+        number(settings, "hash-max-listpack-entries", defaultHashEntries(featureLevel)),
         number(settings, "hash-max-listpack-value", DEFAULT.hashMaxListpackValue),
         number(settings, "list-max-listpack-size", DEFAULT.listMaxListpackSize),
         number(settings, "list-compress-depth", DEFAULT.listCompressDepth),

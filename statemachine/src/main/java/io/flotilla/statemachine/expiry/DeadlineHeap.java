@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.expiry;
 
 import java.util.Arrays;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,15 @@ public final class DeadlineHeap<T extends Expirable> {
   @SuppressWarnings("unchecked") // only T goes in
   public @Nullable T first() {
     return (T) heap[0];
+  }
+
+  /** Calls for about so many things, spread evenly over early and late ones. */
+  @SuppressWarnings("unchecked") // only T goes in
+  public void sample(int about, Consumer<T> visitor) {
+    int stride = Math.max(1, size / about);
+    for (int place = stride / 2; place < size; place += stride) {
+      visitor.accept((T) at(place));
+    }
   }
 
   /** Puts a thing in, or moves it if it is here already. */

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.DeadlineHeap;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.util.Arrays;
+import java.util.DoubleSummaryStatistics;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * <p>One thread: the shard's loop.
  */
 public final class Keyspace {
+  /** Enough for a mean on a dashboard, in a few microseconds. */
+  private static final int DEADLINES_SAMPLED = 128;
+
   /** The fields of one hash that a sweep removes at once: some milliseconds; then the next one. */
   private static final int MAX_SWEPT_FIELDS = 10_000;
 
@@ -270,6 +274,22 @@ public final class Keyspace {
   /** The number of keys that have a deadline. */
   public int sizeWithDeadline() {
     return keysWithDeadline;
+  }
+
+  /**
+   * The mean deadline of a sample of the keys that have one; 0 for none. It differs between
+   * replicas: for statistics only.
+   */
+  public long meanDeadlineMillis() {
+    DoubleSummaryStatistics sample = new DoubleSummaryStatistics();
+    deadlines.sample(
+        DEADLINES_SAMPLED,
+        entry -> {
+          if (entry.keyDeadlineMillis() != Expirable.NEVER) {
+            sample.accept((double) entry.keyDeadlineMillis());
+          }
+        });
+    return (long) sample.getAverage();
   }
 
   /** The keyed hash that places keys, and orders the members of large collections. */

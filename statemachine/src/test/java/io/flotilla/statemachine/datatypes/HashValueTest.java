@@ -82,7 +82,7 @@ class HashValueTest {
     HashValue one = HashValue.empty(HASH);
     HashValue other = HashValue.empty(HASH);
     List<byte[]> fields = new ArrayList<>();
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < 600; i++) {
       fields.add(Ascii.bytes("field:" + i));
     }
     fields.forEach(field -> one.set(field, field, LIMITS));
@@ -118,15 +118,15 @@ class HashValueTest {
   @Test
   void aHashLeavesTheCompactEncodingAtRedissLimitsAndStaysOut() {
     HashValue many = HashValue.empty(HASH);
-    for (int i = 0; i < 128; i++) {
+    for (int i = 0; i < 512; i++) {
       many.set(Ascii.bytes("f" + i), Ascii.bytes("v"), LIMITS);
     }
     assertThat(many.encoding()).isEqualTo("listpack");
     many.set(Ascii.bytes("f127"), Ascii.bytes("x".repeat(64)), LIMITS);
     assertThat(many.encoding()).isEqualTo("listpack");
-    many.set(Ascii.bytes("f128"), Ascii.bytes("v"), LIMITS);
+    many.set(Ascii.bytes("f512"), Ascii.bytes("v"), LIMITS);
     assertThat(many.encoding()).isEqualTo("hashtable");
-    for (int i = 0; i < 128; i++) {
+    for (int i = 0; i < 512; i++) {
       many.remove(Ascii.bytes("f" + i));
     }
     assertThat(many.encoding()).isEqualTo("hashtable");
@@ -185,7 +185,7 @@ class HashValueTest {
   @Test
   void aCursorFromNowhereEndsTheScan() {
     HashValue value = HashValue.empty(HASH);
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < 600; i++) {
       value.set(Ascii.bytes("f" + i), Ascii.bytes("v"), LIMITS);
     }
     for (long cursor : new long[] {-1, Long.MIN_VALUE, Long.MAX_VALUE, (1L << 32) + 1}) {

@@ -38,7 +38,7 @@ record Frame(int protocol, boolean listens, Map<String, String> limits) {
       new TreeMap<>(
           Map.of(
               "hash-max-listpack-entries",
-              "128",
+              "512",
               "hash-max-listpack-value",
               "64",
               "list-max-listpack-size",

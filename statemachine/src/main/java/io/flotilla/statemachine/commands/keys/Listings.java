@@ -6,8 +6,10 @@ import static io.flotilla.statemachine.command.Row.read;
 import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.keyspace.KeyView;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -19,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * the answers of KEYS; for RANDOMKEY it draws the shard by its number of keys.
  */
 final class Listings {
+  /** RANDOMKEY draws among so many neighbours: a key's chance is then within some 20 % of even. */
+  private static final int RANDOM_CANDIDATES = 32;
+
   static List<Row> rows() {
     return List.of(
         read("KEYS pattern", Listings::keys)
@@ -56,8 +61,9 @@ final class Listings {
   }
 
   /**
-   * The first live key from a place by chance: a slot by its share of the keys, a hash within it.
-   * Keys behind a gap of hashes are a little likelier; Redis's are behind a gap of buckets.
+   * A slot by its share of the keys, a hash within it by chance, and one of the live keys that
+   * follow. At level 1 it is the first of them, so that a key close behind another is hardly ever
+   * drawn; the dice that a transaction uses are part of its result.
    */
   private static Reply randomkey(ReadContext context, Arguments arguments) {
     Keyspace keyspace = context.keyspace();
@@ -65,7 +71,11 @@ final class Listings {
       return Reply.NIL;
     }
     int chosen = slotOfRank(keyspace, context.dice().below(keyspace.size()));
-    byte[] key = firstKey(keyspace, chosen, context.dice().next());
+    long hash = context.dice().next();
+    byte[] key =
+        context.featureLevel() > FeatureLevel.FIRST
+            ? oneOfNext(context, chosen, hash)
+            : firstKey(keyspace, chosen, hash);
     for (int slot = chosen; key == null; ) { // there are only expired ones behind that place
       slot = keyspace.nextSlotWithKeys(slot + 1);
       if (slot == HashSlot.COUNT) {
@@ -77,6 +87,18 @@ final class Listings {
       }
     }
     return key == null ? Reply.NIL : Reply.bulk(key);
+  }
+
+  /** One of the slot's next keys from the hash on, going round at its end. */
+  private static byte @Nullable [] oneOfNext(ReadContext context, int slot, long fromHash) {
+    int wanted = Math.min(RANDOM_CANDIDATES, context.keyspace().sizeOfSlot(slot));
+    List<byte[]> found = new ArrayList<>(wanted);
+    KeyView gather = (key, value, deadline) -> found.add(key) && found.size() < wanted;
+    context.keyspace().visitSlot(slot, fromHash, gather);
+    if (found.size() < wanted) {
+      context.keyspace().visitSlot(slot, 0, gather);
+    }
+    return found.isEmpty() ? null : found.get((int) context.dice().below(found.size()));
   }
 
   private static byte @Nullable [] firstKey(Keyspace keyspace, int slot, long fromHash) {
