@@ -13,6 +13,7 @@ import picocli.CommandLine.Mixin;
     subcommands = {
       AgainstBenchmark.class,
       FailoverBenchmark.class,
+      ReplicaLagBenchmark.class,
       StartBenchmark.class,
       IdleBenchmark.class,
       GrowthBenchmark.class,

@@ -43,6 +43,20 @@ final class RedisTarget implements Target {
     return alone(workspace, name, "--save  --appendonly no");
   }
 
+  /** A replica of a server, which syncs each write too; it follows when this returns. */
+  static RedisTarget replicaOf(Workspace workspace, RedisTarget master) {
+    RedisTarget replica =
+        alone(
+            workspace,
+            "redis-replica",
+            "--save  --appendonly yes --appendfsync always --replicaof 127.0.0.1 " + master.port);
+    Workspace.await(
+        "the replica follows",
+        PATIENCE,
+        () -> answer(replica.port, "INFO", "replication").contains("master_link_status:up"));
+    return replica;
+  }
+
   private static RedisTarget alone(Workspace workspace, String name, String options) {
     RedisTarget target = new RedisTarget(name, "redis-server " + options, 1, Workspace.ports(1, 0));
     target.launch(workspace.directory(name), target.port, options);
