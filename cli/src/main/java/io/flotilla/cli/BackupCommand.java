@@ -25,8 +25,8 @@ import picocli.CommandLine.Parameters;
     description = {
       "Writes all keys of the running cluster into one RDB file, as they were at one moment.",
       "All that was acknowledged before that moment is in it. `flotilla restore` reads the file, and so do Redis 7.0 and later"
-          + " (7.4 where fields of hashes have deadlines) and the tools for such files. The cluster's settings, users and"
-          + " libraries are in it too, where others skip them: keep the file as you keep passwords.",
+          + " (7.4 where fields of hashes have deadlines) and the tools for such files. The cluster's libraries of functions are in it too,"
+          + " and its settings and users, where others skip them: keep the file as you keep passwords.",
       "A file gets its name when it is whole and on disk; until then one of the same name stays."
           + " A stream that breaks off has no end, and is refused by whoever reads it.",
       "Exit code 0 if the backup is whole; with any other there is none. In a pipe, use `set -o pipefail`."

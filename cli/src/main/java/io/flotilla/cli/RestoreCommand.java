@@ -27,7 +27,7 @@ import picocli.CommandLine.Spec;
     description = {
       "Loads a backup, or any dump file of Redis, into the running cluster, which may have any number of shards.",
       "FILE may be - for standard input: then the cluster must be empty, because a pipe cannot be checked first."
-          + " An empty cluster also gets the backup's settings, users and libraries."
+          + " Libraries of functions come with the keys; an empty cluster also gets the backup's settings and users."
           + " One with keys is only touched if --existing says what becomes of them.",
       "Every key that is told as loaded is acknowledged. If it is interrupted, the same command with --resume goes on where it stood.",
       "Exit code 0 if all is there, 10 if something could not be loaded, 11 if it stopped part-way, 12 if nothing was done because of the file."

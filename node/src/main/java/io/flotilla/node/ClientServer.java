@@ -26,6 +26,8 @@ import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
+import io.flotilla.node.scripts.ClusterReach;
+import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.Admission;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.NodeFeature;
@@ -89,7 +91,11 @@ final class ClientServer implements AutoCloseable {
    * CLUSTERDOWN.
    */
   static ClientServer open(
-      NodeConfig config, RunningNode node, ClusterViews views, LeaderHints hints)
+      NodeConfig config,
+      RunningNode node,
+      ClusterViews views,
+      LeaderHints hints,
+      ClusterReach cluster)
       throws IOException, ConfigException {
     HostPort listen = config.of(Keys.LISTEN_CLIENT);
     String password = config.secret(Keys.CLIENT_PASSWORD_FILE);
@@ -112,7 +118,7 @@ final class ClientServer implements AutoCloseable {
                 table,
                 new RunningNodeFacts(node),
                 parameters,
-                features(config, exchange, messages, tracked)),
+                features(config, cluster, exchange, messages, tracked)),
             new Router(views, hints, new NodeId(node.self().getId())),
             hints,
             group -> {
@@ -149,8 +155,9 @@ final class ClientServer implements AutoCloseable {
 
   /** The features that have packages of their own, each with what it needs of the node. */
   private static List<NodeFeature> features(
-      NodeConfig config, Exchange exchange, OtherNodes others, TrackingTable tracked) {
+      NodeConfig config, ClusterReach cluster, Exchange exchange, OtherNodes others, TrackingTable tracked) {
     return List.of(
+        new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(bytes(config, Keys.CLIENT_WAITING_MEBIBYTES)),
         new PubSubCommands(exchange, others),
         new TrackingCommands(tracked));

@@ -250,7 +250,9 @@ final class RunningLocalNode implements LocalNode {
     for (GroupId group : groups) {
       ShardReplica shard = member.shards().shard(group);
       holdings.add(
-          shard == null ? null : shard.onLoop(m -> new Holding(m.keys(), m.featureLevel())));
+          shard == null
+              ? null
+              : shard.onLoop(m -> new Holding(m.keys(), m.featureLevel(), m.librariesVersion())));
     }
     long deadline = System.nanoTime() + LOOK_TIMEOUT.toNanos();
     for (int i = 0; i < groups.size(); i++) {
@@ -274,8 +276,8 @@ final class RunningLocalNode implements LocalNode {
   }
 
   /** What a shard's machine tells of itself. */
-  private record Holding(long keys, int featureLevel) {
-    static final Holding UNKNOWN = new Holding(0, 0);
+  private record Holding(long keys, int featureLevel, long librariesVersion) {
+    static final Holding UNKNOWN = new Holding(0, 0, 0);
   }
 
   private LocalStatusResponse.@Nullable LocalReplica replica(
@@ -290,6 +292,7 @@ final class RunningLocalNode implements LocalNode {
         LocalStatusResponse.LocalReplica.newBuilder()
             .setGroupId(group.toString())
             .setReady(log != null && log.isLeaderReady())
+            .setLibrariesVersion(holding.librariesVersion())
             .setStatus(
                 ReplicaStatus.newBuilder()
                     .setNodeId(self.getId())
@@ -356,13 +359,13 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public LoadResponse load(LoadRequest request, Duration timeout) {
-    if (running.disk().isFull()) {
+    if (running.disk().isFull() && !request.getBounded()) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "disk-full",
           "the disk of node " + self.getName() + " is nearly full");
     }
-    if (running.memory().isFull()) {
+    if (running.memory().isFull() && !request.getBounded()) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "memory-full",

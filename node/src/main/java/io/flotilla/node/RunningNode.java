@@ -228,7 +228,10 @@ final class RunningNode implements AutoCloseable {
           () ->
               new HttpEndpoint(
                   config.of(Keys.LISTEN_HTTP).bindAddress(), meters::scrape, this::missing));
-      door = parts.onPort(Keys.LISTEN_CLIENT, () -> ClientServer.open(config, this, views, hints));
+      door =
+          parts.onPort(
+              Keys.LISTEN_CLIENT,
+              () -> ClientServer.open(config, this, views, hints, admin.reach()));
       meters.node();
       meters.clients(door);
     } catch (IOException e) {

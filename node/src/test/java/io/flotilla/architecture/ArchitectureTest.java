@@ -48,6 +48,7 @@ final class ArchitectureTest {
           "peer",
           "blocking",
           "pubsub",
+          "scripts",
           "tracking",
           "acl",
           "guards",
@@ -72,7 +73,8 @@ final class ArchitectureTest {
   }
 
   /** What knows the session and is known by the wiring and the command table only. */
-  private static final List<String> FEATURES = List.of("blocking", "pubsub", "tracking", "acl");
+  private static final List<String> FEATURES =
+      List.of("blocking", "pubsub", "scripts", "tracking", "acl");
 
   private static List<Never> nevers(String root) {
     List<Never> all = new ArrayList<>(neversOfRooms(root));
@@ -97,6 +99,7 @@ final class ArchitectureTest {
             root + ".commands..",
             root + ".blocking..",
             root + ".pubsub..",
+            root + ".scripts..",
             root + ".tracking..",
             root + ".acl.."),
         Never.touches("commands", machine + "commands.."),

@@ -61,6 +61,7 @@ final class BackupTest {
               .isEqualTo("rw-------");
           try (RedisServer redis = RedisServer.onDump(directory);
               Jedis judge = jedis(redis.address())) {
+            assertThat(judge.fcall("get", List.of("key:1"), List.of())).isEqualTo("value:1");
             sameKeys(client, judge);
           }
           refusals(cluster, directory);
@@ -83,8 +84,10 @@ final class BackupTest {
         .build();
   }
 
-  /** All types, small and large, and keys with a deadline. */
+  /** All types, small and large, keys with a deadline, and a library of functions. */
   static void fill(RedisClusterClient client) {
+    client.functionLoadReplace(
+        "#!lua name=lib\nredis.register_function('get', function(keys) return redis.call('GET', keys[1]) end)");
     for (int i = 0; i < KEYS; i++) {
       client.set("key:" + i, "value:" + i);
       if (i % 5 == 0) {
@@ -139,6 +142,7 @@ final class BackupTest {
 
   /** Checks what {@link #fill} has put there, but for its stream's ids. */
   static void sameAsFilled(RedisClusterClient client) {
+    assertThat(client.fcall("get", List.of("key:1"), List.of())).isEqualTo("value:1");
     for (int i = 0; i < KEYS; i++) {
       assertThat(client.get("key:" + i)).isEqualTo("value:" + i);
     }

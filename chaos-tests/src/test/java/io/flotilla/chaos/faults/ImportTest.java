@@ -50,7 +50,6 @@ import redis.clients.jedis.params.RestoreParams;
 final class ImportTest {
   private static final int NODES = 3;
   private static final int REFUSED = 1;
-  private static final int LEFT_OUT = 10;
   private static final int BAD_FILE = 12;
   private static final int SMALL_KEYS = 40_000;
   private static final int SOCKET_MILLIS = 120_000;
@@ -84,13 +83,14 @@ final class ImportTest {
         badFiles(cluster, dump, directory);
 
         Launcher.Ended check = cluster.flotilla("import", dump.toString(), "--check");
-        assertThat(check.exitCode()).as(check.output()).isEqualTo(LEFT_OUT);
-        assertThat(check.output()).contains("libraries of functions").contains("had expired");
+        assertThat(check.exitCode()).as(check.output()).isZero();
+        assertThat(check.output()).contains("1 libraries").contains("had expired");
 
         aLeaderIsKilled(cluster, dump);
         compare(from, to, cluster);
 
         try (RedisClusterClient client = client(cluster)) {
+          assertThat(client.fcall("f", List.of("key:1"), List.of())).isEqualTo(1L);
           client.flushAll();
         }
         theCommandIsKilled(cluster, dump);
@@ -98,7 +98,7 @@ final class ImportTest {
         compare(from, to, cluster);
 
         Launcher.Ended again = cluster.flotilla("import", dump.toString());
-        assertThat(again.exitCode()).as(again.output()).isEqualTo(LEFT_OUT);
+        assertThat(again.exitCode()).as(again.output()).isZero();
         assertThat(again.output())
             .as("every key is there with the same content")
             .contains(from.dbSize() - 1 + " keys were there already with the same content");
@@ -296,8 +296,8 @@ final class ImportTest {
 
     void awaitDone() throws InterruptedException {
       assertThat(process.waitFor(5, TimeUnit.MINUTES)).as("the import ends").isTrue();
-      assertThat(process.exitValue()).as(words()).isEqualTo(LEFT_OUT);
-      assertThat(words()).contains("Loaded and acknowledged").contains("libraries of functions");
+      assertThat(process.exitValue()).as(words()).isZero();
+      assertThat(words()).contains("Loaded and acknowledged").contains("1 libraries");
       assertThat(checkpoint).doesNotExist();
     }
 

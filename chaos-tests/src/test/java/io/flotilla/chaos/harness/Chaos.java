@@ -120,7 +120,6 @@ public final class Chaos implements Callable<Integer> {
       Faults.unusual()
           .forEach((name, why) -> System.out.println("not run unless named: " + name + ": " + why));
       System.out.println("workloads: " + String.join(", ", Workloads.all().keySet()));
-      Workloads.off().forEach(each -> System.out.println("not run: " + each));
       SeededFault.all()
           .forEach(each -> System.out.println("seeded: " + each.name() + ": " + each.what()));
       return 0;

@@ -522,7 +522,6 @@ final class ChaosRun {
         List.copyOf(timeline),
         List.copyOf(leaders),
         unavailability,
-        Workloads.off(),
         verify,
         witnessed);
   }

@@ -79,10 +79,7 @@ final class Report {
     }
     timeline(result, page);
     tables(result, page);
-    return page.append("<p>Not run: ")
-        .append(escaped(String.join("; ", result.off())))
-        .append("</p>\n")
-        .toString();
+    return page.toString();
   }
 
   private static Map<Long, long[]> bySecond(Result result) {

@@ -27,7 +27,6 @@ record Result(
     List<Event> timeline,
     List<Leader> leaders,
     Map<String, Gap> unavailability,
-    List<String> off,
     String verify,
     String witnessed) {
   /** How the operations of a workload ended. */

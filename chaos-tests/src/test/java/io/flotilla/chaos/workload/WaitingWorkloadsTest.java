@@ -32,9 +32,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * The workloads whose commands have not landed, against a real Redis that has them: one server
- * without faults keeps every promise, so whatever they find is their own fault. And they must do
- * all that they are for, or they will find nothing later either.
+ * The workloads that wait, listen or run Lua, against a real Redis: one server without faults keeps
+ * every promise, so whatever they find is their own fault. And they must do all that they are for,
+ * or they will find nothing in a chaos run.
  */
 @Tag("cluster")
 final class WaitingWorkloadsTest {
@@ -74,10 +74,7 @@ final class WaitingWorkloadsTest {
   private Workload run(String name) throws Exception {
     long seed = new Random().nextLong(1L << 31);
     AtomicInteger processes = new AtomicInteger();
-    Workloads.Waiting waiting = Workloads.waiting().get(name);
-    Workload workload =
-        (waiting == null ? Objects.requireNonNull(Workloads.all().get(name)) : waiting.making())
-            .apply("run", processes);
+    Workload workload = Objects.requireNonNull(Workloads.all().get(name)).apply("run", processes);
     assertThat(workload.name()).isEqualTo(name);
     Tally tally = new Tally();
     Map<Integer, Actor> actors = new LinkedHashMap<>();

@@ -1,7 +1,6 @@
 package io.flotilla.chaos.workload;
 
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
@@ -24,30 +23,12 @@ public final class Workloads {
     all.put("bank", BankWorkload::new);
     all.put("ttl", ExpiryWorkload::new);
     all.put("script", RegisterWorkload::scripts);
+    all.put("function", RegisterWorkload::functions);
     all.put("pinned", PinnedWorkload::new);
     all.put("pubsub", PubSubWorkload::new);
     all.put("backup", BackupWorkload::new);
     all.put("jedis", LibraryWorkload::jedis);
     all.put("lettuce", LibraryWorkload::lettuce);
     return all;
-  }
-
-  /** One that waits for its commands, and why it is not run. */
-  public record Waiting(BiFunction<String, AtomicInteger, Workload> making, String why) {}
-
-  /**
-   * Those that are ready, and judged against a real Redis, but switched off: their commands have
-   * not landed.
-   */
-  public static Map<String, Waiting> waiting() {
-    Map<String, Waiting> waiting = new LinkedHashMap<>();
-    waiting.put(
-        "function", new Waiting(RegisterWorkload::functions, "FUNCTION and FCALL have not landed"));
-    return waiting;
-  }
-
-  /** What is not run, and why. */
-  public static List<String> off() {
-    return waiting().entrySet().stream().map(w -> w.getKey() + ": " + w.getValue().why()).toList();
   }
 }

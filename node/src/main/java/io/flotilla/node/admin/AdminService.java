@@ -8,12 +8,12 @@ import io.flotilla.node.backup.ClusterBackup;
 import io.flotilla.node.backup.SharedFields;
 import io.flotilla.node.loading.RdbImport;
 import io.flotilla.node.loading.SharedState;
-import io.flotilla.node.loading.Work;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.scripts.ClusterReach;
+import io.flotilla.node.scripts.LibraryImport;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupRequest;
@@ -63,9 +63,6 @@ import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Shard;
-import io.flotilla.proto.nodes.LoadRequest;
-import io.flotilla.proto.nodes.LoadResponse;
-import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.statemachine.metadata.Verdict;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
@@ -100,6 +97,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final ReplicaVerification verification;
   private final ClusterSettings settings;
   private final NodeDrain draining;
+  private final LeaderCalls shardLeaders;
   private volatile @Nullable ClusterContext joined;
 
   public AdminService(LocalNode node, GrpcLinks links, ExecutorService executor) {
@@ -113,6 +111,12 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         new ReplicaVerification(calls, links, new ReplicaDigests(links, executor), executor);
     this.settings = new ClusterSettings(node);
     this.draining = new NodeDrain(node, calls, links);
+    this.shardLeaders = new LeaderCalls(node, links, () -> joined);
+  }
+
+  /** The way to the leaders of all groups, for commands of clients that concern them all. */
+  public ClusterReach reach() {
+    return shardLeaders;
   }
 
   /** From now on the node belongs to a cluster. */
@@ -386,13 +390,13 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
               ClusterContext cluster = cluster();
               new RdbImport(
                       begin,
-                      (group, request) -> load(cluster, group, request),
+                      (group, request) -> shardLeaders.load(cluster, group, request, LOAD_TIMEOUT),
                       () -> Views.of(cluster.state().get()),
                       node.commandBytesMax(),
                       System::currentTimeMillis,
                       executor,
                       output)
-                  .sharing(shared(cluster, begin))
+                  .sharing(shared(cluster, begin), new LibraryImport(shardLeaders, begin))
                   .run(file);
             })
         .observer();
@@ -443,40 +447,13 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         });
   }
 
-  /** What becomes of the settings, users and libraries in a backup. */
+  /** What becomes of the settings and users in a backup. */
   private SharedState shared(ClusterContext cluster, ImportBegin begin) {
     return new SharedFields(entry -> {
       if (begin.getSharedState() && !begin.getCheckOnly()) {
         Verdict unused = cluster.change(entry);
       }
     });
-  }
-
-  /** Has a shard's leader do an import's work. */
-  private LoadResponse load(ClusterContext cluster, GroupId group, LoadRequest request) {
-    LeaderHint leader = cluster.hints().leader(group);
-    if (leader == null) {
-      return Work.unanswered(request, LoadVerdict.LOAD_VERDICT_NOT_DONE, "no leader is known");
-    }
-    try {
-      if (leader.node().hex().equals(calls.self())) {
-        return node.load(request, LOAD_TIMEOUT);
-      }
-      Node there = Names.node(cluster.state().get(), leader.node().hex());
-      return links.load(admin(there), request, LOAD_TIMEOUT);
-    } catch (AdminException e) {
-      boolean unknown = e.kind() == Kind.UNKNOWN_OUTCOME || e.kind() == Kind.INTERNAL;
-      return Work.unanswered(
-          request,
-          unknown ? LoadVerdict.LOAD_VERDICT_UNKNOWN : LoadVerdict.LOAD_VERDICT_NOT_DONE,
-          e.message());
-    } catch (StatusRuntimeException e) {
-      boolean refused = Errors.ofCall(e) instanceof NodeLinks.Refused;
-      return Work.unanswered(
-          request,
-          refused ? LoadVerdict.LOAD_VERDICT_NOT_DONE : LoadVerdict.LOAD_VERDICT_UNKNOWN,
-          Errors.describe(e.getStatus()));
-    }
   }
 
   @Override

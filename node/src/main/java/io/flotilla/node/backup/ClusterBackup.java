@@ -38,7 +38,8 @@ import org.slf4j.LoggerFactory;
  *   "REDIS" version
  *   redis-ver, redis-bits, ctime                             what Redis itself says of a file
  *   {@value #FORMAT}, flotilla-ver, flotilla-cluster, flotilla-cut-millis
- *   {@value #SETTING}NAME, {@value #USER}NAME, {@value #LIBRARY}NAME      what the whole cluster shares
+ *   {@value #SETTING}NAME, {@value #USER}NAME                 what the whole cluster shares
+ *   libraries of functions                                   as Redis writes them
  *   keys of shard 0, of shard 1, …
  *   flotilla-shard:N                                         index, keys
  *   255 crc64
@@ -59,9 +60,6 @@ public final class ClusterBackup {
 
   /** Begins the name of a field with a user's rules. */
   public static final String USER = "flotilla-user:";
-
-  /** Begins the name of a field with a library's source. */
-  public static final String LIBRARY = "flotilla-library:";
 
   /** Names the field with the moment of the cut. */
   public static final String CUT_MILLIS = "flotilla-cut-millis";
@@ -290,9 +288,7 @@ public final class ClusterBackup {
           USER + Ascii.text(user.getNameBytes().toByteArray()), user.getRules().toByteArray());
     }
     for (Library library : metadata.getLibrariesList()) {
-      file.about(
-          LIBRARY + Ascii.text(library.getNameBytes().toByteArray()),
-          library.getCode().toByteArray());
+      file.library(library.getCode().toByteArray());
     }
   }
 

@@ -3,7 +3,6 @@ package io.flotilla.node.backup;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.loading.SharedState;
 import io.flotilla.proto.metadata.MetadataEntry;
-import io.flotilla.proto.metadata.PutLibrary;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -39,12 +38,6 @@ public final class SharedFields implements SharedState {
           PutUser.newBuilder()
               .setName(rest(name, ClusterBackup.USER))
               .setRules(ByteString.copyFrom(value)));
-    } else if (name.startsWith(ClusterBackup.LIBRARY)) {
-      kind = Kind.LIBRARY;
-      entry.setPutLibrary(
-          PutLibrary.newBuilder()
-              .setName(rest(name, ClusterBackup.LIBRARY))
-              .setCode(ByteString.copyFrom(value)));
     } else {
       return Kind.NONE;
     }

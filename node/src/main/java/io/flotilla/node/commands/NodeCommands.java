@@ -1,6 +1,7 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.pubsub.PubSubCommands;
+import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.CommandBook;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.statemachine.command.AclCategory;
@@ -18,7 +19,7 @@ public final class NodeCommands {
    */
   static final List<Feature> FEATURES =
       List.of(
-          new Feature("functions", List.of(), Set.of("fcall", "fcall_ro", "function")),
+          new Feature("functions", ScriptCommands.FAMILIES, Set.of()),
           new Feature("publish and subscribe", PubSubCommands.FAMILIES, Set.of()),
           new Feature("access rules", List.of(), Set.of("acl")));
 
@@ -39,8 +40,6 @@ public final class NodeCommands {
                 ServerCommands.ROWS, InfoCommand.ROWS, ConfigCommands.ROWS, MemoryCommands.ROWS)),
         Family.of("generic", AclCategory.CONNECTION, List.of(WaitCommands.ROWS)),
         Family.of("generic", AclCategory.KEYSPACE, List.of(MigrateCommand.ROWS)),
-        Family.of("scripting", AclCategory.SCRIPTING, List.of(LibraryCommands.ROWS)),
-        Family.of("scripting", List.of(LibraryCommands.CONTAINERS)),
         Family.of("cluster", AclCategory.CONNECTION, List.of(ConnectionCommands.CLUSTER_ROWS)),
         Family.of("cluster", List.of(ClusterCommands.ROWS)));
   }
@@ -71,7 +70,6 @@ public final class NodeCommands {
     new MemoryCommands(facts).bind(bindings);
     WaitCommands.bind(bindings);
     MigrateCommand.bind(bindings);
-    LibraryCommands.bind(bindings);
     new ClusterCommands(facts).bind(bindings);
     Help.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));

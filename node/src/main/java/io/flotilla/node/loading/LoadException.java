@@ -20,7 +20,7 @@ public final class LoadException extends RuntimeException {
 
   private final Kind kind;
 
-  LoadException(Kind kind, String sentence) {
+  public LoadException(Kind kind, String sentence) {
     super(sentence);
     this.kind = kind;
   }

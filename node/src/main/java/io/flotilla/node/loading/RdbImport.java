@@ -183,6 +183,7 @@ public final class RdbImport {
   private final Tally acknowledged = new Tally();
   private Window window = new Window();
   private SharedState shared = (name, value) -> SharedState.Kind.NONE;
+  private LibraryLoader libraries = text -> "nothing takes them";
   private @Nullable Window underWay;
   private @Nullable Future<?> result;
   private String redisVersion = "";
@@ -217,8 +218,12 @@ public final class RdbImport {
     this.output = output;
   }
 
-  /** Hands what a backup says of the whole cluster to this, before any key is loaded. */
-  public RdbImport sharing(SharedState with) {
+  /**
+   * Hands what a backup says of the whole cluster to this, before any key is loaded; and libraries
+   * to that.
+   */
+  public RdbImport sharing(SharedState with, LibraryLoader loader) {
+    libraries = loader;
     shared = with;
     return this;
   }
@@ -298,8 +303,15 @@ public final class RdbImport {
 
     @Override
     public void functions(byte[] library) {
-      window.tally.leftOut(
-          IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE, "libraries of functions", true, null);
+      window.tally.shared(SharedState.Kind.LIBRARY);
+      String why = libraries.take(library);
+      if (why != null) {
+        window.tally.leftOut(
+            IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE,
+            "libraries of functions (" + why + ")",
+            true,
+            null);
+      }
     }
 
     @Override

@@ -29,7 +29,7 @@ public final class Work {
   }
 
   /** These commands, at one place in the log. */
-  static LoadWork of(List<byte[][]> commands) {
+  public static LoadWork of(List<byte[][]> commands) {
     LoadWork.Builder work = LoadWork.newBuilder();
     for (byte[][] command : commands) {
       LoadCommand.Builder b = LoadCommand.newBuilder();

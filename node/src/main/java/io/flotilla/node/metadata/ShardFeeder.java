@@ -1,7 +1,9 @@
 package io.flotilla.node.metadata;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardReplica;
+import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.OwnedSlots;
@@ -27,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Brings what the metadata group has decided into the logs of the shards that this node leads:
- * beginning, slots, settings, feature level.
+ * beginning, slots, settings, libraries, feature level.
  *
  * <p>It runs on every node for the shards that it leads, not on the leader of the metadata group
  * for all: each node follows the metadata anyway, so the entry goes straight into the local log,
@@ -49,7 +51,11 @@ public final class ShardFeeder {
 
   /** What a machine holds of all this. */
   private record Holding(
-      boolean begun, List<Entry.SlotRange> owned, long settingsVersion, int featureLevel) {}
+      boolean begun,
+      List<Entry.SlotRange> owned,
+      long settingsVersion,
+      long librariesVersion,
+      int featureLevel) {}
 
   /**
    * How long one feeding may take before it is given up and made anew: far above a few commits on a
@@ -112,8 +118,13 @@ public final class ShardFeeder {
     Shard shard = shardOf(state, group);
     CompletableFuture<?> unused =
         replica
-            .onLoop(
-                m -> new Holding(m.hasBegun(), m.owned(), m.settingsVersion(), m.featureLevel()))
+            .onLoop(m ->
+                new Holding(
+                    m.hasBegun(),
+                    m.owned(),
+                    m.settingsVersion(),
+                    m.librariesVersion(),
+                    m.featureLevel()))
             .thenCompose(holding -> {
               CompletableFuture<?> last = CompletableFuture.completedFuture(null);
               for (Need need : shard == null ? List.<Need>of() : needs(state, shard, holding)) {
@@ -167,6 +178,14 @@ public final class ShardFeeder {
       needs.add(
           new Need(
               "settings of version " + version, stamp -> new Entry.Settle(stamp, version, values)));
+    }
+    if (state.getLibrariesVersion() > holding.librariesVersion()) {
+      long version = state.getLibrariesVersion();
+      List<ByteString> texts = state.getLibrariesList().stream().map(Library::getCode).toList();
+      needs.add(
+          new Need(
+              "libraries of version " + version,
+              stamp -> new Entry.Libraries(stamp, version, texts)));
     }
     List<Entry.SlotRange> missing = missing(state, shard, holding.owned());
     if (!missing.isEmpty()) {

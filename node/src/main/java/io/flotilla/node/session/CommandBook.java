@@ -116,7 +116,8 @@ public final class CommandBook {
       this.watch = command.fullName().equals("watch");
       this.queued = !NEVER_QUEUED.contains(command.fullName());
       this.ofShard = command.body() instanceof Body.Write || command.body() instanceof Body.Read;
-      this.monitored = !command.has(Flag.SKIP_MONITOR) && !command.has(Flag.ADMIN);
+      // Redis skips a script here only to show it earlier, ahead of what it calls.
+this.monitored = command.runsScript() || (!command.has(Flag.SKIP_MONITOR) && !command.has(Flag.ADMIN));
     }
 
     /** The command. */

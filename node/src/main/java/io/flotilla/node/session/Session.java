@@ -355,6 +355,19 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
+  /**
+   * As {@link #block}, for what ends by itself: a client that has ended its sending is still
+   * answered.
+   */
+  public void hold(boolean value) {
+    if (value) {
+      waits.begin(Reason.HELD);
+    } else {
+      waits.end(Reason.HELD);
+      waits.resume();
+    }
+  }
+
   /** Whether the command that begins now is part of a transaction, where nothing blocks. */
   public boolean isInTransaction() {
     return transactions.isAssembling();

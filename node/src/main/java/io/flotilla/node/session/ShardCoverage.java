@@ -2,8 +2,6 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -119,21 +117,7 @@ enum ShardCoverage {
       return Reply.array(Collections.nCopies(argv.length - 2, Reply.ZERO));
     }
   },
-  /**
-   * All shards, for the texts of scripts. Where there is none, clients that tell every node are not
-   * refused: who runs the script is sent to a shard's leader, which he has told too.
-   */
-  TEXTS {
-    @Override
-    Reply fold(List<Reply> replies) {
-      return ALL.fold(replies);
-    }
 
-    @Override
-    Reply ofNone(byte[][] argv) {
-      return Ascii.spells(argv[1], "LOAD") ? Reply.bulk(Sha1.hex(argv[2])) : Reply.OK;
-    }
-  },
   /** Any one shard: the answer is the same everywhere. */
   ANY {
     @Override
@@ -150,7 +134,7 @@ enum ShardCoverage {
       case "dbsize" -> SUM;
       case "flushall", "flushdb" -> ALL;
       case "script|exists" -> LEAST;
-      case "script|flush", "script|load" -> TEXTS;
+
       case "keys" -> CONCATENATION;
       case "randomkey" -> CHOICE;
       case "scan" -> WALK;
@@ -176,7 +160,7 @@ enum ShardCoverage {
     List<Shard> led = routes.led();
     return switch (this) {
       case ANY -> led.isEmpty() ? led : led.subList(0, 1);
-      case SUM, ALL, CONCATENATION, CHOICE, LEAST, TEXTS -> led;
+      case SUM, ALL, CONCATENATION, CHOICE, LEAST -> led;
       case WALK -> throw new IllegalStateException("SCAN asks one shard after the other");
     };
   }

@@ -16,6 +16,7 @@ import java.util.Set;
  *   PAUSED     a request waits for the end of CLIENT PAUSE       ── UNPAUSE, or its time is over
  *   UNDONE     requests came back undone: see {@link Parking}    ── each has its reply
  *   BLOCKED    a command has begun that lets its client wait     ── its reply is there
+ *   HELD       a command is under way that nothing may overtake  ── its reply is there
  *   PRESSED    a shard has asked for a rest                      ── it is relieved
  *   LEAVING    the connection ends behind its replies            ── never
  * </pre>
@@ -31,6 +32,7 @@ final class WaitReasons {
     PAUSED,
     UNDONE,
     BLOCKED,
+    HELD,
     PRESSED,
     LEAVING
   }

@@ -389,19 +389,6 @@ class NodeCommandsTest {
   }
 
   @Test
-  void thereAreNoFunctionsToListOrRemove() {
-    try (RespClient client = node.connect()) {
-      client
-          .expect("FUNCTION FLUSH", "OK")
-          .expect("FUNCTION FLUSH async", "OK")
-          .expect("FUNCTION FLUSH x", "(error) ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
-          .expect("FUNCTION LIST", "[]");
-      assertThat(client.call("FUNCTION LOAD x")).contains("does not have functions");
-      assertThat(client.call("FCALL x 0")).contains("does not have functions");
-    }
-  }
-
-  @Test
   void infoHasTheFieldsThatClientsRead() {
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "OK").call("GET");

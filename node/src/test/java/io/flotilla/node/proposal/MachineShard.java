@@ -78,6 +78,11 @@ public final class MachineShard implements LocalShard {
     holding = true;
   }
 
+  /** Applies an entry that comes from no client of this node. */
+  public synchronized Reply[] apply(Entry entry) {
+    return machine.apply(1, ++index, entry);
+  }
+
   /** How many requests wait. */
   public synchronized int held() {
     return held.size();

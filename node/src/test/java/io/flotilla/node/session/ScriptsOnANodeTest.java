@@ -33,7 +33,17 @@ class ScriptsOnANodeTest {
     }
   }
 
-  /** Client libraries load their scripts at every node, and stop at the first error. */
+  /** Its row says, as Redis's does, that monitors skip it. */
+@Test
+void aMonitorSeesAScript() {
+try (TestNode node = TestNode.leading(1); RespClient monitor = node.connect(); RespClient client = node.connect()) {
+monitor.expect("MONITOR", "OK");
+client.expect("EVAL " + ONE + " 0", "1");
+assertThat(monitor.reply()).contains("EVAL", ONE);
+}
+}
+
+/** Client libraries load their scripts at every node, and stop at the first error. */
   @Test
   void aNodeThatLeadsNothingTakesTexts() {
     try (TestNode node = new TestNode(1, 0, SessionSettings.DEFAULTS);

@@ -26,6 +26,8 @@ import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
+import io.flotilla.node.scripts.MachineCluster;
+import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -64,6 +66,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   public static final NodeId C = new NodeId("c".repeat(40));
 
   public final List<MachineShard> shards = new ArrayList<>();
+  public final MachineCluster cluster = new MachineCluster(shards);
   public final ClusterViews views = new ClusterViews();
   public final LeaderHints hints = new LeaderHints();
   public final AtomicLong wallMillis = new AtomicLong(1_700_000_000_000L);
@@ -114,7 +117,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** The features that every node has, with fakes of what they need of it. */
   private List<NodeFeature> features() {
     return List.of(
-        new BlockingCommands(MAX_WAITING_BYTES),
+        new ScriptCommands(cluster, ScriptCommands.TIMEOUT), new BlockingCommands(MAX_WAITING_BYTES),
         new PubSubCommands(exchange, new ToOthers()),
         new TrackingCommands(tracked));
   }

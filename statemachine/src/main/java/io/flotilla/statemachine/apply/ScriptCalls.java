@@ -24,7 +24,9 @@ final class ScriptCalls implements Host {
   /** How many elements a command may walk through for a step. */
   private static final int ELEMENTS_A_STEP = 64;
 
-  private final Execution execution;
+  private static final Reply.Error NOT_ALLOWED = new Reply.Error("ERR This Redis command is not allowed from script");
+
+private final Execution execution;
   private final ReadContext context;
   private final Budget budget;
   private final boolean mayWrite;
@@ -54,14 +56,17 @@ final class ScriptCalls implements Host {
         return answer;
       }
     }
-    if (command == null || (command.body() instanceof Body.Container && argv.length > 1)) {
+    if (command != null && command.fullName().equals("cluster")) { // with a subcommand that Redis may have
+return NOT_ALLOWED;
+}
+if (command == null || (command.body() instanceof Body.Container && argv.length > 1)) {
       return new Reply.Error("ERR Unknown Redis command called from script");
     }
     if (!command.acceptsCount(argv.length)) {
       return new Reply.Error("ERR Wrong number of args calling Redis command from script");
     }
     if (command.has(Flag.NOSCRIPT) || command.body() instanceof Body.Node) {
-      return new Reply.Error("ERR This Redis command is not allowed from script");
+      return NOT_ALLOWED;
     }
     if (command.writes() && !mayWrite) {
       return new Reply.Error("ERR Write commands are not allowed from read-only scripts.");

@@ -7,16 +7,19 @@ import io.flotilla.statemachine.command.Scripts;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
+import io.flotilla.statemachine.scripting.functions.LibrarySet;
+import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
+import io.flotilla.statemachine.scripting.functions.ScriptFlag;
+import io.flotilla.statemachine.scripting.interpreter.Call;
+import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
-import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.Overrun;
-import io.flotilla.statemachine.scripting.values.Values;
-import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,22 +42,23 @@ final class ScriptService implements Scripts {
 
   private static final long MOST_BYTES = 64L << 20;
 
-  private static final LuaEngine ENGINE = new LuaEngine(RedisLibrary.withItsKin());
-
   private static final LuaString KEYS = LuaString.constant("KEYS");
   private static final LuaString ARGV = LuaString.constant("ARGV");
 
   private final Execution execution;
   private KeptScripts kept;
+  private ShardLibraries libraries;
 
   ScriptService(Execution execution, ShardState state) {
     this.execution = execution;
     this.kept = state.scripts;
+    this.libraries = state.libraries;
   }
 
   /** Goes on with this state. */
   void renew(ShardState state) {
     kept = state.scripts;
+    libraries = state.libraries;
   }
 
   // ---------------------------------------------------------------- texts
@@ -62,7 +66,7 @@ final class ScriptService implements Scripts {
   @Override
   public Reply keep(byte[] text) {
     Script script = known(text);
-    FunctionCode unused = script.code(ENGINE);
+    FunctionCode unused = script.code();
     kept.use(script);
     return Reply.bulk(script.sha1());
   }
@@ -103,59 +107,80 @@ final class ScriptService implements Scripts {
   }
 
   private Reply run(Script script, Call call) {
-    FunctionCode code = script.code(ENGINE);
+    FunctionCode code = script.code();
     if (call.mayWrite()) {
       kept.use(script);
     }
-    if (script.has("no-cluster")) {
-      throw new CommandException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+    return run(
+        script.sha1(),
+        script.flags(),
+        call,
+        (budget, host) -> {
+          Interpreter lua = LuaEngine.OF_REDIS.start(budget, host);
+          lua.globals().put(KEYS, RedisLibrary.table(budget, call.keys()));
+          lua.globals().put(ARGV, RedisLibrary.table(budget, call.arguments()));
+          @Nullable Object[] results = lua.run(lua.load(code));
+          return RedisLibrary.reply(lua, results.length == 0 ? null : results[0]);
+        });
+  }
+
+  @Override
+  public Reply runFunction(byte[] name, Call call) {
+    LibrarySet.Found found = libraries.set().function(name);
+    if (found == null) {
+      return new Reply.Error("ERR Function not found");
     }
+    RegisteredFunction function = found.function();
+    return run(
+        function.name(),
+        function.flags(),
+        call,
+        (budget, host) ->
+            found.library().call(function, budget, host, call.keys(), call.arguments()));
+  }
+
+  /** A script or a function, ready to be run. */
+  @FunctionalInterface
+  private interface Program {
+    Reply run(Budget budget, Host host);
+  }
+
+  /** Runs it within the limits; the flags are null where a script declares nothing. */
+  private Reply run(String name, @Nullable Set<ScriptFlag> flags, Call call, Program program) {
     ReadContext context = call.context();
     Budget budget = new Budget(MOST_STEPS, MOST_BYTES);
-    boolean mayWrite = call.mayWrite() && !script.has("no-writes");
+    boolean mayWrite = flags == null ? call.mayWrite() : mayWrite(flags, call);
     execution.scriptBegins();
     context.inScript(true);
     try {
-      Interpreter lua = ENGINE.start(budget, new ScriptCalls(execution, context, budget, mayWrite));
-      lua.globals().put(KEYS, table(budget, call.keys()));
-      lua.globals().put(ARGV, table(budget, call.arguments()));
-      @Nullable Object[] results = lua.run(lua.load(code));
-      return RedisLibrary.reply(lua, results.length == 0 ? null : results[0]);
+      return program.run(budget, new ScriptCalls(execution, context, budget, mayWrite));
     } catch (LuaError error) {
-      return failure(script, error);
+      return failure(name, error);
     } catch (Overrun overrun) {
-      return new Reply.Error("ERR " + overrun.words() + " script: " + script.sha1());
+      return new Reply.Error("ERR " + overrun.words() + " script: " + name);
     } finally {
       context.inScript(false);
     }
   }
 
-  private static LuaTable table(Budget budget, List<byte[]> texts) {
-    LuaTable table = new LuaTable(budget, texts.size(), 0);
-    for (int i = 0; i < texts.size(); i++) {
-      byte[] text = texts.get(i);
-      budget.bytes(LuaString.OVERHEAD_BYTES + text.length);
-      table.put(i + 1, LuaString.of(text));
+  /** Whether what has these flags may write; throws if it may not run at all. */
+  private static boolean mayWrite(Set<ScriptFlag> flags, Call call) {
+    if (flags.contains(ScriptFlag.NO_CLUSTER)) {
+      throw new CommandException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     }
-    return table;
+    boolean writes = !flags.contains(ScriptFlag.NO_WRITES);
+    if (writes && !call.mayWrite()) {
+      throw new CommandException(
+          "ERR Can not execute a script with write flag using *_ro command.");
+    }
+    return writes;
   }
 
-  private static Reply failure(Script script, LuaError error) {
-    Object value = error.value();
-    String words =
-        value instanceof LuaTable table
-            ? RedisLibrary.errorWords(table)
-            : "ERR " + Values.show(value);
+  private static Reply failure(String name, LuaError error) {
+    String words = RedisLibrary.errorWords(error);
     return new Reply.Error(
         error.source() == null
             ? words
-            : words
-                + " script: "
-                + script.sha1()
-                + ", on @"
-                + error.source()
-                + ":"
-                + error.line()
-                + ".");
+            : words + " script: " + name + ", on @" + error.source() + ":" + error.line() + ".");
   }
 }

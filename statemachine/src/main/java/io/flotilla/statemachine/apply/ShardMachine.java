@@ -118,6 +118,7 @@ public final class ShardMachine {
           renew();
         }
       }
+      case Entry.Libraries all -> state.libraries.replace(all.version(), all.texts());
       case Entry.Raise raise -> raise(raise.featureLevel());
       case Entry.Withdraw withdraw -> waiting.withdraw(withdraw.waiter());
     }
@@ -313,6 +314,11 @@ public final class ShardMachine {
   /** The version of the settings in force. */
   public long settingsVersion() {
     return state.settings.version();
+  }
+
+  /** The version of the libraries of functions in force. */
+  public long librariesVersion() {
+    return state.libraries.version();
   }
 
   /** The feature level in force. */

@@ -29,9 +29,10 @@ final class ShardState {
   final ReplicatedSettings settings = new ReplicatedSettings();
   final WaitingClients waiting = new WaitingClients();
   final KeptScripts scripts = new KeptScripts();
+  final ShardLibraries libraries = new ShardLibraries();
 
   /** Whatever else a room adds to the head takes its place here. */
-  private final List<HeadPart> parts = List.of(ownership, settings, waiting, scripts);
+  private final List<HeadPart> parts = List.of(ownership, settings, waiting, scripts, libraries);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));

@@ -19,6 +19,9 @@ public interface Scripts {
   /** Runs the kept text of this digest. */
   Reply runKept(byte[] sha1, Call call);
 
+  /** Runs the function of this name. */
+  Reply runFunction(byte[] name, Call call);
+
   /** Keeps a text; answers its digest. */
   Reply keep(byte[] text);
 

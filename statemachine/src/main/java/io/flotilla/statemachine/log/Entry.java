@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.log;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.List;
@@ -48,6 +49,11 @@ public sealed interface Entry {
 
   /** A client does not wait any more: its time is over, it has gone, or somebody unblocked it. */
   record Withdraw(long stampMillis, Waiter.Name waiter) implements Entry {}
+
+  /**
+   * All libraries of functions, under the version of the metadata group. From feature level 2 on.
+   */
+  record Libraries(long stampMillis, long version, List<ByteString> texts) implements Entry {}
 
   /** What entries may stand in the log from here on; never lowered. */
   record Raise(long stampMillis, int featureLevel) implements Entry {}

@@ -7,6 +7,7 @@ import io.flotilla.proto.log.Advance;
 import io.flotilla.proto.log.Check;
 import io.flotilla.proto.log.ControlEntry;
 import io.flotilla.proto.log.Genesis;
+import io.flotilla.proto.log.Libraries;
 import io.flotilla.proto.log.Own;
 import io.flotilla.proto.log.Raise;
 import io.flotilla.proto.log.Setting;
@@ -196,6 +197,9 @@ public final class EntryCodec {
               Withdraw.newBuilder()
                   .setIndex(withdraw.waiter().index())
                   .setPlace(withdraw.waiter().place()));
+      case Entry.Libraries all ->
+          control.setLibraries(
+              Libraries.newBuilder().setVersion(all.version()).addAllTexts(all.texts()));
       case Entry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
@@ -233,6 +237,9 @@ public final class EntryCodec {
           new Entry.Withdraw(
               stamp,
               new Waiter.Name(control.getWithdraw().getIndex(), control.getWithdraw().getPlace()));
+      case LIBRARIES ->
+          new Entry.Libraries(
+              stamp, control.getLibraries().getVersion(), control.getLibraries().getTextsList());
       case RAISE -> new Entry.Raise(stamp, control.getRaise().getFeatureLevel());
       case KIND_NOT_SET ->
           throw new CorruptException("a control entry of a kind that this release does not know");

@@ -40,10 +40,21 @@ public final class MetadataLimits {
   public static final int MAX_VALUE_BYTES = 64 * 1024;
 
   /**
-   * Bytes of one function library: Redis libraries are source text of a few KiB; the log's entry
-   * limit is 4 MiB.
+   * Bytes of all libraries of functions together, and so of one: they travel in one entry, which
+   * the log of any node must hold. Common ones have a few KiB.
    */
   public static final int MAX_LIBRARY_BYTES = 1024 * 1024;
+
+  /**
+   * Libraries of functions: a replica that starts runs the top level of each, up to 10 ms apiece.
+   */
+  public static final int MAX_LIBRARIES = 256;
+
+  /**
+   * How many names of deleted libraries are remembered, for clients that are still telling the
+   * other nodes to delete them.
+   */
+  public static final int MAX_DELETED_LIBRARIES = 64;
 
   /**
    * Settings, users and libraries each: far above use, far below what would make a snapshot long.

@@ -20,6 +20,7 @@ import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.RaiseFeatureLevel;
 import io.flotilla.proto.metadata.RecordLeader;
 import io.flotilla.proto.metadata.RegisterNode;
+import io.flotilla.proto.metadata.ReplaceLibraries;
 import io.flotilla.proto.metadata.ReplaceReplica;
 import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Setting;
@@ -101,7 +102,7 @@ public final class MetadataMachine {
   private final NavigableMap<String, String> settings = new TreeMap<>();
   private long settingsVersion;
   private final NavigableMap<String, User> users = new TreeMap<>();
-  private final NavigableMap<String, Library> libraries = new TreeMap<>();
+  private final LibraryTexts libraries = new LibraryTexts();
 
   /** A machine before the cluster is formed, whose checks nobody hears. */
   public MetadataMachine() {
@@ -160,6 +161,8 @@ public final class MetadataMachine {
       case END_MIGRATION -> formed() ? endMigration(index, entry.getEndMigration()) : unformed();
       case PUT_USER -> formed() ? putUser(index, entry.getPutUser()) : unformed();
       case PUT_LIBRARY -> formed() ? putLibrary(index, entry.getPutLibrary()) : unformed();
+      case REPLACE_LIBRARIES ->
+          formed() ? replaceLibraries(index, entry.getReplaceLibraries()) : unformed();
       case CHANGE_NOT_SET ->
           throw new IllegalStateException(
               "metadata entry "
@@ -528,7 +531,7 @@ public final class MetadataMachine {
     if (bad != null) {
       return invalid(bad);
     }
-    Library now = libraries.get(ask.getName());
+    Library now = libraries.byName.get(ask.getName());
     boolean same = ask.hasCode() ? now != null && now.getCode().equals(ask.getCode()) : now == null;
     if (same) {
       return already();
@@ -537,11 +540,11 @@ public final class MetadataMachine {
         && (now == null || ask.getIfLibraryVersion() != now.getVersion())) {
       return conflict("the library has changed since version " + ask.getIfLibraryVersion());
     }
-    if (now == null && libraries.size() >= MetadataLimits.MAX_OBJECTS) {
-      return conflict("there are " + libraries.size() + " libraries already");
+    if (now == null && libraries.byName.size() >= MetadataLimits.MAX_OBJECTS) {
+      return conflict("there are " + libraries.byName.size() + " libraries already");
     }
     if (ask.hasCode()) {
-      libraries.put(
+      libraries.byName.put(
           ask.getName(),
           Library.newBuilder()
               .setName(ask.getName())
@@ -549,8 +552,23 @@ public final class MetadataMachine {
               .setVersion(index)
               .build());
     } else {
-      libraries.remove(ask.getName());
+      libraries.byName.remove(ask.getName());
     }
+    return applied(index);
+  }
+
+  private Verdict replaceLibraries(long index, ReplaceLibraries ask) {
+    String bad = MetadataRules.badLibraries(ask.getLibrariesList());
+    if (bad != null) {
+      return invalid(bad);
+    }
+    if (libraries.are(ask.getLibrariesList())) {
+      return already();
+    }
+    if (ask.getIfLibrariesVersion() != libraries.version()) {
+      return conflict("the libraries have changed since version " + ask.getIfLibrariesVersion());
+    }
+    libraries.replace(index, ask.getLibrariesList());
     return applied(index);
   }
 
@@ -742,7 +760,7 @@ public final class MetadataMachine {
 
   /** Function libraries by name. */
   public NavigableMap<String, Library> libraries() {
-    return Collections.unmodifiableNavigableMap(libraries);
+    return Collections.unmodifiableNavigableMap(libraries.byName);
   }
 
   // Snapshots
@@ -763,9 +781,9 @@ public final class MetadataMachine {
             .addAllMigrations(migrations.values())
             .setSettingsVersion(settingsVersion)
             .addAllUsers(users.values())
-            .addAllLibraries(libraries.values())
             .addAllRetiredNodes(retiredNodes)
             .addAllEndedMigrations(endedMigrations);
+    libraries.save(b);
     settings.forEach(
         (name, value) -> b.addSettings(Setting.newBuilder().setName(name).setValue(value)));
     return b.build();
@@ -794,7 +812,7 @@ public final class MetadataMachine {
     state.getSettingsList().forEach(s -> m.settings.put(s.getName(), s.getValue()));
     m.settingsVersion = state.getSettingsVersion();
     state.getUsersList().forEach(u -> m.users.put(u.getName(), u));
-    state.getLibrariesList().forEach(l -> m.libraries.put(l.getName(), l));
+    m.libraries.restore(state);
     m.retiredNodes.addAll(state.getRetiredNodesList());
     m.endedMigrations.addAll(state.getEndedMigrationsList());
     return m;

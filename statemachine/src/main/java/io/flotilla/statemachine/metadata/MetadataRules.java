@@ -2,6 +2,7 @@ package io.flotilla.statemachine.metadata;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.metadata.FormCluster;
+import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.PutLibrary;
@@ -148,6 +149,15 @@ final class MetadataRules {
   static @Nullable String badLibrary(PutLibrary ask) {
     return badName(ask.getName()) || ask.getCode().size() > MetadataLimits.MAX_LIBRARY_BYTES
         ? "the library's name is empty, or its name or code is too long"
+        : null;
+  }
+
+  static @Nullable String badLibraries(List<Library> all) {
+    if (all.stream().anyMatch(library -> badName(library.getName()))) {
+      return "a library's name has 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes";
+    }
+    return all.size() > MetadataLimits.MAX_LIBRARIES
+        ? "a cluster has at most " + MetadataLimits.MAX_LIBRARIES + " libraries"
         : null;
   }
 

@@ -6,6 +6,8 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * What DUMP answers and RESTORE takes: one value, the version of the notation, a checksum.
@@ -33,7 +35,42 @@ public final class DumpPayload {
     RdbWriter writer = new RdbWriter(sink);
     writer.write(value);
     boolean deadlines = value instanceof HashValue hash && hash.deadlines() > 0;
-    writer.littleEndian(deadlines ? OF_REDIS_7_4 : OF_REDIS_7_0, VERSION_BYTES);
+    return sealed(sink, writer, deadlines ? OF_REDIS_7_4 : OF_REDIS_7_0);
+  }
+
+  /**
+   * The texts of libraries as the payload of FUNCTION DUMP, which has them in the place of a value.
+   */
+  public static byte[] ofLibraries(List<byte[]> texts) {
+    ByteSink sink = new ByteSink(256);
+    RdbWriter writer = new RdbWriter(sink);
+    for (byte[] text : texts) {
+      sink.u8(RdbFile.FUNCTION);
+      writer.string(text);
+    }
+    return sealed(sink, writer, OF_REDIS_7_0);
+  }
+
+  /**
+   * The texts of the libraries in a payload that {@link #isWhole}.
+   *
+   * @throws CorruptException if it has anything else
+   */
+  public static List<byte[]> libraries(byte[] payload) {
+    int length = payload.length - FOOTER_BYTES;
+    RdbSource source = new RdbSource(payload, 0, length);
+    List<byte[]> texts = new ArrayList<>();
+    while (source.position() < length) {
+      if (source.u8() != RdbFile.FUNCTION) {
+        throw new CorruptException("given type is not a function");
+      }
+      texts.add(source.string());
+    }
+    return texts;
+  }
+
+  private static byte[] sealed(ByteSink sink, RdbWriter writer, int version) {
+    writer.littleEndian(version, VERSION_BYTES);
     writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
     return sink.toByteArray();
   }

@@ -69,7 +69,7 @@ public final class RdbFile {
   private static final int TEMPLATE = 242;
   private static final int KEY_METADATA_OR_SLOTS = 243;
   private static final int SLOT_INFO = 244;
-  private static final int FUNCTION = 245;
+  static final int FUNCTION = 245;
   private static final int FUNCTION_EARLY = 246;
   private static final int MODULE_AUX = 247;
   private static final int IDLE = 248;

@@ -7,7 +7,7 @@ import io.flotilla.statemachine.bytes.ByteSink;
  * An RDB file around keys that a {@link RdbKeyWriter} has written, here or elsewhere.
  *
  * <pre>
- *   "REDIS" version · about* · database 0 · sizes · keys · about* · 255 crc64
+ *   "REDIS" version · about* · library* · database 0 · sizes · keys · about* · 255 crc64
  * </pre>
  *
  * <p>What is said {@link #about} the file under a name that a reader does not know, it skips: Redis
@@ -45,6 +45,13 @@ public final class RdbFileWriter {
     sink.u8(RdbFile.AUX);
     writer.string(Ascii.bytes(name));
     writer.string(value);
+    send();
+  }
+
+  /** Writes the text of a library of functions. */
+  public void library(byte[] text) {
+    sink.u8(RdbFile.FUNCTION);
+    writer.string(text);
     send();
   }
 

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.libraries.BaseLibrary;
 import io.flotilla.statemachine.scripting.libraries.MathLibrary;
+import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
 import io.flotilla.statemachine.scripting.libraries.StringLibrary;
 import io.flotilla.statemachine.scripting.libraries.TableLibrary;
 import io.flotilla.statemachine.scripting.values.Budget;
@@ -27,6 +28,9 @@ import java.util.List;
  * </pre>
  */
 public final class LuaEngine {
+  /** With all libraries that Redis gives its scripts. */
+  public static final LuaEngine OF_REDIS = new LuaEngine(RedisLibrary.withItsKin());
+
   private final Globals globals;
 
   /** An engine with these libraries beside Lua's own. */
@@ -53,5 +57,15 @@ public final class LuaEngine {
   /** Begins a call of a script, with all that it may use and reach. */
   public Interpreter start(Budget budget, Host host) {
     return globals.start(budget, host);
+  }
+
+  /** Globals for calls that see nothing but this library, until {@link #showAll}. */
+  public Globals only(Library library) {
+    return globals.only(library);
+  }
+
+  /** From now on the call sees what any script sees. */
+  public void showAll(Interpreter call) {
+    globals.showTo(call);
   }
 }

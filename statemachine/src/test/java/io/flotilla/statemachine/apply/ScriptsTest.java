@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -12,6 +13,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.Families;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
@@ -19,6 +21,7 @@ import io.flotilla.statemachine.transcripts.Notation;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -105,6 +108,23 @@ final class ScriptsTest {
         .contains("NOSCRIPT");
     assertThat(run("EVALSHA", sha1("return 'loaded'"), "0")).isEqualTo("\"loaded\"");
     assertThat(run("EVALSHA", sha1("return 'run'"), "0")).isEqualTo("\"run\"");
+  }
+
+  /** A local that lasted from call to call would differ on a replica that was restored. */
+  @Test
+  void librariesAreInSnapshotsAndTheirLocalsBeginAnew() throws IOException {
+    String counter =
+        "#!lua name=lib\nlocal n = 0 redis.register_function('f', function() n = n + 1 return n end)";
+    Entry libraries = new Entry.Libraries(1, 7, List.of(ByteString.copyFromUtf8(counter)));
+    apply(EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(libraries))));
+    assertThat(run(item("FCALL", "f", "0"), item("FCALL", "f", "0"))).containsExactly("1", "1");
+    byte[] snapshot = snapshot();
+
+    machine = machine();
+    machine.restore(new ByteArrayInputStream(snapshot));
+    apply(new Entry.Libraries(1, 6, List.of())); // from a leader that follows the metadata late
+
+    assertThat(run("FCALL", "f", "0")).isEqualTo("1");
   }
 
   private static String sha1(String text) {

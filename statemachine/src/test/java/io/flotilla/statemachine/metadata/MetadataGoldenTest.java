@@ -1,5 +1,9 @@
 package io.flotilla.statemachine.metadata;
 
+import io.flotilla.proto.metadata.ReplaceLibraries;
+import io.flotilla.proto.metadata.Library;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -35,9 +39,9 @@ import org.junit.jupiter.api.Test;
  * level's name with {@code -Dgolden.write=true}; a line that exists is never changed.
  */
 final class MetadataGoldenTest {
-  private static final String FILE = "/golden/metadata/level-1.hex";
+  private static String file(int level) { return "/golden/metadata/level-" + level + ".hex"; }
 
-  private static List<MetadataEntry> history() {
+  private static List<MetadataEntry> history(int level) {
     List<MetadataEntry> h = new ArrayList<>();
     h.add(MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build());
     h.add(Clusters.form());
@@ -103,24 +107,28 @@ final class MetadataGoldenTest {
                     .setCode(ByteString.copyFromUtf8("#!lua name=lib")))
             .build());
     h.add(MetadataEntry.newBuilder().setCheck(Check.newBuilder().setId(42)).build());
-    return h;
+    if (level >= 2) {
+h.add(MetadataEntry.newBuilder().setReplaceLibraries(ReplaceLibraries.newBuilder().addLibraries(Library.newBuilder().setName("other").setCode(ByteString.copyFromUtf8("#!lua name=other")))).build());
+}
+return h;
   }
 
   @Test
   void theHistoryUsesEveryKind() {
     Set<ChangeCase> used = EnumSet.noneOf(ChangeCase.class);
-    history().forEach(e -> used.add(e.getChangeCase()));
+    history(MetadataMachine.FEATURE_LEVEL).forEach(e -> used.add(e.getChangeCase()));
     assertThat(used)
         .containsExactlyInAnyOrderElementsOf(
             EnumSet.complementOf(EnumSet.of(ChangeCase.CHANGE_NOT_SET)));
   }
 
-  @Test
-  void entriesAndSnapshotHaveTheBytesThatTheyAlwaysHad() throws IOException {
+  @ParameterizedTest
+@ValueSource(ints = {1, 2})
+void entriesAndSnapshotHaveTheBytesThatTheyAlwaysHad(int level) throws IOException {
     MetadataMachine machine = new MetadataMachine();
     List<String> lines = new ArrayList<>();
     long index = 0;
-    for (MetadataEntry entry : history()) {
+    for (MetadataEntry entry : history(level)) {
       index++;
       Verdict verdict = machine.apply(index, entry);
       assertThat(verdict.done()).as("%s: %s", entry.getChangeCase(), verdict).isTrue();
@@ -128,14 +136,15 @@ final class MetadataGoldenTest {
     }
     lines.add("SNAPSHOT " + HexFormat.of().formatHex(MetadataSnapshot.encode(machine.state())));
     if (Boolean.getBoolean("golden.write")) {
-      Files.write(Path.of("src/test/resources" + FILE), lines);
+      Files.write(Path.of("src/test/resources" + file(level)), lines);
     }
-    assertThat(lines).containsExactlyElementsOf(golden());
+    assertThat(lines).containsExactlyElementsOf(golden(level));
   }
 
-  @Test
-  void goldenBytesAreStillRead() throws Exception {
-    List<String> lines = golden();
+  @ParameterizedTest
+@ValueSource(ints = {1, 2})
+void goldenBytesAreStillRead(int level) throws Exception {
+    List<String> lines = golden(level);
     MetadataMachine machine = new MetadataMachine();
     for (int i = 0; i < lines.size() - 1; i++) {
       byte[] entry = HexFormat.of().parseHex(lines.get(i).split(" ", 2)[1]);
@@ -143,11 +152,12 @@ final class MetadataGoldenTest {
     }
     byte[] snapshot = HexFormat.of().parseHex(lines.getLast().split(" ", 2)[1]);
     assertThat(MetadataSnapshot.decode(snapshot)).isEqualTo(machine.state());
+assertThat(MetadataMachine.of(machine.state()).state()).isEqualTo(machine.state());
   }
 
-  private static List<String> golden() throws IOException {
-    try (InputStream in = MetadataGoldenTest.class.getResourceAsStream(FILE)) {
-      assertThat(in).as("golden file %s", FILE).isNotNull();
+  private static List<String> golden(int level) throws IOException {
+    try (InputStream in = MetadataGoldenTest.class.getResourceAsStream(file(level))) {
+      assertThat(in).as("golden file %s", file(level)).isNotNull();
       return new String(in.readAllBytes(), StandardCharsets.US_ASCII).lines().toList();
     }
   }

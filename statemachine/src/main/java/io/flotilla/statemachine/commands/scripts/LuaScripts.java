@@ -9,6 +9,7 @@ import static io.flotilla.statemachine.command.Flag.SKIP_MONITOR;
 import static io.flotilla.statemachine.command.Flag.STALE;
 import static io.flotilla.statemachine.command.Flag.WRITE;
 
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
@@ -25,15 +26,15 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Scripts in Lua: run by their text or by its digest.
+ * Scripts in Lua: run by their text or by its digest, or as a function of a library.
  *
  * <p>EVAL writes, whatever its script does: it goes through the log as it came, and each replica
  * runs it. The forms that only read are answered by one.
  */
 public final class LuaScripts {
-  /** EVAL EVALSHA EVAL_RO EVALSHA_RO, and SCRIPT with its subcommands. */
+  /** EVAL EVALSHA EVAL_RO EVALSHA_RO FCALL FCALL_RO, and SCRIPT with its subcommands. */
   public static final Family FAMILY =
-      Family.of("scripting", AclCategory.SCRIPTING, List.of(runs(), texts()));
+      Family.of("scripting", AclCategory.SCRIPTING, List.of(runs(), functions(), texts()));
 
   /** SCRIPT itself, which has no category. */
   public static final Family CONTAINER =
@@ -94,6 +95,28 @@ public final class LuaScripts {
             .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS));
   }
 
+  private static List<Row> functions() {
+    return List.of(
+        Row.write(
+                "FCALL function numkeys [key [key ...]] [arg [arg ...]]",
+                (context, arguments) -> fcall(context, arguments, true))
+            .summary("Runs a function of a library.")
+            .since("7.0.0")
+            .complexity(COST)
+            .level(2)
+            .withoutFlags(WRITE)
+            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS)
+            .keyFlags(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE),
+        Row.read(
+                "FCALL_RO function numkeys [key [key ...]] [arg [arg ...]]",
+                (context, arguments) -> fcall(context, arguments, false))
+            .summary("Runs a function of a library that only reads.")
+            .since("7.0.0")
+            .complexity(COST)
+            .level(2)
+            .flags(NOSCRIPT, SKIP_MONITOR, STALE, NO_MANDATORY_KEYS));
+  }
+
   private static List<Row> texts() {
     return List.of(
         Row.write("SCRIPT LOAD script", LuaScripts::load)
@@ -148,6 +171,13 @@ public final class LuaScripts {
             .since("5.0.0")
             .complexity("O(1)")
             .flags(LOADING, STALE));
+  }
+
+  private static Reply fcall(ReadContext context, Arguments arguments, boolean mayWrite) {
+    if (!Integers.isStrict(arguments.at(2))) {
+      throw new CommandException("ERR Bad number of keys provided");
+    }
+    return context.scripts().runFunction(arguments.at(1), call(context, arguments, mayWrite));
   }
 
   private static Scripts.Call call(ReadContext context, Arguments arguments, boolean mayWrite) {

@@ -19,6 +19,7 @@ public final class Globals {
 
   private final LuaTable prototype;
   private final LuaTable stringMetatable;
+  private final int lastName;
 
   /** Builds the libraries' tables. */
   public Globals(List<Library> libraries) {
@@ -33,9 +34,39 @@ public final class Globals {
     LuaTable strict = new LuaTable(budget);
     strict.put(Metafields.INDEX, new LibraryFunction("__index", budget, Globals::refuseUnknown));
     prototype.metatable(strict.readOnly(true));
-    if (budget.nextName() > SHARED_NAMES) {
+    lastName = lastName(budget);
+  }
+
+  private Globals(Globals all, Library only) {
+    Budget budget = Budget.unlimited();
+    budget.nameFrom(all.lastName);
+    prototype = new LuaTable(budget);
+    LuaTable strict = all.prototype.metatable();
+    only.addTo(prototype, budget).metatable(strict);
+    prototype.metatable(strict);
+    stringMetatable = all.stringMetatable;
+    lastName = lastName(budget);
+  }
+
+  private static int lastName(Budget budget) {
+    int name = budget.nextName();
+    if (name > SHARED_NAMES) {
       throw new IllegalStateException("there are more functions than names for them");
     }
+    return name;
+  }
+
+  /**
+   * Globals with this library alone, in which an unknown field is an error as an unknown global is.
+   */
+  public Globals only(Library library) {
+    return new Globals(this, library);
+  }
+
+  /** Puts these in the place of the globals that a call has begun with. */
+  public void showTo(Interpreter call) {
+    call.globals().become(prototype);
+    call.globals().put(ITSELF, call.globals());
   }
 
   private static void refuseUnknown(Call call) {

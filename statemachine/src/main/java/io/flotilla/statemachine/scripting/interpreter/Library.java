@@ -102,8 +102,8 @@ public final class Library {
     return this;
   }
 
-  /** Puts what it has into the globals. */
-  void addTo(LuaTable globals, Budget budget) {
+  /** Puts what it has into the globals; answers the table in which it stands. */
+  LuaTable addTo(LuaTable globals, Budget budget) {
     LuaTable table = name.isEmpty() ? globals : new LuaTable(budget);
     contents.forEach((label, content) ->
         table.put(
@@ -114,5 +114,6 @@ public final class Library {
     if (table != globals) {
       globals.put(LuaString.constant(name), table.readOnly(true));
     }
+    return table;
   }
 }

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.interpreter.Library;
+import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
@@ -51,27 +52,32 @@ public final class RedisLibrary {
   }
 
   private static Library library() {
-    return Library.named("redis")
+    return withoutCommands()
         .function("call", call -> run(call, true))
         .function("pcall", call -> run(call, false))
         .function("error_reply", RedisLibrary::errorReply)
         .function("status_reply", RedisLibrary::statusReply)
         .function("sha1hex", RedisLibrary::sha1hex)
-        .function("log", RedisLibrary::log)
         .function("setresp", RedisLibrary::setresp)
         .function("set_repl", RedisLibrary::setRepl)
         .function("replicate_commands", call -> call.give(true))
         .function("breakpoint", call -> call.give(false))
         .function("debug", call -> {})
-        .value("LOG_DEBUG", 0)
-        .value("LOG_VERBOSE", 1)
-        .value("LOG_NOTICE", 2)
-        .value("LOG_WARNING", LOG_WARNING)
         .value("REPL_NONE", 0)
         .value("REPL_AOF", 1)
         .value("REPL_SLAVE", 2)
         .value("REPL_REPLICA", 2)
-        .value("REPL_ALL", REPL_ALL)
+        .value("REPL_ALL", REPL_ALL);
+  }
+
+  /** The part of {@code redis} that a library has while it is loaded, too. */
+  public static Library withoutCommands() {
+    return Library.named("redis")
+        .function("log", RedisLibrary::log)
+        .value("LOG_DEBUG", 0)
+        .value("LOG_VERBOSE", 1)
+        .value("LOG_NOTICE", 2)
+        .value("LOG_WARNING", LOG_WARNING)
         .value("REDIS_VERSION", LuaString.constant(VERSION))
         .value("REDIS_VERSION_NUM", VERSION_NUMBER);
   }
@@ -123,9 +129,23 @@ public final class RedisLibrary {
         result, script.budget(), script.state(Protocol.class, Protocol::new).version);
   }
 
-  /** The words of an error that is a table. */
-  public static String errorWords(LuaTable error) {
-    LuaString words = Values.toText(error.get(ReplyTables.ERR));
+  /** Keys or arguments, as a script is given them. */
+  public static LuaTable table(Budget budget, List<byte[]> texts) {
+    LuaTable table = new LuaTable(budget, texts.size(), 0);
+    for (int i = 0; i < texts.size(); i++) {
+      byte[] text = texts.get(i);
+      budget.bytes(LuaString.OVERHEAD_BYTES + text.length);
+      table.put(i + 1, LuaString.of(text));
+    }
+    return table;
+  }
+
+  /** The words of an error for the client, its code first. */
+  public static String errorWords(LuaError error) {
+    if (!(error.value() instanceof LuaTable table)) {
+      return "ERR " + Values.show(error.value());
+    }
+    LuaString words = Values.toText(table.get(ReplyTables.ERR));
     return words == null ? "ERR unknown error" : words.toString();
   }
 
@@ -135,7 +155,8 @@ public final class RedisLibrary {
     return ReplyTables.single(call.budget(), ReplyTables.ERR, LuaString.of(words));
   }
 
-  private static LuaError refusal(Call call, String words) {
+  /** An error as the functions of {@code redis} raise it: a table, without the place. */
+  public static LuaError refusal(Call call, String words) {
     return new LuaError(error(call, "ERR " + words));
   }
 

@@ -95,16 +95,19 @@ public final class LuaTable implements Named {
 
   /** A copy for another call: what is shared between calls is copied where it must change. */
   public LuaTable copy(Budget payer) {
-    LuaTable copy = new LuaTable(payer, array.length, 0);
-    System.arraycopy(array, 0, copy.array, 0, array.length);
-    if (nodes != NO_NODES) {
-      copy.payForNodes(chains.length);
-      copy.nodes = nodes.clone();
-      copy.chains = chains.clone();
-      copy.freeBelow = freeBelow;
-    }
-    copy.metatable = metatable;
+    LuaTable copy = new LuaTable(payer);
+    copy.become(this);
     return copy;
+  }
+
+  /** Drops what it has for the content, the order and the metatable of another. */
+  public void become(LuaTable other) {
+    budget.bytes(other.footprint() - OVERHEAD_BYTES);
+    array = other.array.clone();
+    nodes = other.nodes == NO_NODES ? NO_NODES : other.nodes.clone();
+    chains = other.chains.clone();
+    freeBelow = other.freeBelow;
+    metatable = other.metatable;
   }
 
   @Override

@@ -1,0 +1,99 @@
+package io.flotilla.node.scripts;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.node.proposal.MachineShard;
+import io.flotilla.node.scripts.ClusterLibraries.Policy;
+import io.flotilla.node.session.TestNode;
+import io.flotilla.proto.admin.ImportBegin;
+import io.flotilla.proto.admin.ImportExisting;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.commands.Families;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Why: several nodes change one set of libraries, and OK is a promise about every shard. */
+final class ClusterLibrariesTest {
+  private final MachineCluster cluster =
+      new MachineCluster(
+          List.of(new MachineShard(TestNode.group(0), new CommandTable(Families.ALL), 0, 16383)));
+  private final ClusterLibraries one = new ClusterLibraries(cluster, Duration.ofMinutes(1));
+  private final ClusterLibraries other = new ClusterLibraries(cluster, Duration.ofMinutes(1));
+
+  private static byte[] text(String name, String function) {
+    return Ascii.bytes(LibraryCommandsTest.library(name, function, ""));
+  }
+
+  private static void load(ClusterLibraries node, String name, String function) {
+    node.load(
+        ClusterLibraries.compile(List.of(text(name, function))),
+        Policy.APPEND,
+        taken -> "ERR exists");
+  }
+
+  private List<String> functions() {
+    return one.read().all().stream().map(library -> library.functions().getFirst().name()).toList();
+  }
+
+  @Test
+  void eachNodeAgreesOnceToWhatAClientTellsThemAll() {
+    load(one, "lib", "f");
+    assertThatThrownBy(() -> load(other, "lib", "g")).hasMessage("ERR exists");
+    load(other, "lib", "f");
+    assertThatThrownBy(() -> load(one, "lib", "f")).hasMessage("ERR exists");
+    assertThatThrownBy(() -> load(other, "lib", "f")).hasMessage("ERR exists");
+
+    one.delete("lib");
+    other.delete("lib");
+    assertThatThrownBy(() -> other.delete("lib")).hasMessage("ERR Library not found");
+    assertThatThrownBy(() -> other.delete("never")).hasMessage("ERR Library not found");
+  }
+
+  @Test
+  void aChangeThatComesBetweenIsKeptAndCheckedAgainst() {
+    cluster.overtaker = () -> load(other, "a", "f");
+    load(one, "b", "g");
+    cluster.overtaker = () -> load(other, "c", "h");
+
+    assertThatThrownBy(() -> load(one, "d", "h")).hasMessage("ERR Function h already exists");
+    assertThat(functions()).containsExactly("f", "g", "h");
+  }
+
+  @Test
+  void aShardThatDoesNotConfirmLeavesTheOutcomeUnknown() {
+    cluster.down = TestNode.group(0);
+
+    assertThatThrownBy(() -> load(new ClusterLibraries(cluster, Duration.ZERO), "lib", "f"))
+        .hasMessageStartingWith("TIMEOUT outcome unknown: shard 0");
+  }
+
+  @Test
+  void anImportDealsWithATakenNameAsWithAKey() {
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).take(text("lib", "f"))).isNull();
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).take(text("lib", "f"))).isNull();
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).take(text("lib", "g")))
+        .contains("another 'lib'");
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_SKIP).take(text("lib", "g"))).isNull();
+    assertThat(functions()).containsExactly("f");
+
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_REPLACE).take(text("lib", "g"))).isNull();
+    assertThat(functions()).containsExactly("g");
+  }
+
+  @Test
+  void aCheckJudgesLibrariesAndLoadsNone() {
+    LibraryImport check =
+        new LibraryImport(cluster, ImportBegin.newBuilder().setCheckOnly(true).build());
+
+    assertThat(check.take(text("lib", "f"))).isNull();
+    assertThat(check.take(Ascii.bytes("return 1"))).isEqualTo("Missing library metadata");
+    assertThat(functions()).isEmpty();
+  }
+
+  private LibraryImport importing(ImportExisting existing) {
+    return new LibraryImport(cluster, ImportBegin.newBuilder().setExisting(existing).build());
+  }
+}
