@@ -155,7 +155,11 @@ final class ClientServer implements AutoCloseable {
 
   /** The features that have packages of their own, each with what it needs of the node. */
   private static List<NodeFeature> features(
-      NodeConfig config, ClusterReach cluster, Exchange exchange, OtherNodes others, TrackingTable tracked) {
+      NodeConfig config,
+      ClusterReach cluster,
+      Exchange exchange,
+      OtherNodes others,
+      TrackingTable tracked) {
     return List.of(
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(bytes(config, Keys.CLIENT_WAITING_MEBIBYTES)),

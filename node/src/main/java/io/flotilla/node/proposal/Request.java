@@ -43,7 +43,7 @@ public abstract class Request {
   final Kind kind;
   private final @Nullable Command command;
   private final byte[][] argv;
-  private final @Nullable Item logged;
+  private @Nullable Item logged;
 
   /** Bytes that it takes in an entry, at most. */
   final int entryBytes;
@@ -115,6 +115,13 @@ public abstract class Request {
       size += argument.length + ARGUMENT_BYTES;
     }
     return size;
+  }
+
+  /**
+   * Lets the log say that memory was short when this script was proposed; before it is submitted.
+   */
+  protected final void overLimit() {
+    logged = new Item.Single(argv, true);
   }
 
   final boolean mayBeSlow() {

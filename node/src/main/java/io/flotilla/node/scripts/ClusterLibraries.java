@@ -70,8 +70,10 @@ final class ClusterLibraries {
 
   private volatile Compiled compiled = new Compiled(0, LibrarySet.EMPTY);
 
-/** A version that every shard was seen to have: applications load the same library at each start. */
-private volatile long everywhere;
+  /**
+   * A version that every shard was seen to have: applications load the same library at each start.
+   */
+  private volatile long everywhere;
 
   /** The libraries of this cluster, where each call has so much time. */
   ClusterLibraries(ClusterReach cluster, Duration timeout) {
@@ -170,10 +172,10 @@ private volatile long everywhere;
     }
     MetadataState after = cluster.metadata();
     long version = after.getLibrariesVersion();
-if (version > everywhere) {
-patience.untilEachShard(after, shard -> cluster.librariesVersion(shard) >= version);
-everywhere = version;
-}
+    if (version > everywhere) {
+      patience.untilEachShard(after, shard -> cluster.librariesVersion(shard) >= version);
+      everywhere = version;
+    }
   }
 
   /** One attempt; false if somebody else was first. */
@@ -189,7 +191,10 @@ everywhere = version;
             name ->
                 versions.containsKey(name)
                     && !Objects.equals(versions.get(name), askedHere.get(name)));
-    Verdict verdict = wanted.texts().equals(texts(before)) ? new Verdict.Already(before.getVersion()) : propose(wanted, before.getLibrariesVersion(), patience);
+    Verdict verdict =
+        wanted.texts().equals(texts(before))
+            ? new Verdict.Already(before.getVersion())
+            : propose(wanted, before.getLibrariesVersion(), patience);
     if (verdict instanceof Verdict.Invalid invalid) {
       throw new CommandException("ERR " + invalid.why());
     }
@@ -246,16 +251,18 @@ everywhere = version;
   private LibrarySet setOf(MetadataState metadata) {
     Compiled last = compiled;
     if (last.version() != metadata.getLibrariesVersion()) {
-      
+
       last = new Compiled(metadata.getLibrariesVersion(), last.set().changedTo(texts(metadata)));
       compiled = last;
     }
     return last.set();
   }
 
-  private static List<ByteString> texts(MetadataState metadata) { return metadata.getLibrariesList().stream().map(Library::getCode).toList(); }
+  private static List<ByteString> texts(MetadataState metadata) {
+    return metadata.getLibrariesList().stream().map(Library::getCode).toList();
+  }
 
-private static Map<String, Long> versions(MetadataState metadata) {
+  private static Map<String, Long> versions(MetadataState metadata) {
     Map<String, Long> versions = new HashMap<>();
     Stream.concat(metadata.getLibrariesList().stream(), metadata.getDeletedLibrariesList().stream())
         .forEach(library -> versions.put(library.getName(), library.getVersion()));

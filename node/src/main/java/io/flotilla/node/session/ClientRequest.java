@@ -34,6 +34,9 @@ public final class ClientRequest implements Later {
 
   private boolean cached;
 
+  /** Whether it is a script that goes to its shard though memory is short. */
+  private boolean overLimit;
+
   private int slot = KeySlot.NO_KEYS;
   private Route.@Nullable Local route;
   private @Nullable Reply reply;
@@ -63,6 +66,14 @@ public final class ClientRequest implements Later {
   }
 
   // ------------------------------------------------------------------ what was asked
+
+  void overLimit() {
+    overLimit = true;
+  }
+
+  boolean isOverLimit() {
+    return overLimit;
+  }
 
   /** Its command. */
   public BoundCommand entry() {

@@ -117,7 +117,8 @@ public final class CommandBook {
       this.queued = !NEVER_QUEUED.contains(command.fullName());
       this.ofShard = command.body() instanceof Body.Write || command.body() instanceof Body.Read;
       // Redis skips a script here only to show it earlier, ahead of what it calls.
-this.monitored = command.runsScript() || (!command.has(Flag.SKIP_MONITOR) && !command.has(Flag.ADMIN));
+      this.monitored =
+          command.runsScript() || (!command.has(Flag.SKIP_MONITOR) && !command.has(Flag.ADMIN));
     }
 
     /** The command. */

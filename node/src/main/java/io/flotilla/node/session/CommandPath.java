@@ -115,7 +115,7 @@ final class CommandPath {
         && !findShard(request, entry)) {
       return;
     }
-    refusal = entry.denyOom() ? front.admission().refusal(entry.command()) : null;
+    refusal = entry.denyOom() ? refusalOfGrowth(request) : null;
     if (refusal == null) {
       refusal = book.refusal(Station.MODE, session, request);
     }
@@ -134,6 +134,23 @@ final class CommandPath {
       }
       entry.runner().run(session, request);
     }
+  }
+
+  /**
+   * Only its shard can tell whether a script adds data: one that releases a lock or empties a queue
+   * must run when memory is short.
+   */
+  private @Nullable Reply refusalOfGrowth(ClientRequest request) {
+    Command command = request.entry().command();
+    Reply refusal = front.admission().refusal(command);
+    if (refusal instanceof Reply.Error error
+        && error.code().equals("OOM")
+        && command.runsScriptThatWrites()
+        && !transactions.isOpen()) {
+      request.overLimit();
+      return null;
+    }
+    return refusal;
   }
 
   /** What is wrong with the request itself, or with who asks; null if nothing is. */

@@ -35,6 +35,9 @@ final class PartRequest extends ShardRequest {
     this.whole = whole;
     this.then = then;
     this.alone = slot == NO_SLOT;
+    if (whole.isOverLimit()) {
+      overLimit();
+    }
   }
 
   /** A transaction. */

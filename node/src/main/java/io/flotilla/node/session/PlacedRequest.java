@@ -24,6 +24,9 @@ final class PlacedRequest extends ShardRequest {
     super(session, shard, request.slot(), kind, request.entry().command(), request.arguments());
     this.request = request;
     this.told = told;
+    if (request.isOverLimit()) {
+      overLimit();
+    }
   }
 
   /** Replies leave behind the whole run of completions: {@link Session#settled}. */

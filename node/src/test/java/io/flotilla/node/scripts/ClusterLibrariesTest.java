@@ -3,23 +3,20 @@ package io.flotilla.node.scripts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
 /** Why: several nodes change one set of libraries, and OK is a promise about every shard. */
 final class ClusterLibrariesTest {
-  private final MachineCluster cluster =
-      new MachineCluster(
-          List.of(new MachineShard(TestNode.group(0), new CommandTable(Families.ALL), 0, 16383)));
+  @AutoClose private final TestNode host = TestNode.leading(1);
+  private final MachineCluster cluster = host.cluster;
   private final ClusterLibraries one = new ClusterLibraries(cluster, Duration.ofMinutes(1));
   private final ClusterLibraries other = new ClusterLibraries(cluster, Duration.ofMinutes(1));
 

@@ -34,16 +34,18 @@ class ScriptsOnANodeTest {
   }
 
   /** Its row says, as Redis's does, that monitors skip it. */
-@Test
-void aMonitorSeesAScript() {
-try (TestNode node = TestNode.leading(1); RespClient monitor = node.connect(); RespClient client = node.connect()) {
-monitor.expect("MONITOR", "OK");
-client.expect("EVAL " + ONE + " 0", "1");
-assertThat(monitor.reply()).contains("EVAL", ONE);
-}
-}
+  @Test
+  void aMonitorSeesAScript() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient monitor = node.connect();
+        RespClient client = node.connect()) {
+      monitor.expect("MONITOR", "OK");
+      client.expect("EVAL " + ONE + " 0", "1");
+      assertThat(monitor.reply()).contains("EVAL", ONE);
+    }
+  }
 
-/** Client libraries load their scripts at every node, and stop at the first error. */
+  /** Client libraries load their scripts at every node, and stop at the first error. */
   @Test
   void aNodeThatLeadsNothingTakesTexts() {
     try (TestNode node = new TestNode(1, 0, SessionSettings.DEFAULTS);
@@ -58,11 +60,22 @@ assertThat(monitor.reply()).contains("EVAL", ONE);
 
   /** What a script will write is not known before it runs on every replica. */
   @Test
-  void aFullNodeRunsNoScriptThatMayWrite() {
+  void aFullNodeRunsScriptsUnlessTheyBeginByAddingData() {
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {
+      String set = "return(redis.call('SET','k','v'))";
       node.admission = command -> Reply.error("OOM full");
-      client.expect("EVAL " + ONE + " 0", "(error) OOM full").expect("EVAL_RO " + ONE + " 0", "1");
+      assertThat(client.call("EVAL " + set + " 0")).startsWith("(error) OOM");
+      assertThat(client.call("EVAL " + set + " 1 k")).startsWith("(error) OOM");
+      assertThat(client.call("EVAL #!lua\n" + ONE + " 0")).startsWith("(error) OOM");
+      client
+          .expect("EVAL #!lua\tflags=no-writes\n" + ONE + " 0", "1")
+          .expect("EVAL #!lua\tflags=allow-oom\n" + set + " 1 k", "OK")
+          .expect("EVAL redis.call('DEL','k')" + set + " 1 k", "OK");
+      node.admission = command -> Reply.error("MISCONF disk");
+      client
+          .expect("EVAL " + ONE + " 0", "(error) MISCONF disk")
+          .expect("EVAL_RO " + ONE + " 0", "1");
     }
   }
 }

@@ -24,10 +24,10 @@ import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
-import io.flotilla.node.tracking.TrackingCommands;
-import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.tracking.TrackingCommands;
+import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -117,7 +117,8 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** The features that every node has, with fakes of what they need of it. */
   private List<NodeFeature> features() {
     return List.of(
-        new ScriptCommands(cluster, ScriptCommands.TIMEOUT), new BlockingCommands(MAX_WAITING_BYTES),
+        new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
+        new BlockingCommands(MAX_WAITING_BYTES),
         new PubSubCommands(exchange, new ToOthers()),
         new TrackingCommands(tracked));
   }

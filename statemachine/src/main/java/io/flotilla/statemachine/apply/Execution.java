@@ -43,6 +43,7 @@ final class Execution {
   private Keyspace keyspace;
   private WriteContext context;
   private long scriptsBegun;
+  private boolean overLimit;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
   private MachineObserver observer = MachineObserver.NONE;
 
@@ -98,7 +99,17 @@ final class Execution {
   /** An item begins, whose commands throw these dice. */
   void begin(boolean transaction, long diceSeed) {
     context.begin(transaction);
+    overLimit = false;
     dice.reseed(diceSeed);
+  }
+
+  /** Says whether the proposer of the item that has begun was short of memory. */
+  void overLimit(boolean value) {
+    overLimit = value;
+  }
+
+  boolean isOverLimit() {
+    return overLimit;
   }
 
   /** Runs a transaction: all of its commands, or none. */

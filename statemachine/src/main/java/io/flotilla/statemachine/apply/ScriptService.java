@@ -150,10 +150,17 @@ final class ScriptService implements Scripts {
     ReadContext context = call.context();
     Budget budget = new Budget(MOST_STEPS, MOST_BYTES);
     boolean mayWrite = flags == null ? call.mayWrite() : mayWrite(flags, call);
+    boolean mayAdd =
+        !mayWrite
+            || !execution.isOverLimit()
+            || (flags != null && flags.contains(ScriptFlag.ALLOW_OOM));
+    if (!mayAdd && flags != null) {
+      return ScriptCalls.OUT_OF_MEMORY;
+    }
     execution.scriptBegins();
     context.inScript(true);
     try {
-      return program.run(budget, new ScriptCalls(execution, context, budget, mayWrite));
+      return program.run(budget, new ScriptCalls(execution, context, budget, mayWrite, mayAdd));
     } catch (LuaError error) {
       return failure(name, error);
     } catch (Overrun overrun) {

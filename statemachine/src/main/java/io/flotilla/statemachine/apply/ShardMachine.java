@@ -173,6 +173,7 @@ public final class ShardMachine {
       switch (items.get(i)) {
         case Item.Single single -> {
           execution.begin(false, Dice.seed(seed, state.index, logged++));
+          execution.overLimit(single.overLimit());
           replies[i] = execution.call(coming[place], single.argv());
           if (replies[i] instanceof Reply.Waits) {
             waiting.add(new Waiter.Name(state.index, logged - 1), execution.awaited());

@@ -177,11 +177,11 @@ public final class Command {
   /** Whether it runs a script that writes: keys that it does not name may change, too. */
   public boolean runsScriptThatWrites() {
     return writes && runsScript();
-}
+  }
 
-/** Whether it is EVAL, FCALL or one of their kin. */
-public boolean runsScript() {
-return categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
+  /** Whether it is EVAL, FCALL or one of their kin. */
+  public boolean runsScript() {
+    return categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
   }
 
   /**

@@ -7,6 +7,7 @@ import io.flotilla.proto.log.Advance;
 import io.flotilla.proto.log.Check;
 import io.flotilla.proto.log.ControlEntry;
 import io.flotilla.proto.log.Genesis;
+import io.flotilla.proto.log.ItemFacts;
 import io.flotilla.proto.log.Libraries;
 import io.flotilla.proto.log.Own;
 import io.flotilla.proto.log.Raise;
@@ -35,7 +36,7 @@ import java.util.TreeMap;
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*                                               a command
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:signed)* (argc argument*)*   a transaction
- *            | 0x00 ItemFacts (protobuf, a block) item                    kept for feature level 2; not written yet
+ *            | 0x00 ItemFacts (protobuf, a block) item                    before a command; from feature level 2 on
  *   argument := block := length:varint byte*
  * </pre>
  *
@@ -46,6 +47,7 @@ import java.util.TreeMap;
 public final class EntryCodec {
   private static final int BATCH = 1;
   private static final int CONTROL = 2;
+  private static final int FACTS = 0;
   private static final int NODE_BYTES = 20;
 
   private EntryCodec() {}
@@ -96,6 +98,10 @@ public final class EntryCodec {
     for (Item item : batch.items()) {
       switch (item) {
         case Item.Single single -> {
+          if (single.overLimit()) {
+            sink.varint(FACTS)
+                .block(ItemFacts.newBuilder().setOverLimit(true).build().toByteArray());
+          }
           sink.varint((long) single.argv().length << 1);
           blocks(single.argv(), sink);
         }
@@ -129,13 +135,26 @@ public final class EntryCodec {
     List<Item> items = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
       long head = source.varint();
+      boolean overLimit = false;
+      if (head == FACTS) {
+        overLimit = facts(source.block()).getOverLimit();
+        head = source.varint();
+      }
       items.add(
           (head & 1) == 0
-              ? new Item.Single(argv(source, head >>> 1))
+              ? new Item.Single(argv(source, head >>> 1), overLimit)
               : transaction(source, head >>> 1));
     }
     source.end();
     return new Entry.Batch(id, stamp, items);
+  }
+
+  private static ItemFacts facts(byte[] bytes) {
+    try {
+      return ItemFacts.parseFrom(bytes);
+    } catch (InvalidProtocolBufferException e) {
+      throw new CorruptException("the facts of an item cannot be read: " + e.getMessage());
+    }
   }
 
   private static Item.Transaction transaction(ByteSource source, long size) {

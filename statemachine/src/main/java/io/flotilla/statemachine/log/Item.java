@@ -5,9 +5,19 @@ import java.util.List;
 
 /** One client's request within a batch. The arrays are never changed. */
 public sealed interface Item {
-  /** A command. */
+  /**
+   * A command.
+   *
+   * @param overLimit whether it runs a script and its proposer was short of memory; from feature
+   *     level 2 on
+   */
   @SuppressWarnings("ArrayRecordComponent") // compared by identity on purpose: never used as a key
-  record Single(byte[][] argv) implements Item {}
+  record Single(byte[][] argv, boolean overLimit) implements Item {
+    /** A command of which there is nothing else to say. */
+    public Single(byte[][] argv) {
+      this(argv, false);
+    }
+  }
 
   /** An EXEC: all of its commands or, where a watched key has changed, none. */
   record Transaction(List<Watched> watched, List<byte[][]> commands) implements Item {}

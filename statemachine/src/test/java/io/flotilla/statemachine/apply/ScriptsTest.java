@@ -26,6 +26,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * What holds of scripts because they run in a log: what they do stands beside the other commands as
@@ -61,7 +63,8 @@ final class ScriptsTest {
   }
 
   private Reply[] apply(Entry entry) {
-    Reply[] replies = machine.apply(1, ++index, entry);
+    Reply[] replies =
+        machine.apply(1, ++index, EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry))));
     machine.effects().release();
     return replies;
   }
@@ -116,7 +119,7 @@ final class ScriptsTest {
     String counter =
         "#!lua name=lib\nlocal n = 0 redis.register_function('f', function() n = n + 1 return n end)";
     Entry libraries = new Entry.Libraries(1, 7, List.of(ByteString.copyFromUtf8(counter)));
-    apply(EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(libraries))));
+    apply(libraries);
     assertThat(run(item("FCALL", "f", "0"), item("FCALL", "f", "0"))).containsExactly("1", "1");
     byte[] snapshot = snapshot();
 
@@ -214,6 +217,48 @@ final class ScriptsTest {
         .contains("bytes of memory");
     assertThat(run("EVAL", "local t = {1} for i = 1, 60 do t = {t, t} end return t", "0"))
         .startsWith("-");
+  }
+
+  /**
+   * Keys are no part of a script's own memory: without a bound of theirs, one entry would end every
+   * replica.
+   */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "'APPEND', '{b}k', s",
+        "'SETRANGE', '{b}k', 60000, 'x'",
+        "'COPY', '{b}list', '{b}k'"
+      })
+  void whatAScriptStoresIsBounded(String command) {
+    String script =
+        "local s = ('x'):rep(1e6) redis.call('RPUSH', '{b}list', s) for i = 1, 5000 do redis.call("
+            + command
+            + ") redis.call('DEL', '{b}k') end";
+
+    assertThat(run("EVAL", script, "0")).contains("script stored more than");
+  }
+
+  @Test
+  void aCommandPaysForWhatItWalksThroughAndNotForTheSizeOfItsKey() {
+    run("EVAL", "for i = 1, 20000 do redis.call('ZADD', '{b}z', i, i) end", "0");
+
+    assertThat(
+            run("EVAL", "for i = 1, 20000 do redis.call('ZRANGE', '{b}z', 0, 0) end return 1", "0"))
+        .isEqualTo("1");
+    assertThat(run("EVAL", "for i = 1, 100 do redis.call('SORT', '{b}z', 'LIMIT', 0, 1) end", "0"))
+        .contains("steps");
+  }
+
+  /** Followers must refuse what the leader refuses, whatever their own heaps hold. */
+  @Test
+  void thatMemoryWasShortStandsInTheLog() {
+    byte[][] adding = bytes("EVAL", "return redis.call('INCR', KEYS[1])", "1", "{b}n");
+
+    List<String> replies = run(new Item.Single(adding, true), new Item.Single(adding));
+
+    assertThat(replies.getFirst()).contains("OOM command not allowed");
+    assertThat(replies.getLast()).isEqualTo("1");
   }
 
   /** Below the level, old programs are in the cluster, which do not know the commands. */

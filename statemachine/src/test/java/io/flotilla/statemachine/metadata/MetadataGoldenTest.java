@@ -1,9 +1,5 @@
 package io.flotilla.statemachine.metadata;
 
-import io.flotilla.proto.metadata.ReplaceLibraries;
-import io.flotilla.proto.metadata.Library;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -11,6 +7,7 @@ import io.flotilla.proto.metadata.AddShard;
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.ChangeMetadataVoter;
 import io.flotilla.proto.metadata.Check;
+import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataEntry.ChangeCase;
 import io.flotilla.proto.metadata.PreferLeaders;
@@ -18,6 +15,7 @@ import io.flotilla.proto.metadata.PutLibrary;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.RaiseFeatureLevel;
+import io.flotilla.proto.metadata.ReplaceLibraries;
 import io.flotilla.proto.metadata.UpdateNode;
 import java.io.IOException;
 import java.io.InputStream;
@@ -30,6 +28,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Why: what stands in a log or a snapshot must stay readable by every later release, byte for byte.
@@ -39,7 +39,9 @@ import org.junit.jupiter.api.Test;
  * level's name with {@code -Dgolden.write=true}; a line that exists is never changed.
  */
 final class MetadataGoldenTest {
-  private static String file(int level) { return "/golden/metadata/level-" + level + ".hex"; }
+  private static String file(int level) {
+    return "/golden/metadata/level-" + level + ".hex";
+  }
 
   private static List<MetadataEntry> history(int level) {
     List<MetadataEntry> h = new ArrayList<>();
@@ -108,9 +110,17 @@ final class MetadataGoldenTest {
             .build());
     h.add(MetadataEntry.newBuilder().setCheck(Check.newBuilder().setId(42)).build());
     if (level >= 2) {
-h.add(MetadataEntry.newBuilder().setReplaceLibraries(ReplaceLibraries.newBuilder().addLibraries(Library.newBuilder().setName("other").setCode(ByteString.copyFromUtf8("#!lua name=other")))).build());
-}
-return h;
+      h.add(
+          MetadataEntry.newBuilder()
+              .setReplaceLibraries(
+                  ReplaceLibraries.newBuilder()
+                      .addLibraries(
+                          Library.newBuilder()
+                              .setName("other")
+                              .setCode(ByteString.copyFromUtf8("#!lua name=other"))))
+              .build());
+    }
+    return h;
   }
 
   @Test
@@ -123,8 +133,8 @@ return h;
   }
 
   @ParameterizedTest
-@ValueSource(ints = {1, 2})
-void entriesAndSnapshotHaveTheBytesThatTheyAlwaysHad(int level) throws IOException {
+  @ValueSource(ints = {1, 2})
+  void entriesAndSnapshotHaveTheBytesThatTheyAlwaysHad(int level) throws IOException {
     MetadataMachine machine = new MetadataMachine();
     List<String> lines = new ArrayList<>();
     long index = 0;
@@ -142,8 +152,8 @@ void entriesAndSnapshotHaveTheBytesThatTheyAlwaysHad(int level) throws IOExcepti
   }
 
   @ParameterizedTest
-@ValueSource(ints = {1, 2})
-void goldenBytesAreStillRead(int level) throws Exception {
+  @ValueSource(ints = {1, 2})
+  void goldenBytesAreStillRead(int level) throws Exception {
     List<String> lines = golden(level);
     MetadataMachine machine = new MetadataMachine();
     for (int i = 0; i < lines.size() - 1; i++) {
@@ -152,7 +162,7 @@ void goldenBytesAreStillRead(int level) throws Exception {
     }
     byte[] snapshot = HexFormat.of().parseHex(lines.getLast().split(" ", 2)[1]);
     assertThat(MetadataSnapshot.decode(snapshot)).isEqualTo(machine.state());
-assertThat(MetadataMachine.of(machine.state()).state()).isEqualTo(machine.state());
+    assertThat(MetadataMachine.of(machine.state()).state()).isEqualTo(machine.state());
   }
 
   private static List<String> golden(int level) throws IOException {

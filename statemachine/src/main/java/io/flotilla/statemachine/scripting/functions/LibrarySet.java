@@ -68,9 +68,11 @@ public final class LibrarySet {
   }
 
   /** Their texts, in the same order. */
-public List<ByteString> texts() { return all().stream().map(FunctionLibrary::text).toList(); }
+  public List<ByteString> texts() {
+    return all().stream().map(FunctionLibrary::text).toList();
+  }
 
-/** The library of this name, or null. */
+  /** The library of this name, or null. */
   public @Nullable FunctionLibrary library(String name) {
     return libraries.get(name);
   }

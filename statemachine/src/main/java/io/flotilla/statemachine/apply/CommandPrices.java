@@ -1,0 +1,240 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Flag;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.datatypes.ElementVisitor;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.Overrun;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one call of a script pays for its commands. Part of what replicas agree on.
+ *
+ * <p>A client's command is bounded by itself, and is refused when memory is short. A script makes
+ * thousands within one entry, where nothing asks the heap or a clock. So each pays steps before it
+ * runs, by its arguments and by the values that it may walk through, and what it stores is counted.
+ * Else a loop around SORT would hold up a shard for hours, and one around APPEND would end every
+ * replica, again at each restart. Replies are paid for where they become Lua values.
+ */
+final class CommandPrices {
+  /** What a call may store: twice the longest string. */
+  private static final long MOST_STORED_BYTES = 2L * StringValue.MAX_LENGTH;
+
+  /** What a stored element takes beside its bytes, about. */
+  private static final int ELEMENT_BYTES = 16;
+
+  /** For looking up, copying or storing one element. */
+  private static final int ELEMENT_STEPS = 16;
+
+  /** For one element of a sort, with its comparisons. */
+  private static final int SORTED_STEPS = 48;
+
+  /** How many elements are stepped over for a step by commands that mostly end early. */
+  private static final int SKIPPED_A_STEP = 4;
+
+  /** How many bytes of a string are hashed or combined for a step. */
+  private static final int BYTES_A_STEP = 16;
+
+  /** How a command's work grows with the values of its keys. */
+  private enum Work {
+    /** Not at all, but for what it answers or removes. */
+    NONE,
+    /** It may step over all elements. */
+    SEARCH,
+    /** It handles each element, or each byte of a string. */
+    WHOLE,
+    /** It looks up each element of the smallest value in the others. */
+    INTERSECTION,
+    SORT,
+    /** With the product of two lengths. */
+    SQUARE
+  }
+
+  private final ReadContext context;
+  private final Budget budget;
+  private long storedBytes;
+
+  CommandPrices(ReadContext context, Budget budget) {
+    this.context = context;
+    this.budget = budget;
+  }
+
+  /**
+   * Pays for a command and runs it.
+   *
+   * @throws Overrun if the script has no steps left for it, or has stored too much
+   */
+  Reply paying(Command command, byte[][] argv, Supplier<Reply> run) {
+    long given = 0;
+    for (byte[] argument : argv) {
+      given += argument.length;
+    }
+    budget.steps((long) ELEMENT_STEPS * argv.length + given / BYTES_A_STEP);
+    budget.steps(walkingSteps(command, argv));
+    if (!command.has(Flag.DENYOOM)) {
+      return run.get();
+    }
+    store(given + (long) ELEMENT_BYTES * argv.length);
+    byte[] target = filledKey(command, argv);
+    if (target == null) {
+      return run.get();
+    }
+    long before = context.readAny(target) instanceof StringValue text ? text.length() : 0;
+    Reply reply = run.get();
+    Value made = context.readAny(target);
+    long grown = made == null ? 0 : Math.max(0, bytes(made) - before);
+    budget.stepsForBytes(grown);
+    store(grown);
+    return reply;
+  }
+
+  private void store(long bytes) {
+    storedBytes += bytes;
+    if (storedBytes > MOST_STORED_BYTES) {
+      throw new Overrun("script stored more than " + MOST_STORED_BYTES + " bytes");
+    }
+  }
+
+  /** The key in which the command may store more than its arguments hold, or null. */
+  private static byte @Nullable [] filledKey(Command command, byte[][] argv) {
+    return switch (command.fullName()) {
+      case "setrange", "setbit", "bitfield", "restore", "restore-asking", "pfadd", "pfmerge" ->
+          argv[1];
+      case "copy", "bitop" -> argv[2];
+      case "sort", "georadius", "georadiusbymember" -> {
+        int[] places = command.keyPlaces(argv);
+        yield places == null || places.length < 2 ? null : argv[places[places.length - 1]];
+      }
+      default -> command.fullName().endsWith("store") ? argv[1] : null;
+    };
+  }
+
+  private static Work work(Command command) {
+    return switch (command.fullName()) {
+      case "sort", "sort_ro" -> Work.SORT;
+      case "lcs" -> Work.SQUARE;
+      case "sinter", "sintercard", "sinterstore", "zinter", "zintercard", "zinterstore" ->
+          Work.INTERSECTION;
+      case "sunion",
+          "sunionstore",
+          "sdiff",
+          "sdiffstore",
+          "zunion",
+          "zunionstore",
+          "zdiff",
+          "zdiffstore",
+          "copy",
+          "dump",
+          "keys",
+          "bitop",
+          "bitcount",
+          "bitpos",
+          "pfcount",
+          "pfmerge" ->
+          Work.WHOLE;
+      case "del",
+          "lrange",
+          "lindex",
+          "lset",
+          "ltrim",
+          "lmpop",
+          "zmpop",
+          "zrange",
+          "zrevrange",
+          "zrangebyscore",
+          "zrevrangebyscore",
+          "zrangebylex",
+          "zrevrangebylex",
+          "zremrangebyrank",
+          "zremrangebyscore",
+          "zremrangebylex",
+          "xrange",
+          "xrevrange",
+          "xread",
+          "xreadgroup",
+          "xtrim",
+          "geoadd",
+          "geopos",
+          "geodist",
+          "geohash",
+          "srandmember",
+          "hrandfield",
+          "zrandmember" ->
+          Work.NONE;
+      default -> command.isQuick() ? Work.NONE : Work.SEARCH;
+    };
+  }
+
+  private long walkingSteps(Command command, byte[][] argv) {
+    Work work = work(command);
+    if (work == Work.NONE) {
+      return 0;
+    }
+    if (command.keySpecs().isEmpty()) {
+      long keys = context.keyspace().size();
+      return work == Work.WHOLE ? keys * ELEMENT_STEPS : keys / SKIPPED_A_STEP;
+    }
+    int[] places = Objects.requireNonNullElse(command.keyPlaces(argv), new int[0]);
+    int firstSource = command.fullName().endsWith("store") ? 2 : 1;
+    List<Value> values =
+        Arrays.stream(places)
+            .filter(place -> place >= firstSource)
+            .mapToObj(place -> context.readAny(argv[place]))
+            .filter(Objects::nonNull)
+            .toList();
+    long elements = values.stream().mapToLong(Value::weight).sum();
+    return switch (work) {
+      case NONE -> 0;
+      case SEARCH -> elements / SKIPPED_A_STEP;
+      case WHOLE ->
+          elements * ELEMENT_STEPS
+              + values.stream().mapToLong(CommandPrices::length).sum() / BYTES_A_STEP;
+      case INTERSECTION ->
+          values.stream().mapToLong(Value::weight).min().orElse(0) * values.size() * ELEMENT_STEPS;
+      case SORT -> elements * SORTED_STEPS;
+      case SQUARE -> values.stream().mapToLong(CommandPrices::length).reduce(1, (a, b) -> a * b);
+    };
+  }
+
+  private static long length(Value value) {
+    return value instanceof StringValue text ? text.length() : 0;
+  }
+
+  /** By content, as digests see it: how a value lies in memory may differ on a restored replica. */
+  private long bytes(Value value) {
+    if (value instanceof StringValue text) {
+      return text.length();
+    }
+    budget.steps(value.weight() * ELEMENT_STEPS);
+    ByteCount count = new ByteCount();
+    value.show(count);
+    return count.bytes;
+  }
+
+  private static final class ByteCount implements ElementVisitor {
+    private long bytes;
+
+    @Override
+    public void element(byte[] array, int from, int length) {
+      bytes += ELEMENT_BYTES + (long) length;
+    }
+
+    @Override
+    public void score(double score) {
+      bytes += Double.BYTES;
+    }
+
+    @Override
+    public void piece(byte[] array, int from, int length) {
+      bytes += length;
+    }
+  }
+}
