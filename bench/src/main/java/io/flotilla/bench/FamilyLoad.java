@@ -56,6 +56,11 @@ record FamilyLoad(Kind kind, int pipeline) {
     } catch (IOException e) {
       throw new BenchException(this + " cannot be prepared at " + target.name() + ": " + e, e);
     }
+    return run(target, kind.words(), pipeline, requests);
+  }
+
+  /** Lets so many of any command run, by as many clients as these loads have. */
+  static Sample run(Target target, List<String> words, int pipeline, long requests) {
     List<String> line =
         new ArrayList<>(
             List.of(
@@ -71,8 +76,9 @@ record FamilyLoad(Kind kind, int pipeline) {
                 "-n",
                 Long.toString(requests),
                 "--csv"));
-    line.addAll(kind.words());
-    return RedisBenchmark.parse(kind.line, Commands.run(PATIENCE, Path.of("."), line));
+    line.addAll(words);
+    return RedisBenchmark.parse(
+        String.join(" ", words), Commands.run(PATIENCE, Path.of("."), line));
   }
 
   /**

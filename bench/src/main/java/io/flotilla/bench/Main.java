@@ -21,6 +21,7 @@ import picocli.CommandLine.Mixin;
       FamiliesBenchmark.class,
       MemoryBenchmark.class,
       LuaBenchmark.class,
+      ScriptsBenchmark.class,
       BackupBenchmark.class,
       JmhBenchmark.class
     })

@@ -1,0 +1,97 @@
+package io.flotilla.bench;
+
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.log.BatchId;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Scripts that never end by themselves, each on a bare machine: the processor time for which it
+ * holds up a shard.
+ */
+final class RunawayScripts {
+  private static final Pattern STEPS = Pattern.compile("more than (\\d+) steps");
+  private static final String SORTED_SET =
+      "for i = 1, 10000 do redis.call('ZADD', 'z', i * 7919 % 10007, i) end";
+
+  /** What is done once, and what is done for ever. */
+  private record Runaway(String name, String before, String loop) {}
+
+  private static final List<Runaway> ALL =
+      List.of(
+          new Runaway("empty loop", "", ""),
+          new Runaway("pcall and error", "", "pcall(error)"),
+          new Runaway("coroutines", "", "coroutine.wrap(function() end)()"),
+          new Runaway("tables", "", "local t = {{}, {}, a = 1}"),
+          new Runaway("numbers as text", "", "local s = i / 7 .. ''"),
+          new Runaway("powers", "", "local x = math.sin(i ^ 9.1) % 1e-9"),
+          new Runaway("pattern", "local s = ('a'):rep(5000)", "s:find('.-.-.-.-b')"),
+          new Runaway("cjson", "local t = {1.5, 'a', {b = 2}}", "cjson.decode(cjson.encode(t))"),
+          new Runaway("loadstring", "", "loadstring('return 1')"),
+          new Runaway("SET", "", "redis.call('SET', i, i)"),
+          new Runaway("INCRBYFLOAT", "", "redis.call('INCRBYFLOAT', 'f', '0.1')"),
+          new Runaway("SORT", SORTED_SET, "redis.call('SORT', 'z', 'LIMIT', 0, 1)"),
+          new Runaway("ZUNIONSTORE", SORTED_SET, "redis.call('ZUNIONSTORE', 'y', 1, 'z')"),
+          new Runaway(
+              "LPOS",
+              "for i = 1, 10000 do redis.call('RPUSH', 'l', i) end",
+              "redis.call('LPOS', 'l', 'x')"),
+          new Runaway(
+              "ZSCAN", SORTED_SET, "redis.call('ZSCAN', 'z', 0, 'MATCH', 'x*', 'COUNT', 10000)"));
+
+  private RunawayScripts() {}
+
+  /** Tells the stall of each, and the worst with its time for a step. */
+  static void measure(Report report) {
+    ThreadMXBean threads = ManagementFactory.getThreadMXBean();
+    double longestNanos = 0;
+    double dearestNanos = 0;
+    for (Runaway runaway : ALL) {
+      ShardMachine machine = machine();
+      long began = threads.getCurrentThreadCpuTime();
+      long steps = run(machine, runaway);
+      double nanos = threads.getCurrentThreadCpuTime() - began;
+      report.figure(runaway.name(), "stall_millis", nanos / 1e6);
+      longestNanos = Math.max(longestNanos, nanos);
+      dearestNanos = Math.max(dearestNanos, nanos / steps);
+    }
+    report.figure("worst", "stall_millis", longestNanos / 1e6);
+    report.figure("worst", "step_nanos", dearestNanos);
+  }
+
+  private static ShardMachine machine() {
+    ShardMachine machine = new ShardMachine(new CommandTable(Families.ALL), 1, check -> {});
+    machine.apply(1, 1, new Entry.Genesis(1, new SipHash(1, 2)));
+    machine.apply(1, 2, new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    machine.apply(1, 3, new Entry.Raise(1, FeatureLevel.NEWEST));
+    return machine;
+  }
+
+  /** Runs it to the end of its budget; the steps of that. */
+  private static long run(ShardMachine machine, Runaway runaway) {
+    String script = runaway.before() + " for i = 1, 1 / 0 do " + runaway.loop() + " end";
+    Item eval =
+        new Item.Single(new byte[][] {Ascii.bytes("EVAL"), Ascii.bytes(script), Ascii.bytes("0")});
+    BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, 1);
+    Reply reply =
+        machine.apply(1, machine.appliedIndex() + 1, new Entry.Batch(id, 1, List.of(eval)))[0];
+    Matcher steps = STEPS.matcher(reply.toString());
+    if (!steps.find()) {
+      throw new BenchException(runaway.name() + " has not used up its steps: " + reply);
+    }
+    return Long.parseLong(steps.group(1));
+  }
+}

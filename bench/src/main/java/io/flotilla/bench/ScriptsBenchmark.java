@@ -1,0 +1,95 @@
+package io.flotilla.bench;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** Scripts on one shard of three nodes: the most common one, and the worst. */
+@Command(
+    name = "scripts",
+    description =
+        "A rate limiter beside redis-server, AOF always, and beside SET; how long runaway scripts stall a shard.")
+final class ScriptsBenchmark implements Callable<Integer> {
+  private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+  /** How many a first run is, from which it is learnt how many fit. */
+  private static final long FIRST_REQUESTS = 3_000;
+
+  private static final int WARM_ROUNDS = 3;
+  private static final int ROUNDS = 5;
+  private static final String KEY = "hits:__rand_int__";
+  private static final String LIMITER =
+      "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end return n";
+
+  /** A command at a server, and its rates so far. */
+  private record Contender(String name, Target target, List<String> words, List<Double> rates) {
+    Contender(String name, Target target, String... words) {
+      this(name, target, List.of(words), new ArrayList<>());
+    }
+
+    /** Runs for about a second, once it is known how many that is. */
+    void run(int pipeline) {
+      long requests = Math.max(FIRST_REQUESTS, rates.isEmpty() ? 0 : rates.getLast().longValue());
+      rates.add(FamilyLoad.run(target, words, pipeline, requests).perSecond());
+    }
+
+    double median() {
+      return Report.median(rates.subList(Math.max(0, rates.size() - ROUNDS), rates.size()));
+    }
+  }
+
+  @Mixin private Options options = new Options();
+
+  @Override
+  public Integer call() throws IOException {
+    Report report = new Report("scripts", options.flags());
+    try (Workspace workspace = new Workspace();
+        Target aof = RedisTarget.aofAlways(workspace);
+        FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
+      flotilla.awaitHealthy();
+      for (int pipeline : List.of(1, 16)) {
+        limiter(flotilla, aof, pipeline, report);
+      }
+    }
+    RunawayScripts.measure(report);
+    report.write(options.results());
+    return 0;
+  }
+
+  private void limiter(Target flotilla, Target aof, int pipeline, Report report)
+      throws IOException {
+    Contender ours = new Contender("evalsha", flotilla, "EVALSHA", load(flotilla), "1", KEY, "600");
+    Contender theirs = new Contender("evalsha", aof, "EVALSHA", load(aof), "1", KEY, "600");
+    Contender set =
+        new Contender("set", flotilla, "SET", "key:__rand_int__", "x".repeat(Load.VALUE_BYTES));
+    List<Contender> all =
+        List.of(
+            ours, theirs, set, new Contender("fcall", flotilla, "FCALL", "hit", "1", KEY, "600"));
+    for (int round = 0; round < (options.quick() ? 1 : WARM_ROUNDS + ROUNDS); round++) {
+      all.forEach(each -> each.run(pipeline));
+    }
+    String load = "P=" + pipeline + "_";
+    all.forEach(each ->
+        report.figure(each.target().name(), load + each.name() + "_per_second", each.median()));
+    report.figure(flotilla.name(), load + "evalsha_over_redis", ours.median() / theirs.median());
+    report.figure(flotilla.name(), load + "evalsha_over_set", ours.median() / set.median());
+  }
+
+  /** Loads the limiter as a function and as a script; the script's digest. */
+  private static String load(Target target) throws IOException {
+    try (RespConnection connection = new RespConnection(target.port(), PATIENCE)) {
+      connection.call(
+          "FUNCTION",
+          "LOAD",
+          "REPLACE",
+          "#!lua name=limits\nredis.register_function('hit', function(KEYS, ARGV) "
+              + LIMITER
+              + " end)");
+      return connection.call("SCRIPT", "LOAD", LIMITER);
+    }
+  }
+}
