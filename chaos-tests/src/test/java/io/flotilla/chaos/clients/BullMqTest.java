@@ -1,0 +1,108 @@
+package io.flotilla.chaos.clients;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.abort;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.flotilla.chaos.cluster.ProcessCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Why: BullMQ is dozens of long scripts with undeclared keys, cjson and cmsgpack, beside blocking
+ * pops and transactions, written by people who never heard of Flotilla. When its shard's leader
+ * dies, no job may be lost, and none run again unless BullMQ itself has called it stalled.
+ */
+@Tag("cluster")
+final class BullMqTest {
+  private static final String BULLMQ = "bullmq@5.81.6";
+  private static final Path APPLICATION = Path.of("src/test/resources/bullmq/jobs.js");
+  private static final Duration PATIENCE = Duration.ofMinutes(3);
+
+  /** Of the application's hash tag. */
+  private static final int SHARD = 0;
+
+  @Test
+  void jobsOfEveryKindOutliveTheirLeader(@TempDir Path directory) throws Exception {
+    install(directory);
+    Files.copy(APPLICATION, directory.resolve("jobs.js"));
+    try (ProcessCluster cluster = ProcessCluster.start(3, "--shards", "3")) {
+      cluster.run(() -> {
+        cluster.awaitSettled();
+        workThroughAFailover(cluster, directory.resolve("jobs.out"));
+        cluster.up();
+        cluster.awaitHealthy();
+        cluster.assertReplicasAgree();
+      });
+    }
+  }
+
+  private static void workThroughAFailover(ProcessCluster cluster, Path output) throws Exception {
+    List<String> line = new ArrayList<>(List.of("node", "jobs.js"));
+    cluster.clients().forEach(address -> line.add(Integer.toString(address.getPort())));
+    Process application = start(line, output);
+    try {
+      await()
+          .atMost(PATIENCE)
+          .until(() -> !application.isAlive() || Files.readAllLines(output).contains("working"));
+      cluster.kill(cluster.leaderOf(SHARD));
+      application.getOutputStream().close();
+
+      assertThat(succeeds(application)).as(Files.readString(output)).isTrue();
+      assertThat(Files.readString(output)).contains("none lost").doesNotContain("user_script");
+    } finally {
+      application.destroyForcibly();
+      System.out.println(Files.readString(output));
+    }
+  }
+
+  private static void install(Path directory) throws Exception {
+    Path output = directory.resolve("npm.out");
+    Process npm;
+    try {
+      npm =
+          start(
+              List.of(
+                  "npm",
+                  "install",
+                  "--prefix=.",
+                  "--ignore-scripts",
+                  "--omit=optional",
+                  "--no-audit",
+                  "--no-fund",
+                  "--prefer-offline",
+                  "--fetch-retries=0",
+                  BULLMQ),
+              output);
+    } catch (IOException missing) {
+      npm = abort("npm is not installed");
+    }
+    try {
+      assumeTrue(succeeds(npm), "npm cannot get BullMQ: " + Files.readString(output));
+    } finally {
+      npm.destroyForcibly();
+    }
+  }
+
+  /** Starts a program in the directory of the file that takes its output. */
+  private static Process start(List<String> line, Path output) throws IOException {
+    return new ProcessBuilder(line)
+        .directory(output.toFile().getParentFile())
+        .redirectErrorStream(true)
+        .redirectOutput(output.toFile())
+        .start();
+  }
+
+  private static boolean succeeds(Process process) throws InterruptedException {
+    return process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS) && process.exitValue() == 0;
+  }
+}
