@@ -103,11 +103,13 @@ final class CommandPrices {
     }
   }
 
-  /** The key in which the command may store more than its arguments hold, or null. */
+  /**
+   * The key in which the command may store more than its arguments hold, or null. The zeros of
+   * SETRANGE and its kin have a bound of their own.
+   */
   private static byte @Nullable [] filledKey(Command command, byte[][] argv) {
     return switch (command.fullName()) {
-      case "setrange", "setbit", "bitfield", "restore", "restore-asking", "pfadd", "pfmerge" ->
-          argv[1];
+      case "restore", "restore-asking", "pfadd", "pfmerge" -> argv[1];
       case "copy", "bitop" -> argv[2];
       case "sort", "georadius", "georadiusbymember" -> {
         int[] places = command.keyPlaces(argv);

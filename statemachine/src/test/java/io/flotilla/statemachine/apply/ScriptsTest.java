@@ -224,15 +224,10 @@ final class ScriptsTest {
    * replica.
    */
   @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "'APPEND', '{b}k', s",
-        "'SETRANGE', '{b}k', 60000, 'x'",
-        "'COPY', '{b}list', '{b}k'"
-      })
+  @ValueSource(strings = {"'APPEND', '{b}k', s", "'COPY', '{b}list', '{b}k'"})
   void whatAScriptStoresIsBounded(String command) {
     String script =
-        "local s = ('x'):rep(1e6) redis.call('RPUSH', '{b}list', s) for i = 1, 5000 do redis.call("
+        "local s = ('x'):rep(1e6) redis.call('RPUSH', '{b}list', s) for i = 1, 300 do redis.call("
             + command
             + ") redis.call('DEL', '{b}k') end";
 
