@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.command.ReadContext;
@@ -49,6 +51,8 @@ final class CommandPrices {
     NONE,
     /** It may step over all elements. */
     SEARCH,
+    /** It handles as many elements as its COUNT says. */
+    SCAN,
     /** It handles each element, or each byte of a string. */
     WHOLE,
     /** It looks up each element of the smallest value in the others. */
@@ -122,6 +126,7 @@ final class CommandPrices {
   private static Work work(Command command) {
     return switch (command.fullName()) {
       case "sort", "sort_ro" -> Work.SORT;
+      case "scan", "hscan", "sscan", "zscan" -> Work.SCAN;
       case "lcs" -> Work.SQUARE;
       case "sinter", "sintercard", "sinterstore", "zinter", "zintercard", "zinterstore" ->
           Work.INTERSECTION;
@@ -180,10 +185,7 @@ final class CommandPrices {
     if (work == Work.NONE) {
       return 0;
     }
-    if (command.keySpecs().isEmpty()) {
-      long keys = context.keyspace().size();
-      return work == Work.WHOLE ? keys * ELEMENT_STEPS : keys / SKIPPED_A_STEP;
-    }
+
     int[] places = Objects.requireNonNullElse(command.keyPlaces(argv), new int[0]);
     int firstSource = command.fullName().endsWith("store") ? 2 : 1;
     List<Value> values =
@@ -192,9 +194,13 @@ final class CommandPrices {
             .mapToObj(place -> context.readAny(argv[place]))
             .filter(Objects::nonNull)
             .toList();
-    long elements = values.stream().mapToLong(Value::weight).sum();
+    long elements =
+        command.keySpecs().isEmpty()
+            ? context.keyspace().size()
+            : values.stream().mapToLong(Value::weight).sum();
     return switch (work) {
       case NONE -> 0;
+      case SCAN -> Math.min(elements, count(argv)) * ELEMENT_STEPS;
       case SEARCH -> elements / SKIPPED_A_STEP;
       case WHOLE ->
           elements * ELEMENT_STEPS
@@ -204,6 +210,17 @@ final class CommandPrices {
       case SORT -> elements * SORTED_STEPS;
       case SQUARE -> values.stream().mapToLong(CommandPrices::length).reduce(1, (a, b) -> a * b);
     };
+  }
+
+  /** The largest COUNT among the arguments; 0 without one, where a few elements are handled. */
+  private static long count(byte[][] argv) {
+    long count = 0;
+    for (int i = 1; i < argv.length; i++) {
+      if (Ascii.spells(argv[i - 1], "COUNT") && Integers.isStrict(argv[i])) {
+        count = Math.max(count, Integers.parseStrict(argv[i]));
+      }
+    }
+    return count;
   }
 
   private static long length(Value value) {

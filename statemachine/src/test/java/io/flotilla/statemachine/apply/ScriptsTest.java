@@ -239,10 +239,23 @@ final class ScriptsTest {
     run("EVAL", "for i = 1, 20000 do redis.call('ZADD', '{b}z', i, i) end", "0");
 
     assertThat(
-            run("EVAL", "for i = 1, 20000 do redis.call('ZRANGE', '{b}z', 0, 0) end return 1", "0"))
+            run(
+                "EVAL",
+                "for i = 1, 20000 do redis.call('ZRANGE', '{b}z', 0, 0) redis.call('ZSCAN', '{b}z', 0) end return 1",
+                "0"))
         .isEqualTo("1");
     assertThat(run("EVAL", "for i = 1, 100 do redis.call('SORT', '{b}z', 'LIMIT', 0, 1) end", "0"))
         .contains("steps");
+  }
+
+  /** A string that a script holds once is copied for each place that it has in the reply. */
+  @ParameterizedTest
+  @ValueSource(strings = {"s", "{ok = s}"})
+  void aReplyIsBounded(String element) {
+    String script =
+        "local s, t = ('x'):rep(1e6), {} for i = 1, 1e5 do t[i] = " + element + " end return t";
+
+    assertThat(run("EVAL", script, "0")).containsPattern("script (ran for|needs) more than");
   }
 
   /** Followers must refuse what the leader refuses, whatever their own heaps hold. */

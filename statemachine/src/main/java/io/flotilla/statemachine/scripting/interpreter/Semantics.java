@@ -420,14 +420,17 @@ final class Semantics {
     return callHandler(handler, left, right);
   }
 
-  private static double calculate(int operation, double x, double y) {
+  private double calculate(int operation, double x, double y) {
     return switch (operation) {
       case Op.ADD -> x + y;
       case Op.SUB -> x - y;
       case Op.MUL -> x * y;
       case Op.DIV -> x / y;
       case Op.MOD -> Values.modulo(x, y);
-      default -> Values.power(x, y);
+      default -> {
+        budget.steps(Budget.SERIES_STEPS);
+        yield Values.power(x, y);
+      }
     };
   }
 

@@ -2,7 +2,10 @@ package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
+import io.flotilla.statemachine.scripting.interpreter.LibraryFunction;
+import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.Values;
+import java.util.function.DoubleUnaryOperator;
 
 /**
  * {@code math}. All of it is {@code StrictMath}: the same digits on each machine.
@@ -19,21 +22,21 @@ public final class MathLibrary {
         .value("pi", Math.PI)
         .value("huge", Double.POSITIVE_INFINITY)
         .function("abs", call -> call.give(Math.abs(call.number(1))))
-        .function("acos", call -> call.give(StrictMath.acos(call.number(1))))
-        .function("asin", call -> call.give(StrictMath.asin(call.number(1))))
-        .function("atan", call -> call.give(StrictMath.atan(call.number(1))))
+        .function("acos", bySeries(StrictMath::acos))
+        .function("asin", bySeries(StrictMath::asin))
+        .function("atan", bySeries(StrictMath::atan))
         .function("atan2", MathLibrary::atan2)
         .function("ceil", call -> call.give(Math.ceil(call.number(1))))
-        .function("cos", call -> call.give(StrictMath.cos(call.number(1))))
-        .function("cosh", call -> call.give(StrictMath.cosh(call.number(1))))
+        .function("cos", bySeries(StrictMath::cos))
+        .function("cosh", bySeries(StrictMath::cosh))
         .function("deg", call -> call.give(call.number(1) / (Math.PI / 180)))
-        .function("exp", call -> call.give(StrictMath.exp(call.number(1))))
+        .function("exp", bySeries(StrictMath::exp))
         .function("floor", call -> call.give(Math.floor(call.number(1))))
         .function("fmod", MathLibrary::fmod)
         .function("frexp", MathLibrary::frexp)
         .function("ldexp", MathLibrary::ldexp)
-        .function("log", call -> call.give(StrictMath.log(call.number(1))))
-        .function("log10", call -> call.give(StrictMath.log10(call.number(1))))
+        .function("log", bySeries(StrictMath::log))
+        .function("log10", bySeries(StrictMath::log10))
         .function("max", MathLibrary::max)
         .function("min", MathLibrary::min)
         .function("mod", MathLibrary::fmod)
@@ -42,26 +45,36 @@ public final class MathLibrary {
         .function("rad", call -> call.give(call.number(1) * (Math.PI / 180)))
         .function("random", MathLibrary::random)
         .function("randomseed", call -> chance(call).seed((int) call.integer(1)))
-        .function("sin", call -> call.give(StrictMath.sin(call.number(1))))
-        .function("sinh", call -> call.give(StrictMath.sinh(call.number(1))))
+        .function("sin", bySeries(StrictMath::sin))
+        .function("sinh", bySeries(StrictMath::sinh))
         .function("sqrt", call -> call.give(Math.sqrt(call.number(1))))
-        .function("tan", call -> call.give(StrictMath.tan(call.number(1))))
-        .function("tanh", call -> call.give(StrictMath.tanh(call.number(1))));
+        .function("tan", bySeries(StrictMath::tan))
+        .function("tanh", bySeries(StrictMath::tanh));
+  }
+
+  private static LibraryFunction.Body bySeries(DoubleUnaryOperator function) {
+    return call -> {
+      call.steps(Budget.SERIES_STEPS);
+      call.give(function.applyAsDouble(call.number(1)));
+    };
   }
 
   // Where both arguments are wrong, Redis blames the second: so it is looked at first.
 
   private static void atan2(Call call) {
+    call.steps(Budget.SERIES_STEPS);
     double x = call.number(2);
     call.give(StrictMath.atan2(call.number(1), x));
   }
 
   private static void pow(Call call) {
+    call.steps(Budget.SERIES_STEPS);
     double exponent = call.number(2);
     call.give(Values.power(call.number(1), exponent));
   }
 
   private static void fmod(Call call) {
+    call.steps(Budget.SERIES_STEPS);
     double divisor = call.number(2);
     call.give(call.number(1) % divisor);
   }

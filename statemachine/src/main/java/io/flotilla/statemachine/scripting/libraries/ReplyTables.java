@@ -32,6 +32,9 @@ final class ReplyTables {
   /** What an element of a reply takes beside its text. */
   private static final int ELEMENT_BYTES = 32;
 
+  /** So that a whole budget makes a reply of no more than some 160 MB. */
+  private static final int SENT_BYTES_A_STEP = 8;
+
   private ReplyTables() {}
 
   /** A table of one field. */
@@ -98,6 +101,7 @@ final class ReplyTables {
   }
 
   private static LuaString text(Budget budget, byte[] bytes) {
+    budget.stepsForBytes(bytes.length); // the command may have copied them
     budget.bytesOfLibrary(LuaString.OVERHEAD_BYTES + bytes.length);
     return LuaString.of(bytes);
   }
@@ -160,7 +164,7 @@ final class ReplyTables {
       case Boolean truth when protocol == 3 -> new Reply.Bool(truth);
       case Boolean truth -> truth ? Reply.ONE : Reply.NIL;
       case Double number -> Reply.integer(Values.toLong(number));
-      case LuaString text -> Reply.bulk(text.bytes());
+      case LuaString text -> Reply.bulk(sent(text, budget));
       case LuaTable table -> toReply(table, budget, protocol, depth);
       case null, default -> Reply.NIL;
     };
@@ -168,10 +172,10 @@ final class ReplyTables {
 
   private static Reply toReply(LuaTable table, Budget budget, int protocol, int depth) {
     if (table.get(ERR) instanceof LuaString words) {
-      return new Reply.Error(inOneLine(words));
+      return new Reply.Error(inOneLine(words, budget));
     }
     if (table.get(OK) instanceof LuaString status) {
-      return new Reply.Simple(inOneLine(status));
+      return new Reply.Simple(inOneLine(status, budget));
     }
     if (table.get(DOUBLE) instanceof Double number) {
       return new Reply.Double(number);
@@ -183,12 +187,13 @@ final class ReplyTables {
       return new Reply.Set(elements(set, false, budget, protocol, depth));
     }
     if (table.get(BIG_NUMBER) instanceof LuaString digits) {
-      return new Reply.BigNumber(inOneLine(digits));
+      return new Reply.BigNumber(inOneLine(digits, budget));
     }
     if (table.get(VERBATIM) instanceof LuaTable parts
         && parts.get(STRING) instanceof LuaString text
         && parts.get(FORMAT) instanceof LuaString format) {
-      return new Reply.Verbatim((format + "   ").substring(0, 3), text.bytes());
+      return new Reply.Verbatim(
+          (inOneLine(format, budget) + "   ").substring(0, 3), sent(text, budget));
     }
     List<Reply> elements = new ArrayList<>();
     Object element = table.get(1);
@@ -211,7 +216,14 @@ final class ReplyTables {
     return elements;
   }
 
-  private static String inOneLine(LuaString text) {
+  /** A table can hold one long string a million times, and the node would write it out as often. */
+  private static byte[] sent(LuaString text, Budget budget) {
+    budget.steps(text.length() / SENT_BYTES_A_STEP);
+    return text.bytes();
+  }
+
+  private static String inOneLine(LuaString text, Budget budget) {
+    budget.bytesOfLibrary(text.length());
     return text.toString().replace('\r', ' ').replace('\n', ' ');
   }
 }

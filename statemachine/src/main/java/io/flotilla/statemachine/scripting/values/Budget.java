@@ -25,6 +25,9 @@ public final class Budget {
   /** How many bytes are copied, compared or hashed for a step. */
   public static final int BYTES_A_STEP = 64;
 
+  /** For a power, a sine and whatever else is computed by many operations. */
+  public static final int SERIES_STEPS = 12;
+
   /** Walks what the script can reach. */
   @FunctionalInterface
   public interface Census {

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 public final class NumberText {
   private static final int STEPS = 4;
 
+  /** For one that may have to be rounded as a {@code BigDecimal}. */
+  private static final int ROUNDING_STEPS = 80;
+
   private static final int DIGITS = 14;
   private static final double FIRST_WITH_EXPONENT = 1e14;
 
@@ -29,12 +32,16 @@ public final class NumberText {
 
   /** What it costs to write a number: the more, the farther it is from one. */
   public static int steps(double number) {
-    return STEPS + Math.abs(Math.getExponent(number)) / 16;
+    return isPlainInteger(number) ? STEPS : ROUNDING_STEPS + Math.abs(Math.getExponent(number)) / 4;
+  }
+
+  private static boolean isPlainInteger(double number) {
+    return number == Math.rint(number) && Math.abs(number) < FIRST_WITH_EXPONENT;
   }
 
   /** A number as {@code tostring}, {@code ..} and {@code table.concat} write it. */
   public static String format(double number) {
-    if (number == Math.rint(number) && Math.abs(number) < FIRST_WITH_EXPONENT) {
+    if (isPlainInteger(number)) {
       return number == 0 && 1 / number < 0 ? "-0" : Long.toString((long) number);
     }
     if (Math.abs(number) >= 1e-4 && Math.abs(number) < FIRST_WITH_EXPONENT) {
