@@ -90,20 +90,27 @@ final class WaiterService {
   void serve() {
     Waiters waiters = waiters();
     for (byte[] key = waiters.nextReady(); key != null; key = waiters.nextReady()) {
-      for (Waiter waiter : waiters.at(key)) {
-        if (waiters.find(waiter.name()) != null && isWorthALook(waiter.awaited(), key)) {
-          look(waiter);
-        }
-      }
+      serve(key);
     }
     if (waiters.isEmpty()) {
       listen();
     }
   }
 
-  private boolean isWorthALook(Wait wait, byte[] key) {
-    Value value = keyspace().readAny(key);
-    return wait.evenGone() || (value != null && wait.type().holds(value));
+  /** One element for a thousand idle workers costs one look: the key has gone after the first. */
+  private void serve(byte[] key) {
+    Name last = null;
+    while (true) {
+      Value value = keyspace().readAny(key);
+      Waiter waiter = waiters().next(key, last, value == null);
+      if (waiter == null) {
+        return;
+      }
+      if (value == null || waiter.awaited().evenGone() || waiter.awaited().type().holds(value)) {
+        look(waiter);
+      }
+      last = waiter.name();
+    }
   }
 
   private void look(Waiter waiter) {

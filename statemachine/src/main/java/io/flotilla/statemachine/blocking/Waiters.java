@@ -3,11 +3,11 @@ package io.flotilla.statemachine.blocking;
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.bytes.HashSlot;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.List;
+import java.util.NavigableSet;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +29,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Waiters {
   private final TreeMap<Name, Waiter> all = new TreeMap<>();
-  private final TreeMap<byte[], TreeSet<Name>> atKeys = new TreeMap<>(Arrays::compareUnsigned);
+  private final TreeMap<byte[], NavigableSet<Name>> atKeys = new TreeMap<>(Arrays::compareUnsigned);
+
+  /** Those of them who are looked at even when the key has gone. */
+  private final TreeMap<byte[], NavigableSet<Name>> atGoneKeys = new TreeMap<>(Arrays::compareUnsigned);
+
   private final ArrayDeque<byte[]> ready = new ArrayDeque<>();
   private final TreeSet<byte[]> isReady = new TreeSet<>(Arrays::compareUnsigned);
 
@@ -53,6 +57,9 @@ public final class Waiters {
     all.put(waiter.name(), waiter);
     for (byte[] key : waiter.awaited().keys()) {
       atKeys.computeIfAbsent(key, k -> new TreeSet<>()).add(waiter.name());
+      if (waiter.awaited().evenGone()) {
+        atGoneKeys.computeIfAbsent(key, k -> new TreeSet<>()).add(waiter.name());
+      }
     }
   }
 
@@ -61,13 +68,18 @@ public final class Waiters {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
       for (byte[] key : waiter.awaited().keys()) {
-        TreeSet<Name> names = atKeys.get(key);
-        if (names != null && names.remove(name) && names.isEmpty()) {
-          atKeys.remove(key);
-        }
+        leave(atKeys, key, name);
+        leave(atGoneKeys, key, name);
       }
     }
     return waiter;
+  }
+
+  private static void leave(SortedMap<byte[], NavigableSet<Name>> table, byte[] key, Name name) {
+    NavigableSet<Name> names = table.get(key);
+    if (names != null && names.remove(name) && names.isEmpty()) {
+      table.remove(key);
+    }
   }
 
   /** A key has another value, or none. */
@@ -100,19 +112,18 @@ public final class Waiters {
     return key;
   }
 
-  /** Who waits for a key, in the order of arrival. */
-  public List<Waiter> at(byte[] key) {
-    TreeSet<Name> names = atKeys.get(key);
+  /**
+   * The next who waits for a key, in the order of arrival; null if there is none.
+   *
+   * @param after null for the first
+   * @param isGone whether the key has gone: then those are passed over who need a value
+   */
+  public @Nullable Waiter next(byte[] key, @Nullable Name after, boolean isGone) {
+    NavigableSet<Name> names = (isGone ? atGoneKeys : atKeys).get(key);
     if (names == null) {
-      return List.of();
+      return null;
     }
-    List<Waiter> waiters = new ArrayList<>(names.size());
-    for (Name name : names) {
-      Waiter waiter = all.get(name);
-      if (waiter != null) {
-        waiters.add(waiter);
-      }
-    }
-    return waiters;
+    Name next = after == null ? names.first() : names.higher(after);
+    return next == null ? null : all.get(next);
   }
 }
