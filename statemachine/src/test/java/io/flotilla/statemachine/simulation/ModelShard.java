@@ -3,7 +3,9 @@ package io.flotilla.statemachine.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -25,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  * the log, and leaders with clocks that disagree.
  *
  * <p>What it holds at every step: whoever applies entry <i>i</i> gives the same replies to it;
- * whoever reports CHECK <i>c</i> reports the same digest; machine time never runs back.
+ * whoever reports CHECK <i>c</i> reports the same digest; a waiter ends alike on all; machine time
+ * never runs back.
  */
 final class ModelShard {
   /** A committed entry; empty bytes are Raft's own. */
@@ -35,6 +38,7 @@ final class ModelShard {
   private final CommandTable table;
   private final List<Committed> log = new ArrayList<>();
   private final Map<Long, List<String>> repliesByIndex = new HashMap<>();
+  private final Map<Waiter.Name, String> fates = new HashMap<>();
   private final Map<Long, String> digests = new HashMap<>();
   private final List<Replica> replicas = new ArrayList<>();
   private long term;
@@ -82,6 +86,7 @@ final class ModelShard {
           assertThat(replies).as("replies to entry %s", index).isEqualTo(known);
         }
       }
+      machine.effects().release();
       assertThat(machine.machineTimeMillis()).isGreaterThanOrEqualTo(before);
       return true;
     }
@@ -144,7 +149,9 @@ final class ModelShard {
     }
 
     private ShardMachine newMachine() {
-      return new ShardMachine(table, 42, this::checked);
+      ShardMachine fresh = new ShardMachine(table, 42, this::checked);
+      fresh.effects().tell(ModelShard.this::ended);
+      return fresh;
     }
 
     private void checked(Check check) {
@@ -193,5 +200,24 @@ final class ModelShard {
   /** The replies that whoever applied this entry first gave. */
   List<String> repliesTo(long index) {
     return Objects.requireNonNull(repliesByIndex.get(index), "nobody has applied it");
+  }
+
+  private void ended(Effect effect) {
+    switch (effect) {
+      case Effect.Served served -> ended(served.waiter(), Shown.reply(served.reply()));
+      case Effect.Withdrawn withdrawn -> ended(withdrawn.waiter(), "withdrawn");
+      case Effect.Dropped dropped -> ended(dropped.waiter(), "dropped");
+    }
+  }
+
+  private void ended(Waiter.Name waiter, String fate) {
+    assertThat(fate)
+        .as("the end of %s", waiter)
+        .isEqualTo(fates.computeIfAbsent(waiter, any -> fate));
+  }
+
+  /** A waiter's reply, "withdrawn" or "dropped"; null while it waits. */
+  @Nullable String fateOf(Waiter.Name waiter) {
+    return fates.get(waiter);
   }
 }

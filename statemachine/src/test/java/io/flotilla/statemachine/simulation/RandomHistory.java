@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
@@ -132,7 +133,7 @@ final class RandomHistory {
     return List.of(
         new Entry.Genesis(stamp, new SipHash(3, 4)),
         new Entry.Own(stamp, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))),
-        new Entry.Raise(stamp, 1));
+        new Entry.Raise(stamp, FeatureLevel.NEWEST));
   }
 
   /** Entries that give most keys values of 100 KB and more, of every type. */

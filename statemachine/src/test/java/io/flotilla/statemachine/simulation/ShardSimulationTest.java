@@ -42,6 +42,7 @@ class ShardSimulationTest {
     long checks = 0;
     long reads = 0;
     long expiries = 0;
+    long served = 0;
     for (long i = 0; i < seeds; i++) {
       History history = new History(first + i);
       try {
@@ -52,11 +53,13 @@ class ShardSimulationTest {
       checks += history.shard.checksAgreed();
       reads += history.reads;
       expiries += history.seenExpired;
+      served += history.queue.served();
     }
     if (only == null) {
       assertThat(checks).as("checks").isGreaterThan(seeds);
       assertThat(reads).as("reads").isGreaterThan(seeds);
       assertThat(expiries).as("keys that a read saw expire").isGreaterThan(seeds / 10);
+      assertThat(served).as("waiters that were served").isGreaterThan(seeds / 10);
     }
   }
 
@@ -66,6 +69,7 @@ class ShardSimulationTest {
   private static final class History {
     final Random random;
     final ModelShard shard;
+    final ModelQueue queue;
     final RandomHistory others;
     final Map<String, Known> model = new HashMap<>();
     final Map<String, Known> gone = new HashMap<>();
@@ -78,6 +82,7 @@ class ShardSimulationTest {
     History(long seed) {
       random = new Random(seed);
       shard = new ModelShard(TABLE, 3);
+      queue = new ModelQueue(shard);
       others = new RandomHistory(TABLE, random, Set.of("flushall", "flushdb"));
       others.beginning().forEach(shard::commit);
       for (int i = 0; i < shard.size(); i++) {
@@ -89,7 +94,7 @@ class ShardSimulationTest {
       for (int step = 0; step < STEPS; step++) {
         wall += random.nextInt(30);
         ModelShard.Replica any = shard.replica(random.nextInt(shard.size()));
-        switch (random.nextInt(16)) {
+        switch (random.nextInt(19)) {
           case 0 -> elect();
           case 1 -> any.crash();
           case 2 -> any.beginSnapshot();
@@ -100,6 +105,7 @@ class ShardSimulationTest {
           case 8, 9, 10 -> write();
           case 11, 12 -> read();
           case 13 -> any.step(1 + random.nextInt(10));
+          case 14, 15, 16 -> queue.step(random, stamp());
           default -> any.maybeApply();
         }
       }
@@ -119,6 +125,7 @@ class ShardSimulationTest {
     private void elect() {
       shard.elect(random.nextInt(shard.size()));
       shard.leader().catchUp();
+      queue.elected();
       lastStamp = shard.leader().machine().machineTimeMillis();
     }
 
