@@ -135,6 +135,22 @@ final class Suite {
     return "";
   }
 
+  /** The file itself, or for {@link Units#UNTAGGED} a copy beside it without the tag. */
+  private String fileOf(String unit) {
+    if (!Units.UNTAGGED.contains(unit)) {
+      return unit;
+    }
+    String copy = unit + "-external";
+    try {
+      String text = Files.readString(directory.resolve("tests/" + unit + ".tcl"));
+      Files.writeString(
+          directory.resolve("tests/" + copy + ".tcl"), text.replace(" external:skip", ""));
+      return copy;
+    } catch (IOException e) {
+      throw new ConformanceException(unit + " cannot be copied: " + e, e);
+    }
+  }
+
   private List<String> runOnce(String unit, Endpoint server, List<String> skips, int run) {
     Path log = logs.resolve(unit.replace('/', '_') + (run == 1 ? "" : "." + run) + ".log");
     Path skipFile = logs.resolve(unit.replace('/', '_') + ".skips");
@@ -144,7 +160,7 @@ final class Suite {
     command.addAll(List.of("--clients", "1", "--timeout", Long.toString(patience.toSeconds())));
     // Where the suite looks for a port of its own.
     command.addAll(List.of("--baseport", Integer.toString(Endpoint.freePort(PORTS))));
-    command.addAll(List.of("--skipfile", skipFile.toString(), "--single", unit));
+    command.addAll(List.of("--skipfile", skipFile.toString(), "--single", fileOf(unit)));
     try {
       Files.createDirectories(logs);
       Files.write(skipFile, skips, StandardCharsets.UTF_8);

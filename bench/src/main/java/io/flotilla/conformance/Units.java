@@ -46,7 +46,9 @@ final class Units {
           "unit/scripting",
           "unit/functions",
           "unit/tracking",
-          "unit/pubsub");
+          "unit/pubsub",
+          "unit/pubsubshard",
+          "unit/obuf-limits");
 
   /** Those that take seconds: what a build can afford each time. */
   static final List<String> FAST =
@@ -66,10 +68,16 @@ final class Units {
           "unit/protocol",
           "integration/redis-cli",
           "unit/other",
+          "unit/pubsub",
+          "unit/pubsubshard",
+          "unit/tracking",
           "unit/pause",
           "unit/slowlog",
           "unit/info-command",
           "unit/quit");
+
+  /** Those that the suite keeps from external servers, though they can judge one. */
+  static final List<String> UNTAGGED = List.of("unit/pubsubshard", "unit/obuf-limits");
 
   /** Those about keys, which say something of a cluster whose keys are on several shards. */
   static final List<String> KEYS =

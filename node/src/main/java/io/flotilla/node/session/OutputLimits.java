@@ -28,9 +28,11 @@ final class OutputLimits {
     this.client = client;
   }
 
-  /** Looks at once if much has come since the last look. */
+  /** Looks at once if much has come since the last look, or more than may ever wait. */
   void checkAfterMuch() {
-    if (connection.outputBytes() - reportedBytes > MUCH_BYTES) {
+    long output = connection.outputBytes();
+    long hard = front.settings().outputLimit(client.type()).hardBytes();
+    if (output - reportedBytes > MUCH_BYTES || (hard > 0 && output > hard)) {
       check(front.nanoTime());
     }
   }
