@@ -373,6 +373,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return transactions.isAssembling();
   }
 
+  /** Whether the client is told nothing new any more: it has said QUIT, or is gone. */
+  public boolean isLeaving() {
+    return waits.has(Reason.LEAVING);
+  }
+
   /** How many requests have arrived, the refused ones too. */
   public long requests() {
     return requests;

@@ -68,7 +68,7 @@ final class Invalidations {
   /** RESP2 has no pushes: there only a subscriber that was named for it can be told. */
   private void send(@Nullable Session target) {
     List<Reply> all = take();
-    if (target == null || target.isGone()) {
+    if (target == null || target.isLeaving()) {
       broken = true;
       owner.connection().loop().execute(this::tellBroken);
       return;

@@ -159,4 +159,16 @@ final class TrackingCommandsTest {
             assertThat(writer.call("INFO"))
                 .contains("tracking_clients:0", "tracking_total_keys:0", "tracking_total_items:0"));
   }
+
+  @Test
+  void aRedirectionIsBrokenByQuitWhileItsSocketIsStillOpen() {
+    try (RespClient target = node.connect()) {
+      String id = target.call("CLIENT ID");
+      track("REDIRECT " + id);
+      cache.expect("GET a", "nil");
+      target.expect("QUIT", "OK");
+      write("a");
+      cache.expectNext("push[\"tracking-redir-broken\", " + id + "]");
+    }
+  }
 }
