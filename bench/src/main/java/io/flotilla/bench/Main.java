@@ -19,6 +19,7 @@ import picocli.CommandLine.Mixin;
       GrowthBenchmark.class,
       WalkBenchmark.class,
       FamiliesBenchmark.class,
+      WaitingBenchmark.class,
       MemoryBenchmark.class,
       LuaBenchmark.class,
       ScriptsBenchmark.class,

@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
 final class RedisTarget implements Target {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final int BUS_OFFSET = 10_000;
-  private static final int CLUSTER_NODES = 6;
+
   private static final int MASTERS = 3;
 
   private final String name;
@@ -67,28 +67,39 @@ final class RedisTarget implements Target {
    * Three masters and three replicas, each with its own synced file; replication is asynchronous.
    */
   static RedisTarget cluster(Workspace workspace) {
+    return cluster(workspace, 1);
+  }
+
+  /** Three masters, each with so many replicas. */
+  static RedisTarget cluster(Workspace workspace, int replicas) {
+    int nodes = MASTERS * (1 + replicas);
     String options = "--save  --appendonly yes --appendfsync always --cluster-enabled yes";
-    int port = Workspace.ports(CLUSTER_NODES, 0, BUS_OFFSET);
+    int port = Workspace.ports(nodes, 0, BUS_OFFSET);
     RedisTarget target =
         new RedisTarget(
             "redis-cluster",
-            "6 x redis-server " + options + ", 3 masters + 3 replicas",
+            nodes
+                + " x redis-server "
+                + options
+                + ", 3 masters + "
+                + (nodes - MASTERS)
+                + " replicas",
             MASTERS,
             port);
     List<String> addresses = new ArrayList<>();
-    for (int i = 0; i < CLUSTER_NODES; i++) {
+    for (int i = 0; i < nodes; i++) {
       target.launch(workspace.directory("redis-cluster-" + i), port + i, options);
       addresses.add("127.0.0.1:" + (port + i));
     }
     List<String> create = new ArrayList<>(List.of("redis-cli", "--cluster", "create"));
     create.addAll(addresses);
-    create.addAll(List.of("--cluster-replicas", "1", "--cluster-yes"));
+    create.addAll(List.of("--cluster-replicas", Integer.toString(replicas), "--cluster-yes"));
     Commands.run(PATIENCE, Path.of("."), create);
     Workspace.await(
         "Redis Cluster serves and its replicas follow",
         PATIENCE,
         () ->
-            IntStream.range(0, CLUSTER_NODES)
+            IntStream.range(0, nodes)
                 .allMatch(i ->
                     answer(port + i, "CLUSTER", "INFO").contains("cluster_state:ok")
                         && !answer(port + i, "INFO", "replication")
