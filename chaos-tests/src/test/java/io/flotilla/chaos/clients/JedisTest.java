@@ -23,10 +23,15 @@ import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisPubSub;
+import redis.clients.jedis.JedisShardedPubSub;
 import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.RedisProtocol;
 import redis.clients.jedis.Response;
 import redis.clients.jedis.Transaction;
+import redis.clients.jedis.builders.ClusterClientBuilder;
+import redis.clients.jedis.csc.Cache;
+import redis.clients.jedis.csc.DefaultCache;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.util.JedisClusterCRC16;
@@ -47,6 +52,11 @@ final class JedisTest {
   }
 
   private static RedisClusterClient client(ProcessCluster cluster, RedisProtocol protocol) {
+    return builder(cluster, protocol).build();
+  }
+
+  private static ClusterClientBuilder<RedisClusterClient> builder(
+      ProcessCluster cluster, RedisProtocol protocol) {
     Set<HostAndPort> nodes =
         cluster.clients().stream()
             .map(a -> new HostAndPort(a.getHostString(), a.getPort()))
@@ -58,8 +68,7 @@ final class JedisTest {
                 .protocol(protocol)
                 .socketTimeoutMillis(Math.toIntExact(SOCKET_TIMEOUT.toMillis()))
                 .connectionTimeoutMillis(Math.toIntExact(SOCKET_TIMEOUT.toMillis()))
-                .build())
-        .build();
+                .build());
   }
 
   @BeforeEach
@@ -160,6 +169,78 @@ final class JedisTest {
     for (int i = 0; i < 100; i++) {
       assertThat(jedis.set(run + i, "x")).isEqualTo("OK");
     }
+  }
+
+  @Test
+  void aWorkerAndACacheOutlastAChangeOfLeader() throws InterruptedException {
+    String queue = "{" + run + "}queue";
+    String key = "{" + run + "}cached";
+    Inbox inbox = new Inbox();
+    Cache cache =
+        new DefaultCache(100) {
+          // Without it Jedis asks for a server that calls itself 7.4.
+          @Override
+          public boolean compatibilityMode() {
+            return true;
+          }
+        };
+    cluster.awaitSettled();
+    try (RedisClusterClient caching = builder(cluster, RedisProtocol.RESP3).cache(cache).build()) {
+      jedis.set(key, "1");
+      assertThat(List.of(caching.get(key), caching.get(key))).containsOnly("1");
+      assertThat(cache.getStats().getHitCount()).isPositive();
+      jedis.set(key, "2");
+      Awaitility.await().atMost(ProcessCluster.PATIENCE).until(() -> caching.get(key).equals("2"));
+      Thread.startVirtualThread(() -> inbox.add(jedis.blpop(0, queue).getLast()));
+      Leaderships.awaitWaiter(cluster, queue);
+
+      Leaderships.move(cluster, key);
+
+      jedis.rpush(queue, "job");
+      assertThat(inbox.next()).isEqualTo("job");
+      assertThat(jedis.blpop(0.05, queue)).isNull();
+      jedis.set(key, "3");
+      Awaitility.await().atMost(ProcessCluster.PATIENCE).until(() -> caching.get(key).equals("3"));
+    }
+  }
+
+  @Test
+  void channelsAndShardChannelsAreHeard() throws InterruptedException {
+    Inbox inbox = new Inbox();
+    JedisPubSub plain =
+        new JedisPubSub() {
+          @Override
+          public void onSubscribe(String channel, int count) {
+            jedis.publish(channel, "to all");
+          }
+
+          @Override
+          public void onMessage(String channel, String message) {
+            unsubscribe();
+            inbox.add(message);
+          }
+        };
+    JedisShardedPubSub sharded =
+        new JedisShardedPubSub() {
+          @Override
+          public void onSSubscribe(String channel, int count) {
+            jedis.spublish(channel, "to the shard");
+          }
+
+          @Override
+          public void onSMessage(String channel, String message) {
+            sunsubscribe();
+            inbox.add(message);
+          }
+        };
+    cluster.awaitSettled();
+    Thread.startVirtualThread(() -> {
+      jedis.subscribe(plain, run);
+      jedis.ssubscribe(sharded, run);
+      inbox.add("unsubscribed");
+    });
+    assertThat(List.of(inbox.next(), inbox.next(), inbox.next()))
+        .containsExactly("to all", "to the shard", "unsubscribed");
   }
 
   /** Which node serves a key, asked of a node directly. */

@@ -9,6 +9,8 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.ScanArgs;
+import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.TrackingArgs;
 import io.lettuce.core.TransactionResult;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.sync.RedisCommands;
@@ -20,6 +22,9 @@ import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
 import io.lettuce.core.cluster.api.async.RedisAdvancedClusterAsyncCommands;
 import io.lettuce.core.cluster.api.sync.RedisAdvancedClusterCommands;
 import io.lettuce.core.cluster.models.partitions.RedisClusterNode;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.pubsub.RedisPubSubAdapter;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -155,12 +160,15 @@ final class LettuceTest {
   }
 
   @Test
-  void theTopologyFollowsAKilledLeader() {
+  void theTopologyAndAWorkerFollowAKilledLeader() {
     String key = run + "survivor";
     redis.set(key, "before");
     int slot = SlotHash.getSlot(key);
     int before = client.getPartitions().getPartitionBySlot(slot).getUri().getPort();
     int victim = before - cluster.client(0).getPort();
+    String queue = "{" + key + "}queue";
+    var job = client.connect().async().blpop(0, queue).toCompletableFuture();
+    Leaderships.awaitWaiter(cluster, queue);
     cluster.kill(victim);
     Awaitility.await("writes succeed again")
         .atMost(ProcessCluster.PATIENCE)
@@ -171,7 +179,95 @@ final class LettuceTest {
         .atMost(ProcessCluster.PATIENCE)
         .until(() -> client.getPartitions().getPartitionBySlot(slot).getUri().getPort() != before);
     assertThat(redis.get(key)).isEqualTo("after");
+    redis.rpush(queue, "job");
     cluster.up();
     cluster.awaitHealthy();
+    assertThat(
+            job.orTimeout(ProcessCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS).join().getValue())
+        .isEqualTo("job");
+  }
+
+  /** Three replicas run the script and remove the key; only one may say so. */
+  @Test
+  void eventsAreHeardOnceAtTheLeaderAndScriptsMessagesOnceAtEachNode() throws InterruptedException {
+    cluster.awaitSettled();
+    int leader = Leaderships.leaderOf(cluster, run);
+    List<Inbox> inboxes = new ArrayList<>();
+    var listening = client.connectPubSub();
+    for (InetSocketAddress address : cluster.clients()) {
+      var node = listening.getConnection(address.getHostString(), address.getPort());
+      inboxes.add(new Inbox());
+      node.addListener(into(inboxes.getLast()));
+      node.sync().subscribe(run, "__keyspace@0__:" + run);
+    }
+    redis.configSet("notify-keyspace-events", "K$x");
+    try {
+      publishByScript("redis.call('set', KEYS[1], 1, 'px', 1)", "first");
+      Inbox atLeader = inboxes.get(leader);
+      assertThat(List.of(atLeader.next(), atLeader.next(), atLeader.next()))
+          .containsExactly("set", "first", "expired");
+      publishByScript("", "last");
+      for (int node = 0; node < cluster.nodes(); node++) {
+        if (node != leader) {
+          assertThat(inboxes.get(node).next()).isEqualTo("first");
+        }
+        assertThat(inboxes.get(node).next()).isEqualTo("last");
+      }
+    } finally {
+      redis.configSet("notify-keyspace-events", "");
+    }
+  }
+
+  private void publishByScript(String before, String text) {
+    redis.eval(
+        before + " return redis.call('publish', KEYS[1], ARGV[1])",
+        ScriptOutputType.INTEGER,
+        new String[] {run},
+        text);
+  }
+
+  @Test
+  void aCacheAndAShardChannelAreToldWhenTheirLeaderGoes() throws InterruptedException {
+    cluster.awaitSettled();
+    client.refreshPartitions();
+    InetSocketAddress leader = cluster.client(Leaderships.leaderOf(cluster, run));
+    Inbox messages = new Inbox();
+    var listening = client.connectPubSub().getConnection(leader.getHostString(), leader.getPort());
+    listening.addListener(into(messages));
+    listening.sync().ssubscribe(run);
+    redis.spublish(run, "hello");
+    assertThat(messages.next()).isEqualTo("hello");
+    Inbox pushes = new Inbox();
+    var caching = client.connect().getConnection(leader.getHostString(), leader.getPort());
+    caching.addListener(
+        push -> pushes.add(push.getContent(StringCodec.UTF8::decodeKey).toString()));
+    caching.sync().clientTracking(TrackingArgs.Builder.enabled());
+    caching.sync().get(run);
+    redis.set(run, "1");
+    assertThat(pushes.next()).isEqualTo("[invalidate, [" + run + "]]");
+
+    Leaderships.move(cluster, run);
+
+    assertThat(pushes.next()).isEqualTo("[invalidate, null]");
+    assertThat(messages.next()).isEqualTo("sunsubscribe");
+  }
+
+  private static RedisPubSubAdapter<String, String> into(Inbox inbox) {
+    return new RedisPubSubAdapter<>() {
+      @Override
+      public void message(String channel, String message) {
+        inbox.add(message);
+      }
+
+      @Override
+      public void smessage(String channel, String message) {
+        inbox.add(message);
+      }
+
+      @Override
+      public void sunsubscribed(String channel, long count) {
+        inbox.add("sunsubscribe");
+      }
+    };
   }
 }

@@ -32,7 +32,8 @@ public final class Waiters {
   private final TreeMap<byte[], NavigableSet<Name>> atKeys = new TreeMap<>(Arrays::compareUnsigned);
 
   /** Those of them who are looked at even when the key has gone. */
-  private final TreeMap<byte[], NavigableSet<Name>> atGoneKeys = new TreeMap<>(Arrays::compareUnsigned);
+  private final TreeMap<byte[], NavigableSet<Name>> atGoneKeys =
+      new TreeMap<>(Arrays::compareUnsigned);
 
   private final ArrayDeque<byte[]> ready = new ArrayDeque<>();
   private final TreeSet<byte[]> isReady = new TreeSet<>(Arrays::compareUnsigned);
