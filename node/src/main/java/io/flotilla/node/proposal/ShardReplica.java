@@ -62,6 +62,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private long ledTerm = -1; // the last in which this process led: its entries are all from here
 
   private volatile boolean checking; // read anywhere
+  private long ledUntilNanos;
   private long lastCheck;
   private long sweptNanos;
   private volatile boolean sweeping;
@@ -494,6 +495,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
     leading = selfIsLeader;
     if (lost) {
+      ledUntilNanos = node.clocks.nanoTime().getAsLong();
       proposer.leadershipLost();
     }
   }
@@ -567,6 +569,18 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
     if (waiting.hasLostWithdrawals()) {
       again(waiting::tryAgain);
+    }
+    if (waiting.bytes() > 0 && !log.isLeader()) {
+      again(() -> maybeGiveUpWaiters(nowNanos));
+    }
+  }
+
+  /**
+   * A leader that was cut off never sees the term that ends its waiters; their clients must go on.
+   */
+  private void maybeGiveUpWaiters(long nowNanos) {
+    if (!leading && nowNanos - ledUntilNanos >= settings.outcomeDeadlineNanos()) {
+      waiting.giveUp();
     }
   }
 

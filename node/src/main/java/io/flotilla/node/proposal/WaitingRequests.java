@@ -193,6 +193,11 @@ final class WaitingRequests {
     failAll(name -> !machine.isWaiting(name), "a snapshot took the place of the entry");
   }
 
+  /** What became of those who wait was not learnt in time. */
+  void giveUp() {
+    failAll(name -> true, "this node no longer leads, and has not heard from the next leader");
+  }
+
   /** The replica closes. */
   void close() {
     failAll(name -> true, "the node closes");

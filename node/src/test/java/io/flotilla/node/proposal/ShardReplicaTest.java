@@ -11,6 +11,7 @@ import io.flotilla.statemachine.apply.Check;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.Families;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
@@ -1065,6 +1066,31 @@ final class ShardReplicaTest {
     CompletableFuture<Long> unknown = shards.confirmedIndex(new GroupId(new UUID(9, 9)));
     home.pass();
     assertThat(unknown).isCompletedExceptionally();
+  }
+
+  /** Else a worker, whatever its time-out, would be idle for as long as its node is cut off. */
+  @Test
+  void whoWaitsAtALeaderThatIsCutOffIsToldThatTheOutcomeIsUnknown() {
+    lead();
+    var unused = shard.propose(stamp -> new Entry.Raise(stamp, FeatureLevel.NEWEST));
+    apply();
+    Client worker = client().send(Request.Kind.WRITE, "BLPOP", "jobs", "0");
+    home.pass();
+    apply();
+    log.fall();
+    loop.runNow(() -> shard.leaderChanged(null, false));
+
+    tickAfter(4999);
+    assertThat(worker.heard).as("a push may yet turn out to have served it").isEmpty();
+    tickAfter(1);
+    assertThat(worker.heard).containsExactly("BLPOP Unknown");
+  }
+
+  private void tickAfter(long millis) {
+    pass(millis);
+    home.now(() -> shard.tick(nanos));
+    loop.pass();
+    home.pass();
   }
 
   @Test
