@@ -36,9 +36,22 @@ final class Pages {
   private final Terminal terminal;
   private final UnaryOperator<String> id;
 
+  /** The state of a node from which there is no answer. */
+  private final Table.Cell silent;
+
   Pages(Terminal terminal, UnaryOperator<String> id) {
+    this(terminal, id, new Table.Cell("unreachable", Style.BAD));
+  }
+
+  private Pages(Terminal terminal, UnaryOperator<String> id, Table.Cell silent) {
     this.terminal = terminal;
     this.id = id;
+    this.silent = silent;
+  }
+
+  /** The pages for an answer that one node gave without asking the others, if it did. */
+  Pages local(boolean local) {
+    return local ? new Pages(terminal, id, new Table.Cell("not asked", Style.PLAIN)) : this;
   }
 
   String status(ClusterStatus status) {
@@ -89,7 +102,7 @@ final class Pages {
       table.row(
           node.getName(),
           id.apply(node.getNodeId()),
-          Words.phase(node),
+          known ? Words.phase(node) : silent,
           Words.endpoint(node.hasClient(), node.getClient()),
           Words.endpoint(node.hasAdmin(), node.getAdmin()),
           Words.numbers(node.getLeadsList()),
@@ -169,7 +182,7 @@ final class Pages {
         table.row(
             shard.getNumber(),
             replica.getNodeName(),
-            known ? role(replica.getRole()) : new Table.Cell("unreachable", Style.BAD),
+            known ? role(replica.getRole()) : silent,
             known ? (replica.getVoter() ? "yes" : "no") : Words.NOTHING,
             known ? replica.getTerm() : Words.NOTHING,
             known ? Words.index(replica.getCommittedIndex()) : Words.NOTHING,
@@ -221,7 +234,7 @@ final class Pages {
             .column("SHARD", 0)
             .column("SHARD ID", 4)
             .column("LEADER", 1)
-            .number("EPOCH", 2)
+            .number("OWNED SINCE EPOCH", 2)
             .column("MOVING TO", 5);
     for (SlotOwner owner : slots.getOwnersList()) {
       table.row(

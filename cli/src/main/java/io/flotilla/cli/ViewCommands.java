@@ -55,7 +55,7 @@ final class ViewCommands {
       try (AdminSession session = connection.open(context)) {
         StatusRequest request = StatusRequest.newBuilder().setLocalOnly(local).build();
         ClusterStatus status = session.ask(s -> s.status(request));
-        show(context, output, status, p -> p.status(status));
+        show(context, output, status, p -> p.local(local).status(status));
         return exitCode(status.getHealth()).number();
       }
     }
@@ -87,7 +87,7 @@ final class ViewCommands {
       try (AdminSession session = connection.open(context)) {
         ListNodesRequest request = ListNodesRequest.newBuilder().setLocalOnly(local).build();
         ListNodesResponse response = session.ask(s -> s.listNodes(request));
-        show(context, output, response, p -> p.nodes(response.getNodesList()));
+        show(context, output, response, p -> p.local(local).nodes(response.getNodesList()));
         return ExitCode.OK.number();
       }
     }
@@ -128,7 +128,7 @@ final class ViewCommands {
             response,
             p ->
                 replicas
-                    ? p.replicas(response.getShardsList())
+                    ? p.local(local).replicas(response.getShardsList())
                     : p.shards(response.getShardsList()));
         return ExitCode.OK.number();
       }

@@ -26,9 +26,7 @@ final class Words {
   }
 
   static Table.Cell phase(NodeStatus node) {
-    if (!node.getReachable()) {
-      return new Table.Cell("unreachable", Style.BAD);
-    }
+
     NodePhase phase = node.getPhase();
     return switch (phase) {
       case NODE_PHASE_SERVING -> new Table.Cell("serving", Style.GOOD);

@@ -212,8 +212,9 @@ final class RunningNode implements AutoCloseable {
       ending = new NodeEnding(self, directory);
       peers = new PeerLinks(config, directory, views, ending, dial, self, links);
       RunningLocalNode served = new RunningLocalNode(config, self, joining, this);
-      admin = new AdminService(served, links, calls);
+
       detector = new DivergenceDetector(served, new DetectorSite(this), links, calls);
+      admin = new AdminService(served, links, calls, detector::counts);
       AdminServer server =
           new AdminServer(config.of(Keys.LISTEN_ADMIN).bindAddress(), token, served, admin, calls);
       parts.onPort(

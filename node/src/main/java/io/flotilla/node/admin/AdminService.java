@@ -11,6 +11,7 @@ import io.flotilla.node.loading.SharedState;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.metadata.Views;
+import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.scripts.ClusterReach;
 import io.flotilla.node.scripts.LibraryImport;
@@ -71,6 +72,7 @@ import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -100,7 +102,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final LeaderCalls shardLeaders;
   private volatile @Nullable ClusterContext joined;
 
-  public AdminService(LocalNode node, GrpcLinks links, ExecutorService executor) {
+  public AdminService(
+      LocalNode node,
+      GrpcLinks links,
+      ExecutorService executor,
+      Function<GroupId, CheckCounts> checks) {
     this.node = node;
     this.links = links;
     this.executor = executor;
@@ -108,9 +114,10 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.leaders = new LeaderTransfer(calls, links);
     this.snapshots = new RequestedSnapshots(calls, links, executor);
     this.verification =
-        new ReplicaVerification(calls, links, new ReplicaDigests(links, executor), executor);
+        new ReplicaVerification(
+            calls, links, new ReplicaDigests(links, executor), executor, checks);
     this.settings = new ClusterSettings(node);
-    this.draining = new NodeDrain(node, calls, links);
+    this.draining = new NodeDrain(node, calls);
     this.shardLeaders = new LeaderCalls(node, links, () -> joined);
   }
 

@@ -2,7 +2,10 @@ package io.flotilla.node.admin;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** What came of the CHECK entries that this node committed by itself for one shard. */
+/**
+ * What came of the comparisons of one shard's replicas that this node made, by itself or for an
+ * operator.
+ */
 public final class CheckCounts {
   private final LongAdder agreed = new LongAdder();
   private final LongAdder incomplete = new LongAdder();

@@ -8,6 +8,8 @@ import io.flotilla.node.metadata.PreferredLeaders;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.TransferLeaderRequest;
 import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.metadata.MetadataEntry;
@@ -72,6 +74,7 @@ final class LeaderTransfer {
               + (to.isEmpty() ? "(none)" : Names.nodeName(state, to))
               + " is no voting replica of it");
     }
+    refuseDrained(Names.node(state, to));
     if (moved != null) {
       prefer(cluster, moved.getId(), to);
     }
@@ -96,6 +99,20 @@ final class LeaderTransfer {
         .setTerm(now == null ? 0 : now.term())
         .setTookMillis(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin))
         .build();
+  }
+
+  /**
+   * It would give the leadership away again at once. The metadata hear of that a second late, so
+   * the node is asked.
+   */
+  private void refuseDrained(Node to) throws InterruptedException {
+    Identity identity = calls.identities(List.of(to)).get(to.getId());
+    if (identity != null && identity.getPhase() == NodePhase.NODE_PHASE_DRAINED) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "drained",
+          "node " + to.getName() + " is drained: undrain it first, or name another");
+    }
   }
 
   /** From now on the shard should be led there, so that nobody brings it back. */

@@ -5,6 +5,8 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LocalStatusRequest;
@@ -127,5 +129,12 @@ final class NodeCalls {
           "node-failed",
           "node " + nodeName + ": " + cause.getMessage());
     }
+  }
+
+  /** What these nodes say of themselves, by id; who does not answer is missing. */
+  Map<String, Identity> identities(List<Node> nodes) throws InterruptedException {
+    return each(
+        nodes,
+        n -> links.admin(admin(n), STATUS_TIMEOUT).identify(IdentifyRequest.getDefaultInstance()));
   }
 }

@@ -1,13 +1,10 @@
 package io.flotilla.node.admin;
 
-import static io.flotilla.node.admin.NodeCalls.admin;
-
 import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
-import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataState;
@@ -22,12 +19,10 @@ final class NodeDrain {
 
   private final LocalNode node;
   private final NodeCalls calls;
-  private final GrpcLinks links;
 
-  NodeDrain(LocalNode node, NodeCalls calls, GrpcLinks links) {
+  NodeDrain(LocalNode node, NodeCalls calls) {
     this.node = node;
     this.calls = calls;
-    this.links = links;
   }
 
   DrainResponse drain(ClusterContext cluster, DrainRequest request) throws InterruptedException {
@@ -55,13 +50,7 @@ final class NodeDrain {
   private void refuseWhereNobodyIsLeft(MetadataState state) throws InterruptedException {
     List<Node> others =
         state.getNodesList().stream().filter(n -> !n.getId().equals(calls.self())).toList();
-    Map<String, Identity> answers =
-        calls.each(
-            others,
-            n ->
-                links
-                    .admin(admin(n), NodeCalls.STATUS_TIMEOUT)
-                    .identify(IdentifyRequest.getDefaultInstance()));
+    Map<String, Identity> answers = calls.identities(others);
     for (Shard shard : state.getShardsList()) {
       List<String> replicas =
           shard.getReplicasList().stream().filter(id -> !id.equals(calls.self())).toList();

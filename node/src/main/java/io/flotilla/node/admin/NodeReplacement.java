@@ -137,6 +137,25 @@ final class NodeReplacement {
     }
   }
 
+  private Greeting greetSuccessor(ClusterView.Endpoint admin, String oldNode)
+      throws InterruptedException {
+    try {
+      return NodeCalls.remote(
+          admin.toString(), links.greet(admin, GreetRequest.getDefaultInstance(), CALL_TIMEOUT));
+    } catch (AdminException e) {
+      if (e.kind() != Kind.UNAVAILABLE) {
+        throw e;
+      }
+      throw new AdminException(
+          Kind.UNAVAILABLE,
+          "node-failed",
+          e.getMessage()
+              + ". Start the node that is to replace "
+              + oldNode
+              + " there first, with an empty directory; if the old disk is whole, start it with that and replace nothing");
+    }
+  }
+
   void run(ReplaceNodeRequest request) throws InterruptedException {
     if (request.getOldNode().isEmpty()) {
       throw new AdminException(Kind.INVALID, "incomplete", "which node is to be replaced?");
@@ -148,9 +167,7 @@ final class NodeReplacement {
             ? new ClusterView.Endpoint(
                 request.getNewAdmin().getHost(), request.getNewAdmin().getPort())
             : NodeCalls.admin(atAddressOf(request.getOldNode()));
-    Greeting greeting =
-        NodeCalls.remote(
-            admin.toString(), links.greet(admin, GreetRequest.getDefaultInstance(), CALL_TIMEOUT));
+    Greeting greeting = greetSuccessor(admin, request.getOldNode());
     String clusterId = state.get().getClusterId();
     if (!greeting.getClusterId().isEmpty() && !greeting.getClusterId().equals(clusterId)) {
       throw new AdminException(

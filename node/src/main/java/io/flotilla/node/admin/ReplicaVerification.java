@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import static io.flotilla.node.admin.NodeCalls.admin;
 
+import io.flotilla.node.admin.Findings.Outcome;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.proto.admin.ReplicaDigest;
@@ -23,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.function.Function;
 
 /** Compares the replicas of groups at a CHECK entry each, at an operator's word. */
 final class ReplicaVerification {
@@ -31,9 +33,15 @@ final class ReplicaVerification {
   private final GrpcLinks links;
   private final ReplicaDigests digests;
   private final ExecutorService executor;
+  private final Function<GroupId, CheckCounts> counts;
 
   ReplicaVerification(
-      NodeCalls calls, GrpcLinks links, ReplicaDigests digests, ExecutorService executor) {
+      NodeCalls calls,
+      GrpcLinks links,
+      ReplicaDigests digests,
+      ExecutorService executor,
+      Function<GroupId, CheckCounts> counts) {
+    this.counts = counts;
     this.calls = calls;
     this.links = links;
     this.digests = digests;
@@ -127,6 +135,8 @@ final class ReplicaVerification {
         differ |= !first.equals(answer.digest());
       }
     }
+    Outcome outcome = differ ? Outcome.DISAGREED : complete ? Outcome.AGREED : Outcome.INCOMPLETE;
+    counts.apply(groupId).count(outcome, at.getIndex(), System.currentTimeMillis());
     return b.setVerdict(
             differ
                 ? VerifyVerdict.VERIFY_VERDICT_DIFFER

@@ -145,6 +145,7 @@ final class InfoCommand {
     long uptime = Math.max(0, front.wallMillis() - facts.startedMillis()) / 1000;
     field(out, "redis_version", REDIS_VERSION);
     field(out, "flotilla_version", facts.version());
+    field(out, "flotilla_commit", System.getProperty("flotilla.commit", "")); // by the launcher
     field(out, "redis_git_sha1", "00000000");
     field(out, "redis_git_dirty", 0);
     field(out, "redis_build_id", "flotilla");

@@ -80,6 +80,7 @@ class AdminServiceTest {
   @Test
   void verifyComparesTheMetadataOfAllNodesToo() {
     VerifyResponse all = admin.verify(VerifyRequest.getDefaultInstance());
+    assertThat(cluster.process(N1).verified.agreed()).as("counted for the metrics").isPositive();
     assertThat(all.getShardsList())
         .hasSize(2)
         .allMatch(s -> s.getVerdict() == VerifyVerdict.VERIFY_VERDICT_AGREE);
@@ -252,6 +253,15 @@ class AdminServiceTest {
     ClusterStatus local = admin.status(StatusRequest.newBuilder().setLocalOnly(true).build());
     assertThat(local.getProblemsList()).isEmpty();
     assertThat(local.getHealth()).isEqualTo(Health.HEALTH_OK);
+  }
+
+  /** It was told as done, and undone within a second. */
+  @Test
+  void aDrainedNodeIsGivenNoLeadership() {
+    cluster.process(N2).drain(false);
+    TransferLeaderRequest request =
+        TransferLeaderRequest.newBuilder().setShard("0").setToNode("n2").build();
+    assertThatThrownBy(() -> admin.transferLeader(request)).hasMessageContaining("n2 is drained");
   }
 
   /** With all of them drained leaderships went round, and no node was ready for a balancer. */

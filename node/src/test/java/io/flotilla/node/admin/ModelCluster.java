@@ -213,6 +213,7 @@ final class ModelCluster implements AutoCloseable {
   /** A running node. */
   final class Process implements LocalNode {
     private volatile boolean drained;
+    final CheckCounts verified = new CheckCounts();
     final Node node;
     final int port;
     final AdminService service;
@@ -255,7 +256,7 @@ final class ModelCluster implements AutoCloseable {
               .setHttp(endpoint)
               .setFeatureLevel(1)
               .build();
-      this.service = new AdminService(this, links, executor);
+      this.service = new AdminService(this, links, executor, group -> verified);
       this.server =
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
