@@ -285,7 +285,9 @@ final class CommandCommands {
       keys.add(
           withFlags ? Reply.array(key, flags(command, asked, specOf(command, asked, place))) : key);
     }
-    return keys.isEmpty() ? Reply.error("ERR The command has no key arguments") : Reply.array(keys);
+    return keys.isEmpty() && !command.has(Flag.NO_MANDATORY_KEYS)
+        ? Reply.error("ERR The command has no key arguments")
+        : Reply.array(keys);
   }
 
   /**

@@ -742,6 +742,7 @@ class NodeCommandsTest {
               + " set[{\"flags\": set[RO, access], \"begin_search\": {\"type\": \"index\","
               + " \"spec\": {\"index\": 1}}, \"find_keys\": {\"type\": \"range\", \"spec\":"
               + " {\"lastkey\": 0, \"keystep\": 1, \"limit\": 0}}}], []]]");
+      client.expect("COMMAND GETKEYS EVAL return 0", "[]");
       client.expect("COMMAND GETKEYSANDFLAGS SET a b", "[[\"a\", set[OW, update]]]");
       assertThat(client.call("COMMAND INFO client")).contains("[\"client|kill\", -3, ");
       assertThat(client.call("COMMAND DOCS client|kill"))
