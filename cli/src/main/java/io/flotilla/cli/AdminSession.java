@@ -27,6 +27,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -189,6 +190,17 @@ final class AdminSession implements AutoCloseable {
       return "no answer in time";
     }
     String words = root != null && root.getMessage() != null ? root.getMessage() : words(status);
+    if (words.contains("certification path")) {
+      return "no authority of --cacert has signed its certificate";
+    }
+    if (root instanceof SSLException && words.startsWith("not an SSL")) {
+      return "it does not speak TLS: leave out --cacert";
+    }
+    if (words.contains("Network closed")
+        || words.contains("Connection reset")
+        || words.contains("Broken pipe")) {
+      return "it closed the connection; a node that requires TLS needs --cacert";
+    }
     return words.contains("First received frame was not SETTINGS")
         ? "what listens there is no admin service; is it the port for clients?"
         : words.replaceFirst(

@@ -1,12 +1,20 @@
 package io.flotilla.cli;
 
+import io.grpc.ChannelCredentials;
+import io.grpc.ManagedChannel;
+import io.grpc.TlsChannelCredentials;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -45,6 +53,14 @@ final class ConnectionOptions {
           "The directory of a cluster of `flotilla up`. Default: FLOTILLA_DIR, else .flotilla.")
   private @Nullable String directory;
 
+  @Option(
+      names = "--cacert",
+      paramLabel = "FILE",
+      description =
+          "Speak TLS, to nodes whose certificates an authority in this PEM file has signed. Default: FLOTILLA_CACERT,"
+              + " else no TLS.")
+  private @Nullable String authorities;
+
   /** A session with the first node that answers. */
   AdminSession open(Context context) {
     return open(context, DEFAULT_TIMEOUT);
@@ -53,13 +69,38 @@ final class ConnectionOptions {
   /** The same, for a command that needs another time by default. */
   AdminSession open(Context context, Duration defaultTimeout) {
     return AdminSession.open(
-        endpoints(context), token(context), timeout(defaultTimeout), context.channels());
+        endpoints(context), token(context), timeout(defaultTimeout), channels(context));
   }
 
   /** A session with just this node. */
   AdminSession open(Context context, HostPort endpoint, Duration defaultTimeout) {
     return AdminSession.open(
-        List.of(endpoint), token(context), timeout(defaultTimeout), context.channels());
+        List.of(endpoint), token(context), timeout(defaultTimeout), channels(context));
+  }
+
+  private Function<HostPort, ManagedChannel> channels(Context context) {
+    String file =
+        authorities == null
+            ? context.environment().getOrDefault("FLOTILLA_CACERT", "")
+            : authorities;
+    if (file.isBlank()) {
+      return context.channels();
+    }
+    try {
+      String text = Files.readString(context.workingDirectory().resolve(file.strip()));
+      byte[] pem = text.replace("\ufeff", "").getBytes(StandardCharsets.UTF_8);
+      if (CertificateFactory.getInstance("X.509")
+          .generateCertificates(new ByteArrayInputStream(pem))
+          .isEmpty()) {
+        throw new CertificateException("there is none in it");
+      }
+      ChannelCredentials tls =
+          TlsChannelCredentials.newBuilder().trustManager(new ByteArrayInputStream(pem)).build();
+      return endpoint -> Context.channel(endpoint, tls);
+    } catch (IOException | InvalidPathException | CertificateException e) {
+      throw new CliException(
+          ExitCode.USAGE, "bad-cacert", "No certificate in PEM can be read from " + file + ".", e);
+    }
   }
 
   Duration timeout(Duration defaultTimeout) {

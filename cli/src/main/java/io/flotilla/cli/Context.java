@@ -1,5 +1,6 @@
 package io.flotilla.cli;
 
+import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -41,11 +42,11 @@ record Context(
         System.getenv(),
         Path.of("").toAbsolutePath(),
         Terminal.detect(System.getenv()),
-        Context::channel);
+        endpoint -> channel(endpoint, InsecureChannelCredentials.create()));
   }
 
-  private static ManagedChannel channel(HostPort endpoint) {
-    return Grpc.newChannelBuilder(target(endpoint), InsecureChannelCredentials.create())
+  static ManagedChannel channel(HostPort endpoint, ChannelCredentials credentials) {
+    return Grpc.newChannelBuilder(target(endpoint), credentials)
         .maxInboundMessageSize(MAX_ANSWER_BYTES)
         .build();
   }

@@ -145,10 +145,10 @@ final class ClientServer implements AutoCloseable {
                 intake,
                 password == null,
                 KEEP_ALIVE_SECONDS,
-                null),
+                node.tls().clients()),
             new ProtectedMode(
                 front,
-                () -> !front.settings().password().isEmpty(),
+                () -> !front.settings().password().isEmpty() || node.tls().knowsItsClients(),
                 () -> isProtected(config, node, views.get())));
     return new ClientServer(table, parameters, front, server, exchange, messages, tracked);
   }

@@ -13,6 +13,7 @@ import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.raft.Peer;
 import io.flotilla.node.raft.SurvivingReplica;
 import io.flotilla.node.replicas.Groups;
+import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
@@ -203,7 +204,8 @@ final class DirectoryRecovery {
   private void refuseIfAnyLives(Membership membership, List<Node> others)
       throws Refused, InterruptedException, ConfigException {
     ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
-    try (GrpcLinks links = new GrpcLinks(config.secret(Keys.ADMIN_TOKEN_FILE), calls)) {
+    try (GrpcLinks links =
+        new GrpcLinks(config.secret(Keys.ADMIN_TOKEN_FILE), calls, new NodeTls(config).admin())) {
       Map<Node, CompletableFuture<Greeting>> asked = new HashMap<>();
       for (Node other : others) {
         Endpoint admin = new Endpoint(other.getAdmin().getHost(), other.getAdmin().getPort());

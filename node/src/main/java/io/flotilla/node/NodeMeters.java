@@ -301,6 +301,14 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.disk.total.bytes",
         "Size of the data directory's disk.",
         () -> node.disk().totalBytes());
+    metrics.gauge(
+        "flotilla.tls.certificate.expiry.timestamp.seconds",
+        "When the certificate in use expires; 0 if there is none.",
+        () -> node.tls().expiresSeconds());
+    metrics.counter(
+        "flotilla.tls.rejected.connections",
+        "Connections that were closed for being plain, or for a handshake that failed.",
+        () -> node.tls().rejected());
     metrics.gauge("flotilla.disk.free.bytes", "Free space on it.", () -> node.disk().freeBytes());
     metrics.gauge(
         "flotilla.memory.live.bytes",

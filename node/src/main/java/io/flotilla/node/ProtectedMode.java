@@ -1,14 +1,14 @@
 package io.flotilla.node;
 
 import io.flotilla.node.config.HostPort;
+import io.flotilla.node.metrics.Seldom;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
+import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,9 +25,6 @@ final class ProtectedMode implements RespServer.Sessions {
   static final String SETTING = "protected-mode";
 
   private static final Logger log = LoggerFactory.getLogger(ProtectedMode.class);
-
-  /** Whoever tries again and again fills no log. */
-  private static final long TELLING_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private static final Reply.Error DENIED =
       new Reply.Error(
@@ -64,7 +61,9 @@ final class ProtectedMode implements RespServer.Sessions {
   private final RespServer.Sessions sessions;
   private final BooleanSupplier hasPassword;
   private final BooleanSupplier isOn;
-  private final AtomicLong toldNanos = new AtomicLong(System.nanoTime() - TELLING_NANOS);
+
+  /** Whoever tries again and again fills no log. */
+  private final Seldom lines = new Seldom(Duration.ofMinutes(1));
 
   /**
    * Before these sessions.
@@ -83,9 +82,7 @@ final class ProtectedMode implements RespServer.Sessions {
       return sessions.open(connection);
     }
     boolean refused = isOn.getAsBoolean();
-    long now = System.nanoTime();
-    long told = toldNanos.get();
-    if (now - told >= TELLING_NANOS && toldNanos.compareAndSet(told, now)) {
+    if (lines.isDue(System.nanoTime())) {
       if (refused) {
         log.warn(
             "a client from {} is refused, since there is no password (protected mode)",

@@ -48,6 +48,7 @@ import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.raft.UntrustedDataException;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.Groups;
+import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
@@ -129,6 +130,7 @@ final class RunningNode implements AutoCloseable {
   private final NodeEnding ending;
   private final PeerLinks peers;
   private final Registration registration;
+  private final NodeTls tls;
   private final DiskGuard disk;
   private final ReplicaWatch watch;
   private final LocalCuts cuts = new LocalCuts();
@@ -183,6 +185,7 @@ final class RunningNode implements AutoCloseable {
       // Bound later, when the node belongs to a cluster; told now, before anything is begun.
       parts.probe(Keys.LISTEN_RAFT);
       parts.probe(Keys.LISTEN_PEER);
+      tls = new NodeTls(config);
       String token = config.secret(Keys.ADMIN_TOKEN_FILE);
       directory =
           parts.keep(DataDirectory.open(config.of(Keys.NODE_DIRECTORY), config.of(Keys.NODE_NAME)));
@@ -204,7 +207,7 @@ final class RunningNode implements AutoCloseable {
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       parts.<AutoCloseable>keep(calls::shutdownNow);
       parts.keep(cuts);
-      links = parts.keep(new GrpcLinks(token, calls));
+      links = parts.keep(new GrpcLinks(token, calls, tls.admin()));
       joining =
           parts.keep(
               new Joining(directory, self, SettingsMapping.wish(config), links, this::isKnown));
@@ -216,7 +219,8 @@ final class RunningNode implements AutoCloseable {
       detector = new DivergenceDetector(served, new DetectorSite(this), links, calls);
       admin = new AdminService(served, links, calls, detector::counts);
       AdminServer server =
-          new AdminServer(config.of(Keys.LISTEN_ADMIN).bindAddress(), token, served, admin, calls);
+          new AdminServer(
+              config.of(Keys.LISTEN_ADMIN).bindAddress(), token, served, admin, calls, tls.admin());
       parts.onPort(
           Keys.LISTEN_ADMIN,
           () -> {
@@ -228,7 +232,10 @@ final class RunningNode implements AutoCloseable {
           Keys.LISTEN_HTTP,
           () ->
               new HttpEndpoint(
-                  config.of(Keys.LISTEN_HTTP).bindAddress(), meters::scrape, this::missing));
+                  config.of(Keys.LISTEN_HTTP).bindAddress(),
+                  meters::scrape,
+                  this::missing,
+                  tls.http()));
       door =
           parts.onPort(
               Keys.LISTEN_CLIENT,
@@ -447,7 +454,8 @@ final class RunningNode implements AutoCloseable {
                 config.of(listen).bindAddress(),
                 door.loops(),
                 frameBytesMax,
-                entryBytesMax));
+                entryBytesMax,
+                tls.peers()));
   }
 
   private static void every(
@@ -501,6 +509,7 @@ final class RunningNode implements AutoCloseable {
     }
     peers.inquire(m.metadata().log().leader() == null);
     disk.look();
+    tls.look();
     cuts.tidy();
     if (draining || disk.isCritical()) {
       m.handOver(peers::isAlive);
@@ -561,6 +570,10 @@ final class RunningNode implements AutoCloseable {
 
   NodeEnding ending() {
     return ending;
+  }
+
+  NodeTls tls() {
+    return tls;
   }
 
   DiskGuard disk() {

@@ -52,6 +52,7 @@ final class ArchitectureTest {
           "tracking",
           "acl",
           "guards",
+          "tls",
           "replicas",
           "metrics",
           "admin");
@@ -62,8 +63,8 @@ final class ArchitectureTest {
   private static final List<Library> LIBRARIES =
       List.of(
           new Library("Ratis", List.of("org.apache.ratis.."), List.of("raft")),
-          new Library("Netty", List.of("io.netty.."), List.of("resp", "peer")),
-          new Library("gRPC", List.of("io.grpc.."), List.of("admin")));
+          new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls")),
+          new Library("gRPC", List.of("io.grpc.."), List.of("admin", "tls")));
 
   /** A package of the node ("" is the wiring), and the packages that it never touches. */
   private record Never(String who, List<String> what) {

@@ -1,5 +1,7 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.tls.GrpcTls;
+import io.flotilla.node.tls.PortTls;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerCall;
@@ -28,7 +30,8 @@ public final class AdminServer implements AutoCloseable {
       @Nullable String token,
       LocalNode node,
       AdminService admin,
-      ExecutorService executor) {
+      ExecutorService executor,
+      PortTls tls) {
     NettyServerBuilder b =
         NettyServerBuilder.forAddress(bind)
             .executor(executor)
@@ -38,6 +41,7 @@ public final class AdminServer implements AutoCloseable {
     if (token != null) {
       b.intercept(new TokenCheck(("Bearer " + token).getBytes(StandardCharsets.UTF_8)));
     }
+    GrpcTls.install(tls, b);
     server = b.build();
   }
 

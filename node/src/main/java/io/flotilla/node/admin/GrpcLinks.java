@@ -2,6 +2,8 @@ package io.flotilla.node.admin;
 
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.NodeLinks;
+import io.flotilla.node.tls.GrpcTls;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
@@ -50,10 +52,12 @@ public final class GrpcLinks implements NodeLinks, AutoCloseable {
 
   private final @Nullable String token;
   private final ExecutorService executor;
+  private final PortTls tls;
   private final Map<Endpoint, ManagedChannel> channels = new ConcurrentHashMap<>();
 
-  public GrpcLinks(@Nullable String token, ExecutorService executor) {
+  public GrpcLinks(@Nullable String token, ExecutorService executor, PortTls tls) {
     this.token = token;
+    this.tls = tls;
     this.executor = executor;
   }
 
@@ -75,15 +79,18 @@ public final class GrpcLinks implements NodeLinks, AutoCloseable {
   }
 
   private ManagedChannel channel(Endpoint to) {
-    return channels.computeIfAbsent(
-        to,
-        e ->
-            NettyChannelBuilder.forTarget(HostNames.target(e))
-                .usePlaintext()
-                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
-                .executor(executor)
-                .intercept(new WithToken(token))
-                .build());
+    return channels.computeIfAbsent(to, this::open);
+  }
+
+  private ManagedChannel open(Endpoint to) {
+    NettyChannelBuilder channel =
+        NettyChannelBuilder.forTarget(HostNames.target(to)).usePlaintext();
+    GrpcTls.install(tls, channel);
+    return channel
+        .maxInboundMessageSize(MAX_MESSAGE_BYTES)
+        .executor(executor)
+        .intercept(new WithToken(token))
+        .build();
   }
 
   NodeLinkGrpc.NodeLinkBlockingStub node(Endpoint admin, Duration timeout) {

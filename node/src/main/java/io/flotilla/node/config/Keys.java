@@ -155,6 +155,72 @@ public final class Keys {
               "A file whose first line is the token that admin calls must carry; the same on all nodes. Nothing: no token.",
               "Nodes call one another with it too, so it must be the same everywhere."));
 
+  // TLS
+
+  public static final Key<String> TLS_CERTIFICATE_FILE =
+      key(
+          Key.text(
+              "tls.certificate-file",
+              "",
+              "This node's certificate in PEM, with its chain behind it.",
+              "The files of TLS are read again when they change, so that renewal needs no restart."));
+
+  public static final Key<String> TLS_KEY_FILE =
+      key(
+          Key.text(
+              "tls.key-file",
+              "",
+              "The key of that certificate in PEM, without a passphrase.",
+              "A node must start without a person."));
+
+  public static final Key<String> TLS_CA_FILE =
+      key(
+          Key.text(
+              "tls.ca-file",
+              "",
+              "The authorities that sign the certificates of nodes, in PEM.",
+              "Whoever has a certificate of theirs counts as a node: use one that signs nothing else."));
+
+  public static final Key<TlsMode> TLS_CLIENTS =
+      key(
+          Key.choice(
+              "tls.clients",
+              TlsMode.OFF,
+              "TLS on the port of Redis clients; accepted and used both take plain clients too.",
+              "One port for both kinds: redirections are right for all, and clients change over one by one."));
+
+  public static final Key<ClientCertificates> TLS_AUTH_CLIENTS =
+      key(
+          Key.choice(
+              "tls.auth-clients",
+              ClientCertificates.NO,
+              "Whether Redis clients that speak TLS must show a certificate.",
+              "Most say who they are by a password."));
+
+  public static final Key<String> TLS_CLIENT_CA_FILE =
+      key(
+          Key.text(
+              "tls.client-ca-file",
+              "",
+              "The authorities that sign the certificates of Redis clients, in PEM.",
+              "Apart from those of nodes, so that no client can pass for a node."));
+
+  public static final Key<TlsMode> TLS_NODES =
+      key(
+          Key.choice(
+              "tls.nodes",
+              TlsMode.OFF,
+              "TLS on the raft and peer ports, where both ends show certificates, and on the admin port.",
+              "A running cluster goes through the four values, node by node, without an outage."));
+
+  public static final Key<Boolean> TLS_HTTP =
+      key(
+          Key.bool(
+              "tls.http",
+              false,
+              "Whether metrics and health are served by HTTPS instead of HTTP.",
+              "They hold no data, and probes are simpler without."));
+
   // Clients
 
   public static final Key<Integer> CLIENT_MAX_CONNECTIONS =

@@ -284,6 +284,29 @@ public final class NodeConfig {
               + ": anybody could stop the node");
     }
     members(problems);
+    tls(problems);
+  }
+
+  private void tls(List<String> problems) {
+    boolean nodes = of(Keys.TLS_NODES) != TlsMode.OFF;
+    boolean clients = of(Keys.TLS_CLIENTS) != TlsMode.OFF;
+    for (Key<String> file : List.of(Keys.TLS_CERTIFICATE_FILE, Keys.TLS_KEY_FILE)) {
+      if ((nodes || clients || of(Keys.TLS_HTTP)) && of(file).isEmpty()) {
+        problems.add("TLS is switched on, but nothing stands in " + file);
+      }
+    }
+    if (nodes && of(Keys.TLS_CA_FILE).isEmpty()) {
+      problems.add(Keys.TLS_NODES + " needs " + Keys.TLS_CA_FILE);
+    }
+    if (nodes && of(Keys.RAFT_TRANSPORT) == RaftTransport.GRPC) {
+      problems.add(
+          Keys.TLS_NODES + " needs " + Keys.RAFT_TRANSPORT + " links: grpc is not encrypted");
+    }
+    if (of(Keys.TLS_AUTH_CLIENTS) != ClientCertificates.NO
+        && (!clients || of(Keys.TLS_CLIENT_CA_FILE).isEmpty())) {
+      problems.add(
+          Keys.TLS_AUTH_CLIENTS + " needs " + Keys.TLS_CLIENTS + " and " + Keys.TLS_CLIENT_CA_FILE);
+    }
   }
 
   private void members(List<String> problems) {
@@ -387,28 +410,34 @@ public final class NodeConfig {
     return row[b.length()];
   }
 
+  /** The text of a file that a setting names; empty if the setting names none. */
+  public String fileText(Key<String> key) throws ConfigException {
+    String file = of(key);
+    try {
+      return file.isEmpty() ? "" : TextFile.read(PathText.parse(file));
+    } catch (IllegalArgumentException | IOException e) {
+      throw new ConfigException(file, List.of(key + " names a file that cannot be read: " + e));
+    }
+  }
+
   /** The first line of a file that a setting names; null if the setting names none. */
   public @Nullable String secret(Key<String> key) throws ConfigException {
     String file = of(key);
     if (file.isEmpty()) {
       return null;
     }
-    try {
-      String line = TextFile.read(PathText.parse(file)).lines().findFirst().orElse("").strip();
-      if (line.isEmpty()) {
-        throw new ConfigException(file, List.of(key + " names a file whose first line is empty"));
-      }
-      if (key.equals(Keys.ADMIN_TOKEN_FILE) && !line.chars().allMatch(c -> c >= ' ' && c < 0x7f)) {
-        throw new ConfigException(
-            file,
-            List.of(
-                key
-                    + " names a file whose first line has more than letters, digits and signs of ASCII,"
-                    + " which no caller could say"));
-      }
-      return line;
-    } catch (IllegalArgumentException | IOException e) {
-      throw new ConfigException(file, List.of(key + " names a file that cannot be read: " + e));
+    String line = fileText(key).lines().findFirst().orElse("").strip();
+    if (line.isEmpty()) {
+      throw new ConfigException(file, List.of(key + " names a file whose first line is empty"));
     }
+    if (key.equals(Keys.ADMIN_TOKEN_FILE) && !line.chars().allMatch(c -> c >= ' ' && c < 0x7f)) {
+      throw new ConfigException(
+          file,
+          List.of(
+              key
+                  + " names a file whose first line has more than letters, digits and signs of ASCII,"
+                  + " which no caller could say"));
+    }
+    return line;
   }
 }

@@ -2,6 +2,8 @@ package io.flotilla.node.metrics;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
@@ -9,6 +11,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The node's HTTP port: {@code /metrics}, {@code /health/live}, {@code /health/ready}.
@@ -30,9 +34,13 @@ public final class HttpEndpoint implements AutoCloseable {
   }
 
   /** Listens; fails if the port cannot be had. */
-  public HttpEndpoint(InetSocketAddress bind, Supplier<String> scrape, Readiness readiness)
+  public HttpEndpoint(
+      InetSocketAddress bind,
+      Supplier<String> scrape,
+      Readiness readiness,
+      @Nullable SSLContext tls)
       throws IOException {
-    server = HttpServer.create(bind, BACKLOG);
+    server = tls == null ? HttpServer.create(bind, BACKLOG) : encrypted(bind, tls);
     executor = Executors.newVirtualThreadPerTaskExecutor();
     server.setExecutor(executor);
     server.createContext(
@@ -52,6 +60,12 @@ public final class HttpEndpoint implements AutoCloseable {
               missing.isEmpty() ? "ready\n" : missing + "\n");
         });
     server.start();
+  }
+
+  private static HttpServer encrypted(InetSocketAddress bind, SSLContext tls) throws IOException {
+    HttpsServer server = HttpsServer.create(bind, BACKLOG);
+    server.setHttpsConfigurator(new HttpsConfigurator(tls));
+    return server;
   }
 
   private static void answer(HttpExchange exchange, int status, String type, String body)

@@ -178,6 +178,7 @@ final class OutboundPeer {
                 new ChannelInitializer<Channel>() {
                   @Override
                   protected void initChannel(Channel channel) {
+                    mesh.tls().connecting(channel);
                     channel.pipeline().addLast(new Link(mine));
                   }
                 });

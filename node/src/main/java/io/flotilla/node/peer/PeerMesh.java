@@ -1,6 +1,7 @@
 package io.flotilla.node.peer;
 
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
@@ -46,8 +47,8 @@ import org.slf4j.LoggerFactory;
  * is mostly waiting for the kernel, and every hand-over between threads would cost as much as the
  * round's own work. Frames written in one pass are flushed once.
  *
- * <p>The port trusts its network: the handshake tells clusters and nodes apart, so that a mistake
- * in an address is refused in clear words, but keeps no attacker out.
+ * <p>Unless TLS is required, the port trusts its network: the handshake tells clusters and nodes
+ * apart, so that a mistake in an address is refused in clear words, but keeps no attacker out.
  */
 public final class PeerMesh implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PeerMesh.class);
@@ -69,6 +70,7 @@ public final class PeerMesh implements AutoCloseable {
   private final Handshake handshake;
   private final EventLoops loops;
   private final EventLoop loop;
+  private final PortTls tls;
 
   /** Where peers are met; null for connections {@link #beside} those of another mesh. */
   private @Nullable Channel listener;
@@ -106,7 +108,9 @@ public final class PeerMesh implements AutoCloseable {
   private volatile boolean closed;
 
   /** Connects to nobody before {@link #peers}, and listens nowhere before {@link #listen}. */
-  private PeerMesh(Handshake handshake, EventLoops loops, int frameBytesMax, String linkName) {
+  private PeerMesh(
+      Handshake handshake, EventLoops loops, PortTls tls, int frameBytesMax, String linkName) {
+    this.tls = tls;
     this.handshake = handshake;
     this.frameBytesMax = frameBytesMax;
     this.linkName = linkName;
@@ -128,11 +132,9 @@ public final class PeerMesh implements AutoCloseable {
                 new ChannelInitializer<Channel>() {
                   @Override
                   protected void initChannel(Channel channel) {
-                    channel
-                        .pipeline()
-                        .addLast(
-                            new InboundPeer(
-                                PeerMesh.this, String.valueOf(channel.remoteAddress())));
+                    InboundPeer peer =
+                        new InboundPeer(PeerMesh.this, String.valueOf(channel.remoteAddress()));
+                    tls.accepted(channel, () -> channel.pipeline().addLast(peer));
                   }
                 })
             .bind(address)
@@ -166,12 +168,14 @@ public final class PeerMesh implements AutoCloseable {
       InetSocketAddress address,
       EventLoops loops,
       int frameBytesMax,
-      int longestEntryBytes)
+      int longestEntryBytes,
+      PortTls tls)
       throws IOException {
     PeerMesh mesh =
         new PeerMesh(
             new Handshake(clusterId, self, incarnation, longestEntryBytes),
             loops,
+            tls,
             frameBytesMax,
             "link");
     mesh.listen(address);
@@ -186,7 +190,7 @@ public final class PeerMesh implements AutoCloseable {
    * @param name what one is called in the log
    */
   public PeerMesh beside(String name) {
-    return new PeerMesh(handshake, loops, frameBytesMax, name);
+    return new PeerMesh(handshake, loops, tls, frameBytesMax, name);
   }
 
   // ------------------------------------------------------------------------------ for users
@@ -456,6 +460,10 @@ public final class PeerMesh implements AutoCloseable {
 
   Executor lookUps() {
     return lookUps;
+  }
+
+  PortTls tls() {
+    return tls;
   }
 
   Handshake handshake() {

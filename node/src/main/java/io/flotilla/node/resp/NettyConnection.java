@@ -11,11 +11,13 @@ import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
+import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -181,7 +183,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-    if (cause instanceof IOException || cause instanceof UncheckedIOException) {
+    if (cause instanceof IOException
+        || cause instanceof UncheckedIOException
+        || cause.getCause() instanceof SSLException) {
       log.debug("client {}: {}", remote(), cause.toString());
     } else {
       log.error("client {}: the session failed, and its connection is closed", remote(), cause);
@@ -373,7 +377,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private void shutDown(Channel socket, boolean written) {
     if (written && !inputEnded && socket instanceof DuplexChannel duplex) {
-      var unused = duplex.shutdownOutput();
+      SslHandler tls = socket.pipeline().get(SslHandler.class);
+      var unused =
+          tls == null
+              ? duplex.shutdownOutput()
+              : tls.closeOutbound()
+                  .addListener(said -> {
+                    var ignored = duplex.shutdownOutput();
+                  });
       loop.schedule(() -> shutDown(socket, false), TimeUnit.MILLISECONDS.toNanos(LINGER_MILLIS));
     } else {
       closeSoon(socket);

@@ -1,5 +1,6 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.tls.PortTls;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
@@ -9,11 +10,9 @@ import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
-import io.netty.handler.ssl.SslContext;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,7 +52,7 @@ public final class RespServer implements AutoCloseable {
    * @param authenticated whether clients need not say who they are
    * @param keepAliveSeconds Redis's tcp-keepalive: probes an idle connection after this long; 0
    *     never
-   * @param tls encrypts connections; null for plain TCP
+   * @param tls who is let in, plain or encrypted
    */
   public record Options(
       InetSocketAddress address,
@@ -62,7 +61,7 @@ public final class RespServer implements AutoCloseable {
       Intake intake,
       boolean authenticated,
       int keepAliveSeconds,
-      @Nullable SslContext tls) {}
+      PortTls tls) {}
 
   private final Options options;
   private final Sessions sessions;
@@ -164,11 +163,11 @@ public final class RespServer implements AutoCloseable {
     @Override
     protected void initChannel(Channel channel) {
       children.add(channel);
+      options.tls().accepted(channel, () -> serve(channel));
+    }
+
+    private void serve(Channel channel) {
       NettyLoop loop = loops.loop(channel.eventLoop());
-      SslContext tls = options.tls();
-      if (tls != null) {
-        channel.pipeline().addLast(tls.newHandler(channel.alloc()));
-      }
       NettyConnection connection =
           new NettyConnection(loop, options.intake(), options.limits(), options.authenticated());
       channel.pipeline().addLast(connection);

@@ -1,9 +1,9 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.metrics.Seldom;
 import io.flotilla.statemachine.bytes.Ascii;
+import java.time.Duration;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,9 +18,7 @@ final class WebPageGuard {
   private static final Logger log = LoggerFactory.getLogger(WebPageGuard.class);
 
   /** A page can try thousands of times: Redis tells of it once a minute too. */
-  private static final long QUIET_NANOS = TimeUnit.MINUTES.toNanos(1);
-
-  private final AtomicLong quietUntilNanos = new AtomicLong();
+  private final Seldom lines = new Seldom(Duration.ofMinutes(1));
 
   /** Whether no client but a browser says this in place of a command. */
   static boolean isHttp(byte[] command) {
@@ -30,9 +28,7 @@ final class WebPageGuard {
 
   /** Warns whoever reads the log, if that was not done just now. */
   void warn(String remote, long nowNanos) {
-    long until = quietUntilNanos.get();
-    if ((until == 0 || nowNanos - until >= 0)
-        && quietUntilNanos.compareAndSet(until, nowNanos + QUIET_NANOS)) {
+    if (lines.isDue(nowNanos)) {
       log.warn(
           "{} speaks HTTP to the port for Redis clients: its connection is closed. A web page that"
               + " somebody has opened may be trying to send commands; a password keeps it out",

@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.CutRequest;
@@ -21,7 +22,7 @@ final class CutLinksTest {
   void aNodeThatSaysNothingEndsTheCall() throws IOException {
     try (ServerSocket frozen = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
-        GrpcLinks links = new GrpcLinks("", calls)) {
+        GrpcLinks links = new GrpcLinks("", calls, PortTls.PLAIN)) {
       Node node =
           Node.newBuilder()
               .setName("n2")

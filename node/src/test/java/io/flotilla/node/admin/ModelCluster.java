@@ -7,6 +7,7 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.ReplicaRole;
@@ -31,6 +32,7 @@ import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.snapshot.Digest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -76,7 +78,7 @@ final class ModelCluster implements AutoCloseable {
   final Map<String, Process> processes = new LinkedHashMap<>();
   final MetadataMachine metadata = new MetadataMachine();
   final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
-  final GrpcLinks links = new GrpcLinks(null, executor);
+  final GrpcLinks links = new GrpcLinks(null, executor, PortTls.PLAIN);
   final LeaderHints hints = new LeaderHints();
 
   /** Called with the name of each step, and whether it is done yet. */
@@ -263,7 +265,8 @@ final class ModelCluster implements AutoCloseable {
               null,
               this,
               service,
-              executor);
+              executor,
+              PortTls.PLAIN);
       server.start();
     }
 

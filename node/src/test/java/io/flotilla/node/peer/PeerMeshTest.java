@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
@@ -58,7 +59,8 @@ final class PeerMeshTest {
             new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
             loops,
             PeerMesh.FRAME_BYTES_MAX,
-            longestEntry);
+            longestEntry,
+            PortTls.PLAIN);
     meshes.add(mesh);
     return mesh;
   }

@@ -7,6 +7,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.Whereabouts;
 import io.flotilla.node.metadata.Whereabouts.Place;
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -89,7 +90,8 @@ final class WhereaboutsFramesTest {
         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
         loops,
         PeerMesh.FRAME_BYTES_MAX,
-        0);
+        0,
+        PortTls.PLAIN);
   }
 
   private static List<InetSocketAddress> sockets(Stream<ClusterView.Endpoint> places) {

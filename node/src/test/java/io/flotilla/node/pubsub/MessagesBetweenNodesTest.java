@@ -8,6 +8,7 @@ import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
@@ -51,7 +52,8 @@ final class MessagesBetweenNodesTest {
               new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
               loops,
               PeerMesh.FRAME_BYTES_MAX,
-              0);
+              0,
+              PortTls.PLAIN);
       meshes.add(mesh);
       return mesh;
     } catch (IOException e) {

@@ -9,7 +9,10 @@ import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.Proposal;
 import io.flotilla.node.proposal.ShardLog;
+import io.flotilla.node.raft.RaftLinks.Subject;
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.PortTls;
+import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -143,7 +146,8 @@ public final class RaftCluster implements AutoCloseable {
             new InetSocketAddress(peer.host(), peer.port()),
             loops,
             RaftHost.messageBytesMax(settings),
-            0);
+            0,
+            PortTls.PLAIN);
     meshes.put(peer.node(), mesh);
     return new GatedLinks(peer.node(), new RaftFrames(mesh));
   }

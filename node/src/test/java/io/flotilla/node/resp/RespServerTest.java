@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
@@ -269,7 +270,8 @@ class RespServerTest {
   }
 
   private static RespServer.Options options(InetSocketAddress address, Intake intake) {
-    return new RespServer.Options(address, 1, RequestLimits.DEFAULTS, intake, true, 300, null);
+    return new RespServer.Options(
+        address, 1, RequestLimits.DEFAULTS, intake, true, 300, PortTls.PLAIN);
   }
 
   private static void send(Socket client, String bytes) {

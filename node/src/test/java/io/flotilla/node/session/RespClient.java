@@ -13,6 +13,7 @@ import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import javax.net.SocketFactory;
 
 /**
  * A plain client: sends requests, and shows replies as text with their types, for tests to compare.
@@ -24,8 +25,12 @@ public final class RespClient implements AutoCloseable {
   private final InputStream in;
 
   public RespClient(int port) {
+    this(port, SocketFactory.getDefault());
+  }
+
+  public RespClient(int port, SocketFactory sockets) {
     try {
-      socket = new Socket(InetAddress.getLoopbackAddress(), port);
+      socket = sockets.createSocket(InetAddress.getLoopbackAddress(), port);
       socket.setSoTimeout(TIMEOUT_MILLIS);
       in = new java.io.BufferedInputStream(socket.getInputStream());
     } catch (IOException e) {

@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeFacts;
+import io.flotilla.node.commands.NodeFacts.Follower;
 import io.flotilla.node.commands.Parameters;
 import io.flotilla.node.commands.Unsupported;
 import io.flotilla.node.metadata.ClusterView;
@@ -26,6 +27,7 @@ import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.statemachine.command.CommandTable;
@@ -199,7 +201,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
                   intake,
                   true,
                   300,
-                  null),
+                  PortTls.PLAIN),
               front);
     } catch (IOException e) {
       throw new UncheckedIOException(e);

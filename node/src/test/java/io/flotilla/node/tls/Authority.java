@@ -1,0 +1,71 @@
+package io.flotilla.node.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.config.NodeConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import javax.net.ssl.SSLContext;
+import org.opentest4j.TestAbortedException;
+
+/** Signs certificates by OpenSSL, so that tests read the files that people have. */
+public final class Authority {
+  private final Path directory;
+
+  /** A new one; the test is skipped where there is no OpenSSL. */
+  public Authority(Path directory) throws Exception {
+    this.directory = Files.createDirectories(directory);
+    openssl("ecparam -name prime256v1 -genkey -out ca.key");
+    openssl("req -x509 -key ca.key -out ca.crt -subj /CN=" + directory.getFileName());
+    Files.writeString(directory.resolve("names"), "subjectAltName=IP:127.0.0.1\n");
+  }
+
+  /** One of its files: ca.crt, NAME.crt, NAME.key. */
+  public Path file(String name) {
+    return directory.resolve(name);
+  }
+
+  /** Makes a key of this name, and its certificate. */
+  public Authority issue(String name) throws Exception {
+    openssl("ecparam -name prime256v1 -genkey -out " + name + ".key");
+    sign(name);
+    return this;
+  }
+
+  void sign(String name) throws Exception {
+    openssl("req -new -key %1$s.key -out request -subj /CN=%1$s".formatted(name));
+    openssl(
+        "x509 -req -in request -CA ca.crt -CAkey ca.key -CAcreateserial -extfile names -out "
+            + name
+            + ".crt");
+  }
+
+  void openssl(String words) throws Exception {
+    Process process;
+    try {
+      process =
+          new ProcessBuilder(("openssl " + words).split(" ", -1))
+              .directory(directory.toFile())
+              .redirectErrorStream(true)
+              .start();
+    } catch (IOException e) {
+      throw new TestAbortedException("openssl is not installed", e);
+    }
+    String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(process.waitFor()).as(said).isZero();
+  }
+
+  /** Of a client that shows this certificate, and trusts that authority. */
+  public SSLContext client(String name, Authority trusted) throws Exception {
+
+    return new Certificates(
+            NodeConfig.parse(
+                name,
+                "{node: {name: n, directory: d}, tls: {certificate-file: %s, key-file: %s, ca-file: %s}}"
+                    .formatted(file(name + ".crt"), file(name + ".key"), trusted.file("ca.crt"))))
+        .current()
+        .forNodes();
+  }
+}
