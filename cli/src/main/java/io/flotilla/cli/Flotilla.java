@@ -73,6 +73,8 @@ final class Flotilla implements Runnable {
                 new CommandLine(new UpgradeCommand())
                     .addSubcommand(new UpgradeCommand.Status(context))
                     .addSubcommand(new UpgradeCommand.Finalize(context)))
+            .addSubcommand(
+                new CommandLine(new AclCommand()).addSubcommand(new AclCommand.Import(context)))
             .addSubcommand(new ChangeCommands.InitCommand(context))
             .addSubcommand(new UnsafeRecoverCommand(context))
             .addSubcommand(new CompletionCommand(context))

@@ -1,7 +1,10 @@
 package io.flotilla.node;
 
+import io.flotilla.node.acl.AccessRules;
+import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.admin.LocalNode;
 import io.flotilla.node.blocking.BlockingCommands;
+import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.Parameters;
 import io.flotilla.node.commands.Unsupported;
@@ -10,6 +13,7 @@ import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.Key;
 import io.flotilla.node.config.Keys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
@@ -26,7 +30,6 @@ import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
-import io.flotilla.node.scripts.ClusterReach;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.Admission;
 import io.flotilla.node.session.Front;
@@ -61,6 +64,7 @@ final class ClientServer implements AutoCloseable {
   private static final Reply.Error OUT_OF_MEMORY =
       new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
 
+  private final ClusterUsers users;
   private final CommandTable table;
   private final Parameters parameters;
   private final Front front;
@@ -70,6 +74,7 @@ final class ClientServer implements AutoCloseable {
   private final TrackingTable tracked;
 
   private ClientServer(
+      ClusterUsers users,
       CommandTable table,
       Parameters parameters,
       Front front,
@@ -77,6 +82,7 @@ final class ClientServer implements AutoCloseable {
       Exchange exchange,
       MessageSender messages,
       TrackingTable tracked) {
+    this.users = users;
     this.table = table;
     this.parameters = parameters;
     this.front = front;
@@ -112,13 +118,20 @@ final class ClientServer implements AutoCloseable {
     MessageSender messages = new MessageSender();
     TrackingTable tracked = new TrackingTable(bytes(config, Keys.CLIENT_TRACKING_MEBIBYTES));
     parameters.follow("tracking-table-max-keys", tracked::mostKeys);
+    ClusterUsers users =
+        new ClusterUsers(
+            cluster,
+            NodeCommands.names(table),
+            () -> node.door().front().settings().password(),
+            ClusterUsers.TIMEOUT);
+    AccessRules access = new AccessRules(node.users(), users, ClientList::line);
     Front front =
         new Front(
             NodeCommands.book(
                 table,
                 new RunningNodeFacts(node),
                 parameters,
-                features(config, cluster, exchange, messages, tracked)),
+                features(config, access, cluster, exchange, messages, tracked)),
             new Router(views, hints, new NodeId(node.self().getId())),
             hints,
             group -> {
@@ -148,19 +161,21 @@ final class ClientServer implements AutoCloseable {
                 node.tls().clients()),
             new ProtectedMode(
                 front,
-                () -> !front.settings().password().isEmpty() || node.tls().knowsItsClients(),
+                () -> !access.isOpen(front) || node.tls().knowsItsClients(),
                 () -> isProtected(config, node, views.get())));
-    return new ClientServer(table, parameters, front, server, exchange, messages, tracked);
+    return new ClientServer(users, table, parameters, front, server, exchange, messages, tracked);
   }
 
   /** The features that have packages of their own, each with what it needs of the node. */
   private static List<NodeFeature> features(
       NodeConfig config,
+      AccessRules access,
       ClusterReach cluster,
       Exchange exchange,
       OtherNodes others,
       TrackingTable tracked) {
     return List.of(
+        access,
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(bytes(config, Keys.CLIENT_WAITING_MEBIBYTES)),
         new PubSubCommands(exchange, others),
@@ -219,6 +234,10 @@ final class ClientServer implements AutoCloseable {
   /** Every command, the node's and the data's. */
   CommandTable table() {
     return table;
+  }
+
+  ClusterUsers users() {
+    return users;
   }
 
   Front front() {

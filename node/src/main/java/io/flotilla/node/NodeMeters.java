@@ -36,6 +36,10 @@ final class NodeMeters implements AutoCloseable {
 
   /** Registers what clients do; once, when the door is open. */
   void clients(ClientServer door) {
+    metrics.counter(
+        "flotilla.logins.failed",
+        "Logins with a wrong name or password.",
+        () -> door.front().book().gauge("acl_access_denied_auth"));
     Counters c = door.front().counters();
     metrics.gauge("flotilla.client.connections", "Clients that are connected.", door::connections);
     metrics.counter("flotilla.client.connections.opened", "Connections taken.", c.connections::sum);

@@ -216,7 +216,8 @@ final class RunningLocalNode implements LocalNode {
   @Override
   public LocalStatusResponse status() {
     ClusterMember member = member();
-    LocalStatusResponse.Builder b = LocalStatusResponse.newBuilder();
+    LocalStatusResponse.Builder b =
+        LocalStatusResponse.newBuilder().setUsersVersion(running.users().obeyedVersion());
     Runtime runtime = Runtime.getRuntime();
     NodeStatus.Builder node =
         NodeStatus.newBuilder()
@@ -546,5 +547,10 @@ final class RunningLocalNode implements LocalNode {
   @Override
   public List<ClusterSetting> clusterSettings() {
     return running.clusterSettings();
+  }
+
+  @Override
+  public List<String> importUsers(String file) {
+    return running.door().users().load(file);
   }
 }

@@ -3,6 +3,7 @@ package io.flotilla.node;
 import static io.flotilla.node.raft.RaftHost.rootOf;
 
 import io.flotilla.node.PeerLinks.Dial;
+import io.flotilla.node.acl.NodeUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.admin.ClusterContext;
@@ -131,6 +132,7 @@ final class RunningNode implements AutoCloseable {
   private final PeerLinks peers;
   private final Registration registration;
   private final NodeTls tls;
+  private final NodeUsers users;
   private final DiskGuard disk;
   private final ReplicaWatch watch;
   private final LocalCuts cuts = new LocalCuts();
@@ -206,6 +208,9 @@ final class RunningNode implements AutoCloseable {
       parts.keep(new LiveHeap(memory::left));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       parts.<AutoCloseable>keep(calls::shutdownNow);
+      ExecutorService userChanges = Executors.newSingleThreadExecutor(Thread.ofVirtual().factory());
+      parts.<AutoCloseable>keep(userChanges::shutdownNow);
+      users = new NodeUsers(self.getId(), directory.keptUsers(), directory::keepUsers, userChanges);
       parts.keep(cuts);
       links = parts.keep(new GrpcLinks(token, calls, tls.admin()));
       joining =
@@ -333,6 +338,8 @@ final class RunningNode implements AutoCloseable {
     parts.<AutoCloseable>keep(chores::shutdownNow);
     MetadataClient client = new MetadataClient(metadata, hints, peers::adminOf, links, chores);
     ClusterMember made = new ClusterMember(membership, raft, groups, shards, metadata, client);
+    views.subscribe(view -> users.follow(metadata.state(), door.front().clients()));
+    users.follow(metadata.state(), door.front().clients());
     member = made;
     meters.groups(made);
     views.subscribe(view -> meters.shards(made, view));
@@ -570,6 +577,10 @@ final class RunningNode implements AutoCloseable {
 
   NodeEnding ending() {
     return ending;
+  }
+
+  NodeUsers users() {
+    return users;
   }
 
   NodeTls tls() {

@@ -52,6 +52,7 @@ final class ArchitectureTest {
           "tracking",
           "acl",
           "guards",
+          "errands",
           "tls",
           "replicas",
           "metrics",

@@ -6,6 +6,8 @@ import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.backup.BackupException;
 import io.flotilla.node.backup.ClusterBackup;
 import io.flotilla.node.backup.SharedFields;
+import io.flotilla.node.config.TextFile;
+import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.loading.RdbImport;
 import io.flotilla.node.loading.SharedState;
 import io.flotilla.node.metadata.ClusterView;
@@ -13,7 +15,6 @@ import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.node.scripts.ClusterReach;
 import io.flotilla.node.scripts.LibraryImport;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
@@ -32,6 +33,8 @@ import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.proto.admin.ImportRequest;
+import io.flotilla.proto.admin.ImportUsersRequest;
+import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.admin.InitRequest;
 import io.flotilla.proto.admin.InitResponse;
 import io.flotilla.proto.admin.ListNodesRequest;
@@ -64,10 +67,12 @@ import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Shard;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.metadata.Verdict;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import java.nio.charset.CharacterCodingException;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
@@ -287,6 +292,28 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void resetConfig(ResetConfigRequest request, StreamObserver<ResetConfigResponse> out) {
     Calls.answer(ASKED, out, () -> settings.reset(cluster(), request));
+  }
+
+  // Users
+
+  @Override
+  public void importUsers(ImportUsersRequest request, StreamObserver<ImportUsersResponse> out) {
+    Calls.answer(ASKED, out, () -> users(request));
+  }
+
+  private ImportUsersResponse users(ImportUsersRequest request) {
+    try {
+      return ImportUsersResponse.newBuilder()
+          .addAllUsers(node.importUsers(TextFile.text(request.getFile().toByteArray())))
+          .build();
+    } catch (CharacterCodingException e) {
+      throw new AdminException(Kind.INVALID, "bad-users", String.valueOf(e.getMessage()));
+    } catch (CommandException e) {
+      String[] said = e.reply().text().split(" ", 2);
+      throw said[0].equals("ERR")
+          ? new AdminException(Kind.INVALID, "bad-users", said[1])
+          : new AdminException(Kind.UNKNOWN_OUTCOME, "users-unconfirmed", said[1]);
+    }
   }
 
   // Upgrades

@@ -1,12 +1,12 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.loading.Work;
 import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.node.scripts.ClusterReach;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -80,6 +80,16 @@ final class LeaderCalls implements ClusterReach {
           .mapToLong(LocalStatusResponse.LocalReplica::getLibrariesVersion)
           .findAny()
           .orElse(0);
+    } catch (AdminException | StatusRuntimeException unanswered) {
+      return 0;
+    }
+  }
+
+  @Override
+  public long usersVersion(String nodeId) {
+    try {
+      LocalStatusResponse told = status(nodeId);
+      return told.getNode().getNodeId().equals(nodeId) ? told.getUsersVersion() : 0;
     } catch (AdminException | StatusRuntimeException unanswered) {
       return 0;
     }

@@ -126,4 +126,7 @@ public interface LocalNode {
      */
     String normal(String value);
   }
+
+  /** Makes the users of an ACL file, or throws what a client would be told; their names. */
+  List<String> importUsers(String file);
 }

@@ -4,6 +4,8 @@ import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
+import io.flotilla.statemachine.access.Denial;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +28,12 @@ final class BlockedClient implements SessionFeature {
   private final List<Consumer<Boolean>> unblockers = new ArrayList<>(1);
   private @Nullable Runnable endWait;
   private long deadlineNanos = TimeoutPlace.FOR_EVER;
-  private boolean asError;
+  private @Nullable ClientRequest blocking;
+
+  /**
+   * What the client is told if its wait ends without an element; null for the shard's own reply.
+   */
+  private @Nullable Reply instead;
 
   /** When the timer looks that is set; timers cannot be taken back, so there is one at a time. */
   private long timerNanos = TimeoutPlace.FOR_EVER;
@@ -44,6 +51,7 @@ final class BlockedClient implements SessionFeature {
   /** Runs a command that may wait for so long. */
   void begin(ClientRequest request, long timeoutNanos) {
     waiting = true;
+    blocking = request;
     session.front().clients().blocked(1);
     session.block(true);
     deadlineNanos =
@@ -102,10 +110,11 @@ final class BlockedClient implements SessionFeature {
       unblockers.get(i).accept(unblocked && i == 0);
     }
     unblockers.clear();
-    boolean error = unblocked && asError;
-    asError = false;
+    Reply told = inVain && instead != null ? instead : reply;
+    instead = null;
+    blocking = null;
     session.block(false);
-    return error ? UNBLOCKED : reply;
+    return told;
   }
 
   /**
@@ -118,9 +127,21 @@ final class BlockedClient implements SessionFeature {
       told.accept(false);
       return;
     }
-    asError |= unblockers.isEmpty() && error;
+    if (unblockers.isEmpty() && error) {
+      instead = UNBLOCKED;
+    }
     unblockers.add(told);
     endWait();
+  }
+
+  @Override
+  public void recheck(Rights rights) {
+    Denial denial =
+        blocking == null ? null : rights.denial(blocking.entry().command(), blocking.arguments());
+    if (denial != null) {
+      instead = denial.reply();
+      endWait();
+    }
   }
 
   /** Whoever sees the client gone from CLIENT LIST loses nothing to it: this goes ahead of all. */

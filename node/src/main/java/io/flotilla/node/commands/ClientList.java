@@ -25,7 +25,7 @@ import java.util.function.Predicate;
  * io.flotilla.node.session.SessionFeature#describe}, and what else clients can be chosen by with
  * {@link Bindings#clientFilter}.
  */
-final class ClientList {
+public final class ClientList {
   private static final Reply NO_SUCH_CLIENT = Reply.error("ERR No such client");
 
   /** What CLIENT KILL can choose by, but for SKIPME, which is no choice by itself. */
@@ -44,13 +44,6 @@ final class ClientList {
           value -> {
             ClientType type = type(value);
             return each -> each.client().type() == type;
-          },
-          "USER",
-          value -> {
-            if (!Ascii.text(value).equals("default")) {
-              throw new CommandException("ERR No such user '" + Ascii.text(value) + "'");
-            }
-            return each -> true;
           },
           "MAXAGE",
           value -> {
@@ -139,6 +132,11 @@ final class ClientList {
 
   private static int headBytes(int number) {
     return 1 + Integer.toString(number).length() + 2;
+  }
+
+  /** A client as CLIENT LIST shows it to others. */
+  public static String line(Session session) {
+    return line(session, 0);
   }
 
   /**

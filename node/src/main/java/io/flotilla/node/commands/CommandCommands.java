@@ -15,18 +15,19 @@ import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
+import io.flotilla.statemachine.command.KeyUses;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** COMMAND: the table, told to clients, which learn from it where keys stand. */
 final class CommandCommands {
-  private static final List<String> ACCESS_AND_UPDATE = List.of("RW", "access", "update");
 
   static final List<Row> ROWS =
       List.of(
@@ -141,40 +142,15 @@ final class CommandCommands {
     return new Reply.Set(texts.stream().map(Reply::bulk).toList());
   }
 
-  private static Reply flags(KeySpec spec) {
+  private static Reply flags(Set<KeyFlag> flags) {
     List<String> words = new ArrayList<>();
     for (KeyFlag flag : KeyFlag.values()) {
-      if (spec.flags().contains(flag)) {
+      if (flags.contains(flag)) {
         boolean brief = flag.name().length() == 2; // Redis writes RW RO OW RM in capitals
         words.add(brief ? flag.name() : flag.name().toLowerCase(Locale.ROOT));
       }
     }
     return words(words);
-  }
-
-  /** What this very call does with its key: of two commands the options decide. */
-  private static Reply flags(Command command, byte[][] argv, KeySpec spec) {
-    if (!spec.flags().contains(KeyFlag.VARIABLE_FLAGS)) {
-      return flags(spec);
-    }
-    return switch (command.fullName()) {
-      case "set" -> words(hasWord(argv, 3, "GET") ? ACCESS_AND_UPDATE : List.of("OW", "update"));
-      case "bitfield" ->
-          words(
-              hasWord(argv, 2, "SET") || hasWord(argv, 2, "INCRBY")
-                  ? ACCESS_AND_UPDATE
-                  : List.of("RO", "access"));
-      default -> flags(spec);
-    };
-  }
-
-  private static boolean hasWord(byte[][] argv, int from, String upperCaseWord) {
-    for (int i = from; i < argv.length; i++) {
-      if (Ascii.spells(argv[i], upperCaseWord)) {
-        return true;
-      }
-    }
-    return false;
   }
 
   private static Reply spec(KeySpec spec) {
@@ -210,7 +186,7 @@ final class CommandCommands {
         };
     return new Reply.Map(
         List.of(
-            Reply.bulk("flags"), flags(spec),
+            Reply.bulk("flags"), flags(spec.flags()),
             Reply.bulk("begin_search"), begin,
             Reply.bulk("find_keys"), find));
   }
@@ -275,34 +251,18 @@ final class CommandCommands {
     if (!command.acceptsCount(asked.length)) {
       return Reply.error("ERR Invalid number of arguments specified for command");
     }
-    int[] places = command.keyPlaces(asked);
-    if (places == null) {
+    List<KeyUses.Use> uses = KeyUses.of(command, asked);
+    if (uses == null) {
       return Reply.error("ERR Invalid arguments specified for command");
     }
     List<Reply> keys = new ArrayList<>();
-    for (int place : places) {
-      Reply key = Reply.bulk(asked[place]);
-      keys.add(
-          withFlags ? Reply.array(key, flags(command, asked, specOf(command, asked, place))) : key);
+    for (KeyUses.Use use : uses) {
+      Reply key = Reply.bulk(asked[use.place()]);
+      keys.add(withFlags ? Reply.array(key, flags(use.flags())) : key);
     }
     return keys.isEmpty() && !command.has(Flag.NO_MANDATORY_KEYS)
         ? Reply.error("ERR The command has no key arguments")
         : Reply.array(keys);
-  }
-
-  /**
-   * The spec that finds the key at this place; the last one where only the command's own finder
-   * knows it.
-   */
-  private static KeySpec specOf(Command command, byte[][] argv, int place) {
-    for (KeySpec spec : command.keySpecs()) {
-      for (int each : command.keyPlaces(argv, spec)) {
-        if (each == place) {
-          return spec;
-        }
-      }
-    }
-    return command.keySpecs().get(command.keySpecs().size() - 1);
   }
 
   private Reply list(Session session, byte[][] argv) {
@@ -312,7 +272,7 @@ final class CommandCommands {
       switch (Words.upper(argv[3])) {
         case "MODULE" -> wanted = command -> false;
         case "ACLCAT" -> {
-          AclCategory category = category(value);
+          AclCategory category = AclCategory.named(value);
           wanted = command -> category != null && command.categories().contains(category);
         }
         case "PATTERN" -> wanted = command -> Patterns.matches(value, command.fullName());
@@ -328,14 +288,5 @@ final class CommandCommands {
             .filter(wanted)
             .map(command -> Reply.bulk(command.fullName()))
             .toList());
-  }
-
-  private static @Nullable AclCategory category(String name) {
-    for (AclCategory category : AclCategory.values()) {
-      if (category.redisName().equalsIgnoreCase(name)) {
-        return category;
-      }
-    }
-    return null;
   }
 }

@@ -115,6 +115,13 @@ final class ConfigCommands {
         later.answer(failed(name, "duplicate parameter"));
         return;
       }
+      if (name.equals("requirepass") && !front.book().logins().takesNodePassword()) {
+        later.answer(
+            failed(
+                name,
+                "the passwords of the default user are the cluster's: use ACL SETUSER default"));
+        return;
+      }
       changes.put(name, Ascii.text(argv[i + 1]));
     }
     Map<String, String> own = new LinkedHashMap<>();

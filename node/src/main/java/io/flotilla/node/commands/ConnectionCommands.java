@@ -15,8 +15,6 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.reply.Reply;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.util.List;
 
 /** Saying hello, who one is, and good-bye. */
@@ -151,7 +149,7 @@ final class ConnectionCommands {
       return Errors.SYNTAX;
     }
     if (argv.length == 2) {
-      if (session.front().settings().password().isEmpty()) {
+      if (session.front().book().logins().isWithoutPassword(session.front())) {
         return NO_PASSWORD;
       }
       return authenticate(session, Ascii.bytes("default"), argv[1]);
@@ -159,18 +157,10 @@ final class ConnectionCommands {
     return authenticate(session, argv[1], argv[2]);
   }
 
-  /** A default user without a password takes any, as in Redis; there are no other users yet. */
   private static Reply authenticate(Session session, byte[] user, byte[] password) {
-    String expected = session.front().settings().password();
-    boolean right =
-        Ascii.text(user).equals("default")
-            && (expected.isEmpty()
-                || MessageDigest.isEqual(expected.getBytes(StandardCharsets.UTF_8), password));
-    if (!right) {
-      return WRONG_PASSWORD;
-    }
-    session.authenticate(true);
-    return Reply.OK;
+    return session.front().book().logins().logIn(session, user, password)
+        ? Reply.OK
+        : WRONG_PASSWORD;
   }
 
   private Reply hello(Session session, byte[][] argv) {

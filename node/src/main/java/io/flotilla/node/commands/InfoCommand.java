@@ -281,7 +281,11 @@ final class InfoCommand {
             "pubsubshard_channels",
             "tracking_total_keys",
             "tracking_total_items",
-            "tracking_total_prefixes")) {
+            "tracking_total_prefixes",
+            "acl_access_denied_auth",
+            "acl_access_denied_cmd",
+            "acl_access_denied_key",
+            "acl_access_denied_channel")) {
       field(out, each, front.book().gauge(each));
     }
     field(out, "migrate_cached_sockets", 0);

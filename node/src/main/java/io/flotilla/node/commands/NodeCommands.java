@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.acl.AccessRules;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.CommandBook;
@@ -10,18 +11,14 @@ import io.flotilla.statemachine.command.Family;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** All that the node answers itself: the rows for the table, and what is bound to them. */
 public final class NodeCommands {
-  /**
-   * The features that have packages of their own. One that is not built yet brings no commands, and
-   * its words say what is missing.
-   */
-  static final List<Feature> FEATURES =
-      List.of(
-          new Feature("functions", ScriptCommands.FAMILIES, Set.of()),
-          new Feature("publish and subscribe", PubSubCommands.FAMILIES, Set.of()),
-          new Feature("access rules", List.of(), Set.of("acl")));
+  /** The commands of the features that have packages of their own. */
+  private static final List<List<Family>> FEATURES =
+      List.of(ScriptCommands.FAMILIES, PubSubCommands.FAMILIES, AccessRules.FAMILIES);
 
   private NodeCommands() {}
 
@@ -48,7 +45,7 @@ public final class NodeCommands {
   public static CommandTable table(List<Family> dataFamilies) {
     List<Family> all = new ArrayList<>(dataFamilies);
     all.addAll(families());
-    FEATURES.forEach(feature -> all.addAll(feature.families()));
+    FEATURES.forEach(all::addAll);
     return new CommandTable(all);
   }
 
@@ -74,5 +71,15 @@ public final class NodeCommands {
     Help.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));
     return new CommandBook(table, bindings);
+  }
+
+  /**
+   * Knows the full names that access rules may speak of: Redis's, also those that make no sense
+   * here.
+   */
+  public static Predicate<String> names(CommandTable table) {
+    Set<String> ours =
+        table.all().stream().map(each -> each.fullName()).collect(Collectors.toSet());
+    return name -> ours.contains(name) || Unsupported.has(name);
   }
 }

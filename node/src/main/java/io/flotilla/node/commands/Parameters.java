@@ -143,6 +143,11 @@ public final class Parameters {
         s -> "" + s.slowLogMicros(),
         (s, v) -> s.withSlowLogMicros(number(v)));
     local(
+        "acllog-max-len",
+        integer(0, INT_MAX),
+        s -> "" + s.denialLogLength(),
+        (s, v) -> s.withDenialLogLength((int) number(v)));
+    local(
         "slowlog-max-len",
         integer(0, INT_MAX),
         s -> "" + s.slowLogLength(),

@@ -13,12 +13,10 @@ import org.jspecify.annotations.Nullable;
  * What is said of Redis commands that Flotilla does not have: that, and what to do instead.
  *
  * <p>They are not in the table, so COMMAND does not promise them. What makes no sense on Raft names
- * the Flotilla way; what is only missing keeps the words by which clients notice that a server does
- * not know a command.
+ * the Flotilla way.
  */
 public final class Unsupported implements Front.Unsupported {
   private static final Map<String, String> INSTEAD = new HashMap<>();
-  private static final Map<String, String> MISSING = new HashMap<>();
 
   /** What Redis refuses there before it looks at anything else. */
   private static final Set<String> NEVER_IN_A_TRANSACTION = Set.of("save", "sync", "psync");
@@ -62,9 +60,6 @@ public final class Unsupported implements Front.Unsupported {
         "bgsave",
         "bgrewriteaof");
     instead("a cluster has one database", "swapdb");
-    for (Feature feature : NodeCommands.FEATURES) {
-      feature.missing().forEach(name -> MISSING.put(name, feature.what()));
-    }
   }
 
   private static void instead(String way, String... names) {
@@ -90,13 +85,10 @@ public final class Unsupported implements Front.Unsupported {
               + " makes no sense on Flotilla: "
               + way);
     }
-    String what = MISSING.get(name);
-    return what == null
-        ? null
-        : Reply.error(
-            "ERR unknown command '"
-                + Ascii.text(argv[0])
-                + "': this version of Flotilla does not have "
-                + what);
+    return null;
+  }
+
+  static boolean has(String fullName) {
+    return INSTEAD.containsKey(fullName);
   }
 }

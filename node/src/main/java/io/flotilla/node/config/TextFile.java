@@ -13,7 +13,7 @@ import java.nio.file.Path;
  * A text file as people save it: UTF-8 with or without a mark at its beginning, or the UTF-16 with
  * a mark that Windows' shell writes.
  */
-final class TextFile {
+public final class TextFile {
   private static final char MARK = '\ufeff';
 
   private TextFile() {}
@@ -27,7 +27,8 @@ final class TextFile {
     return text(Files.readAllBytes(file));
   }
 
-  private static String text(byte[] bytes) throws CharacterCodingException {
+  /** The same of a file's bytes. */
+  public static String text(byte[] bytes) throws CharacterCodingException {
     boolean marked =
         bytes.length >= 2
             && ((bytes[0] == (byte) 0xfe && bytes[1] == (byte) 0xff)

@@ -5,7 +5,9 @@ import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.identity.NodeIdentity;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.metadata.MetadataSnapshot;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,6 +53,8 @@ public final class DataDirectory implements AutoCloseable {
   private static final String LOCK = "node.lock";
   private static final String RAFT = "raft";
   private static final String DISTRUST = "node.distrust";
+
+  private static final String USERS = "users";
 
   private final Path directory;
   private final FileChannel lockFile;
@@ -313,6 +317,28 @@ public final class DataDirectory implements AutoCloseable {
   public synchronized @Nullable String distrust() throws IOException {
     Path file = directory.resolve(DISTRUST);
     return Files.exists(file) ? Files.readString(file).strip() : null;
+  }
+
+  /** Writes down the metadata by whose users the node goes. */
+  public synchronized void keepUsers(MetadataState users) throws IOException {
+    IdentityFile.place(
+        directory.resolve(USERS),
+        directory.resolve(USERS + ".new"),
+        MetadataSnapshot.encode(users));
+  }
+
+  /** What was written down last; nothing where the cluster never had a user. */
+  public synchronized MetadataState keptUsers() throws IOException {
+    Path file = directory.resolve(USERS);
+    try {
+      return Files.exists(file)
+          ? MetadataSnapshot.decode(Files.readAllBytes(file))
+          : MetadataState.getDefaultInstance();
+    } catch (MetadataSnapshot.Corrupt e) {
+      throw new UnusableDirectoryException(
+          directory,
+          "its file " + USERS + " is damaged (" + e.getMessage() + "): copy that of another node");
+    }
   }
 
   private void write(NodeIdentity next) throws IOException {

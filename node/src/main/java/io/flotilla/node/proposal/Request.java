@@ -1,5 +1,6 @@
 package io.flotilla.node.proposal;
 
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.log.Item;
@@ -41,6 +42,7 @@ public abstract class Request {
   private static final int FEW_ARGUMENTS = 16;
 
   final Kind kind;
+  final Rights caller;
   private final @Nullable Command command;
   private final byte[][] argv;
   private @Nullable Item logged;
@@ -82,12 +84,18 @@ public abstract class Request {
    * @param argv its name and arguments; not copied, and never changed again by anyone
    */
   protected Request(Kind kind, Command command, byte[][] argv) {
+    this(kind, command, argv, Rights.ALL);
+  }
+
+  /** The same, for a script whose caller may not do everything. */
+  protected Request(Kind kind, Command command, byte[][] argv, Rights caller) {
+    this.caller = caller;
     this.kind = kind;
     this.command = command;
     this.argv = argv;
-    this.logged = kind == Kind.WRITE ? new Item.Single(argv) : null;
+    this.logged = kind == Kind.WRITE ? new Item.Single(argv, false, caller) : null;
     this.mayBeSlow = argv.length > FEW_ARGUMENTS || !command.isQuick();
-    this.entryBytes = ITEM_BYTES + sizeOf(argv);
+    this.entryBytes = ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
     this.bytes = OVERHEAD_BYTES + entryBytes;
   }
 
@@ -98,7 +106,8 @@ public abstract class Request {
     this.argv = new byte[0][];
     this.mayBeSlow = true;
     this.logged = transaction;
-    int size = ITEM_BYTES;
+    this.caller = transaction.caller();
+    int size = ITEM_BYTES + sizeOf(caller);
     for (Item.Watched watched : transaction.watched()) {
       size += watched.key().length + ARGUMENT_BYTES + ITEM_BYTES;
     }
@@ -107,6 +116,10 @@ public abstract class Request {
     }
     this.entryBytes = size;
     this.bytes = OVERHEAD_BYTES * (1 + transaction.commands().size()) + size;
+  }
+
+  private static int sizeOf(Rights caller) {
+    return caller.areAll() ? 0 : ITEM_BYTES + caller.text().length();
   }
 
   private static int sizeOf(byte[][] argv) {
@@ -121,7 +134,7 @@ public abstract class Request {
    * Lets the log say that memory was short when this script was proposed; before it is submitted.
    */
   protected final void overLimit() {
-    logged = new Item.Single(argv, true);
+    logged = new Item.Single(argv, true, caller);
   }
 
   final boolean mayBeSlow() {
@@ -165,7 +178,7 @@ public abstract class Request {
 
   /** The request as it stands in a batch: a read is there for the leader only. */
   final Item item() {
-    return logged != null ? logged : new Item.LocalRead(command(), argv);
+    return logged != null ? logged : new Item.LocalRead(command(), argv, caller);
   }
 
   final Command command() {

@@ -107,7 +107,9 @@ final class ShardReader {
         Request request = share.requests[i];
         ShardStrand strand = request.strand;
         if (strand == null || strand.waitingForTime == 0) {
-          replies[i] = machine.read(request.command(), request.argv(), nowMillis, dice.nextLong());
+          replies[i] =
+              machine.read(
+                  request.command(), request.argv(), request.caller, nowMillis, dice.nextLong());
           shard.hasRead(request, replies[i]);
         }
         laps.answered();

@@ -4,6 +4,7 @@ import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.EnumMap;
@@ -102,6 +103,20 @@ final class Subscriber implements SessionFeature {
   void flush() {
     unflushed = false;
     session.flushPushes();
+  }
+
+  /** As in Redis, whoever hears what he may hear no more is closed. */
+  @Override
+  public void recheck(Rights rights) {
+    boolean allowed =
+        names.entrySet().stream()
+            .allMatch(each ->
+                each.getValue().stream()
+                    .allMatch(name ->
+                        rights.allowChannel(Ascii.bytes(name), each.getKey() == Topic.PATTERN)));
+    if (!allowed) {
+      session.connection().abort();
+    }
   }
 
   @Override

@@ -1,8 +1,9 @@
 package io.flotilla.node.scripts;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.node.metadata.MetadataUnavailableException;
-import io.flotilla.proto.metadata.Barrier;
+import io.flotilla.node.errands.ClusterReach;
+import io.flotilla.node.errands.MetadataEdits;
+import io.flotilla.node.errands.Patience;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -21,6 +22,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster's libraries of functions, read and changed from this node.
@@ -42,9 +44,6 @@ final class ClusterLibraries {
   /** The feature level that brought scripts and functions. */
   static final int LEVEL = 2;
 
-  private static final MetadataEntry BARRIER =
-      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
-
   /**
    * What becomes of the libraries that are there when others are loaded; FUNCTION RESTORE's words.
    */
@@ -57,6 +56,7 @@ final class ClusterLibraries {
   private record Compiled(long version, LibrarySet set) {}
 
   private final ClusterReach cluster;
+  private final MetadataEdits edits;
   private final Duration timeout;
 
   /** Changes at this node take turns, where they would else undo each other's compare-and-set. */
@@ -78,6 +78,7 @@ final class ClusterLibraries {
   /** The libraries of this cluster, where each call has so much time. */
   ClusterLibraries(ClusterReach cluster, Duration timeout) {
     this.cluster = cluster;
+    this.edits = new MetadataEdits(cluster);
     this.timeout = timeout;
   }
 
@@ -106,7 +107,7 @@ final class ClusterLibraries {
 
   /** The libraries, with every change that was acknowledged anywhere. */
   LibrarySet read() {
-    return areNotYet() ? LibrarySet.EMPTY : setOf(newest(new Patience(timeout)));
+    return areNotYet() ? LibrarySet.EMPTY : setOf(edits.newest(new Patience(timeout)));
   }
 
   /**
@@ -180,7 +181,7 @@ final class ClusterLibraries {
 
   /** One attempt; false if somebody else was first. */
   private boolean commit(List<String> names, Edit edit, Patience patience) {
-    MetadataState before = newest(patience);
+    MetadataState before = edits.newest(patience);
     if (before.getFeatureLevel() < LEVEL) {
       throw new CommandException("ERR functions come with 'flotilla upgrade finalize'");
     }
@@ -195,14 +196,8 @@ final class ClusterLibraries {
         wanted.texts().equals(texts(before))
             ? new Verdict.Already(before.getVersion())
             : propose(wanted, before.getLibrariesVersion(), patience);
-    if (verdict instanceof Verdict.Invalid invalid) {
-      throw new CommandException("ERR " + invalid.why());
-    }
-    if (verdict instanceof Verdict.Conflict) {
+    if (verdict == null) {
       return false;
-    }
-    if (!follows(verdict, patience)) {
-      throw new CommandException("TIMEOUT outcome unknown: this node is behind the metadata group");
     }
     Map<String, Long> after = versions(cluster.metadata());
     askedHere.keySet().retainAll(after.keySet());
@@ -215,37 +210,14 @@ final class ClusterLibraries {
     return true;
   }
 
-  private Verdict propose(LibrarySet wanted, long ifVersion, Patience patience) {
+  private @Nullable Verdict propose(LibrarySet wanted, long ifVersion, Patience patience) {
     List<FunctionLibrary> all = wanted.all();
     checkSize(all.size(), all.stream().mapToLong(library -> library.text().size()).sum());
     ReplaceLibraries.Builder replace =
         ReplaceLibraries.newBuilder().setIfLibrariesVersion(ifVersion);
     all.forEach(library ->
         replace.addLibraries(Library.newBuilder().setName(library.name()).setCode(library.text())));
-    try {
-      return cluster.change(
-          MetadataEntry.newBuilder().setReplaceLibraries(replace).build(), patience.left());
-    } catch (MetadataUnavailableException e) {
-      throw new CommandException(
-          (e.outcomeUnknown() ? "TIMEOUT outcome unknown: " : "CLUSTERDOWN ") + e.getMessage());
-    }
-  }
-
-  private MetadataState newest(Patience patience) {
-    try {
-      if (!follows(cluster.change(BARRIER, patience.left()), patience)) {
-        throw new CommandException("CLUSTERDOWN This node is behind the metadata group");
-      }
-      return cluster.metadata();
-    } catch (MetadataUnavailableException e) {
-      throw new CommandException(
-          "CLUSTERDOWN The metadata group, which keeps the libraries, does not answer");
-    }
-  }
-
-  /** Waits until this node has applied what the verdict was given on. */
-  private boolean follows(Verdict verdict, Patience patience) {
-    return patience.until(() -> cluster.metadata().getVersion() >= verdict.version());
+    return edits.commit(MetadataEntry.newBuilder().setReplaceLibraries(replace).build(), patience);
   }
 
   private LibrarySet setOf(MetadataState metadata) {

@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
 import static io.flotilla.statemachine.command.Flag.STALE;
 import static io.flotilla.statemachine.command.Flag.WRITE;
 
+import io.flotilla.node.errands.ClusterErrand;
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;

@@ -1,5 +1,6 @@
 package io.flotilla.node.scripts;
 
+import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.loading.LibraryLoader;
 import io.flotilla.node.loading.LoadException;
 import io.flotilla.proto.admin.ImportBegin;

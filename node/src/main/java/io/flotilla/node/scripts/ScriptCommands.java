@@ -1,5 +1,8 @@
 package io.flotilla.node.scripts;
 
+import io.flotilla.node.errands.ClusterErrand;
+import io.flotilla.node.errands.ClusterReach;
+import io.flotilla.node.errands.Patience;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.NodeFeature;

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -33,6 +34,7 @@ public final class CommandBook {
     private final List<Gate> gates = new ArrayList<>();
     private final Map<String, ClientFilter> clientFilters = new HashMap<>();
     private final Map<String, LongSupplier> gauges = new HashMap<>();
+    private @Nullable Logins logins;
 
     /**
      * Answers when all earlier replies of the connection are there: for whatever observes, changes
@@ -60,6 +62,12 @@ public final class CommandBook {
      */
     public Bindings gate(Gate gate) {
       gates.add(gate);
+      return this;
+    }
+
+    /** Says who may come in; no book is without. */
+    public Bindings logins(Logins value) {
+      logins = value;
       return this;
     }
 
@@ -258,6 +266,7 @@ public final class CommandBook {
 
   private final CommandTable table;
   private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
+  private final Logins logins;
   private final Gate[] rights;
   private final Gate[] modes;
   private final Map<String, ClientFilter> clientFilters;
@@ -276,6 +285,7 @@ public final class CommandBook {
     if (!all.runners.isEmpty()) {
       throw new IllegalStateException("bound, but in no table: " + all.runners.keySet());
     }
+    logins = Objects.requireNonNull(bindings.logins, "nothing says who may come in");
     rights = gates(bindings, Station.RIGHTS);
     modes = gates(bindings, Station.MODE);
     clientFilters = Map.copyOf(bindings.clientFilters);
@@ -308,6 +318,11 @@ public final class CommandBook {
     return command.keySpecs().isEmpty()
         ? new FanOut(ShardCoverage.of(command.fullName()))
         : KeyedCommand.BY_KEYS;
+  }
+
+  /** Who may come in. */
+  public Logins logins() {
+    return logins;
   }
 
   /** The table. */

@@ -1,33 +1,28 @@
 package io.flotilla.node.session;
 
 import io.flotilla.statemachine.reply.Reply;
-import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
 /** MONITOR's lines: every command as it is run, to every monitor. */
 final class Monitor {
-  private static final byte[] REDACTED = "(redacted)".getBytes(StandardCharsets.ISO_8859_1);
 
   private Monitor() {}
 
   /** Tells the monitors of a command that runs now. */
   static void feed(Session source, ClientRequest request) {
     if (!source.front().clients().monitors().isEmpty() && request.entry().monitored()) {
-      feed(source.front(), source, request.entry(), request.arguments());
+      feed(source.front(), source, Secrets.redacted(request));
     }
   }
 
-  private static void feed(
-      Front front, Session source, CommandBook.BoundCommand entry, byte[][] argv) {
-    String command = entry.command().fullName();
-    boolean secret = command.equals("auth") || command.equals("hello");
+  private static void feed(Front front, Session source, byte[][] argv) {
     long now = front.wallMillis();
     StringBuilder line = new StringBuilder();
     line.append(String.format(Locale.ROOT, "%d.%06d", now / 1000, now % 1000 * 1000));
     line.append(" [0 ").append(source.connection().remote()).append(']');
     for (int i = 0; i < argv.length; i++) {
       line.append(' ');
-      quote(line, secret && i > 0 ? REDACTED : argv[i]);
+      quote(line, argv[i]);
     }
     Reply told = new Reply.Simple(line.toString());
     for (Session monitor : front.clients().monitors()) {

@@ -104,7 +104,7 @@ final class ReplyLine {
         .add(
             front.wallMillis() / 1000,
             request.ranNanos() / 1000,
-            request.arguments(),
+            Secrets.redacted(request),
             connection.remote(),
             Ascii.text(client.name()),
             front.settings().slowLogLength());

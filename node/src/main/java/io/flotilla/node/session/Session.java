@@ -8,6 +8,7 @@ import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -66,7 +67,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.transactions = new Transactions(this);
     this.shards = new ShardRequests(this);
     this.path = new CommandPath(this);
-    authenticate(front.settings().password().isEmpty());
+    authenticate(front.book().logins().isOpen(front));
   }
 
   // ------------------------------------------------------------------ what comes from the socket
@@ -280,6 +281,16 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return features.find(type);
   }
 
+  /** What its user may do now. */
+  Rights rights() {
+    return front.book().logins().rights(this);
+  }
+
+  /** Its user may have lost rights: features end what goes on without them. */
+  public void recheck(Rights rights) {
+    features.forEach(each -> each.recheck(rights));
+  }
+
   /** Adds to a line of CLIENT LIST what the features know. Any thread. */
   public void describe(ClientDescription description) {
     features.forEach(each -> each.describe(description));
@@ -455,7 +466,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     client.reset();
     mute(false);
     muteNext = false;
-    authenticate(front.settings().password().isEmpty());
+    authenticate(front.book().logins().isOpen(front));
   }
 
   // ------------------------------------------------------------------ the end

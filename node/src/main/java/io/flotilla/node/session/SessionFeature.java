@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.access.Rights;
+
 /**
  * What a feature remembers of one session: its subscriptions, its tracked keys, its user.
  *
@@ -12,6 +14,9 @@ public interface SessionFeature {
 
   /** The connection is gone. Called once; nothing is called behind it. */
   default void closed() {}
+
+  /** The rights of the session's user are these from now on. */
+  default void recheck(Rights rights) {}
 
   /** Adds what CLIENT LIST shows of it. Any thread. */
   default void describe(ClientDescription client) {}

@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
  * @param outputLimits Redis's client-output-buffer-limit, for each class that it knows
  * @param slowLogMicros Redis's slowlog-log-slower-than; negative: nothing is logged
  * @param slowLogLength Redis's slowlog-max-len
+ * @param denialLogLength Redis's acllog-max-len
  * @param linearizableReplicaReads whether reads on READONLY connections are as fresh as the
  *     leader's
  * @param debugCommand whether DEBUG is answered
@@ -32,6 +33,7 @@ public record SessionSettings(
     Map<ClientType, OutputLimit> outputLimits,
     long slowLogMicros,
     int slowLogLength,
+    int denialLogLength,
     boolean linearizableReplicaReads,
     DebugCommand debugCommand,
     long parkMillis,
@@ -53,6 +55,7 @@ public record SessionSettings(
           0,
           OutputLimit.DEFAULTS,
           10_000,
+          128,
           128,
           false,
           DebugCommand.NO,

@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.Request;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
@@ -23,7 +24,7 @@ abstract class ShardRequest extends Request {
   final int slot;
 
   ShardRequest(Session session, Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
-    super(kind, command, argv);
+    super(kind, command, argv, command.runsScript() ? session.rights() : Rights.ALL);
     this.session = session;
     this.shard = shard;
     this.slot = slot;

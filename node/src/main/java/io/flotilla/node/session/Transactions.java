@@ -5,6 +5,7 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandBook.BoundCommand;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
@@ -266,6 +267,7 @@ final class Transactions {
     List<byte[][]> onShard = new ArrayList<>();
     int slot = KeySlot.NO_KEYS;
     boolean oneSlot = true;
+    boolean scripts = false;
     for (int i = 0; i < refused.length; i++) {
       ClientRequest each = commands.get(i);
       refused[i] = front.book().refusalInExec(session, each);
@@ -273,6 +275,7 @@ final class Transactions {
         continue;
       }
       onShard.add(each.arguments());
+      scripts |= each.entry().command().runsScript();
       int its = KeySlot.of(each.entry(), each.arguments());
       oneSlot &= its < 0 || slot < 0 || its == slot;
       slot = its >= 0 ? its : slot;
@@ -333,7 +336,7 @@ final class Transactions {
                 session,
                 shard,
                 slot >= 0 ? slot : ShardRequest.NO_SLOT,
-                new Item.Transaction(conditions, onShard),
+                new Item.Transaction(conditions, onShard, scripts ? session.rights() : Rights.ALL),
                 request,
                 assembly::answer));
   }

@@ -22,7 +22,7 @@
  *   <li><b>Rows.</b> What a shard answers is a row in {@code statemachine.commands}, and needs
  *       nothing here. A row names the feature level that brought it; below it the path refuses.
  *       What the node answers is a {@code Row.node(…)} in the feature's package; its family is
- *       listed in {@code NodeCommands.FEATURES}, where the names of what was missing are taken out.
+ *       listed in {@code NodeCommands.FEATURES}.
  *   <li><b>Bindings.</b> A {@link io.flotilla.node.session.NodeFeature} binds each name: to a
  *       {@link io.flotilla.node.session.NodeCommand} if it only answers, else to a {@link
  *       io.flotilla.node.session.CommandRunner}. Gates and filters are bound there too.

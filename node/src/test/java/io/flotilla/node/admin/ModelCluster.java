@@ -454,6 +454,11 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
+    public List<String> importUsers(String file) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
     public int drain(boolean undrain) {
       drained = !undrain;
       return 0;

@@ -758,7 +758,7 @@ class NodeCommandsTest {
       assertThat(client.call("COMMAND LIST").split(", ", -1))
           .hasSizeGreaterThan(count)
           .contains("\"client\"", "\"client|list\"");
-      assertThat(client.call("COMMAND")).startsWith("[[\"append\", ").hasSizeGreaterThan(10_000);
+      assertThat(client.call("COMMAND")).startsWith("[[\"acl\", ").hasSizeGreaterThan(10_000);
       assertThat(client.call("COMMAND DOCS")).contains("\"summary\"");
       assertThat(client.call("COMMAND LIST FILTERBY PATTERN client|s*"))
           .isEqualTo("[\"client|setinfo\", \"client|setname\"]");

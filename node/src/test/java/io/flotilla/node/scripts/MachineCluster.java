@@ -1,12 +1,14 @@
 package io.flotilla.node.scripts;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadVerdict;
@@ -19,6 +21,7 @@ import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +34,9 @@ public final class MachineCluster implements ClusterReach {
 
   /** Runs once, just before the next change of the libraries is applied. */
   volatile Runnable overtaker = () -> {};
+
+  /** Has its one node follow the metadata's users; how far it obeys them then. */
+  public volatile LongSupplier users = () -> 0;
 
   private final List<MachineShard> shards;
   private final MetadataMachine machine =
@@ -53,7 +59,7 @@ public final class MachineCluster implements ClusterReach {
     for (int i = 0; i < shards.size(); i++) {
       state.addShards(Shard.newBuilder().setNumber(i).setGroupId(shards.get(i).group().toString()));
     }
-    return state.build();
+    return state.addNodes(Node.newBuilder().setId(TestNode.A.hex()).setName("a")).build();
   }
 
   @Override
@@ -75,6 +81,11 @@ public final class MachineCluster implements ClusterReach {
     List<ByteString> texts = state.getLibrariesList().stream().map(Library::getCode).toList();
     apply(shard, new Entry.Libraries(0, state.getLibrariesVersion(), texts));
     return state.getLibrariesVersion();
+  }
+
+  @Override
+  public long usersVersion(String node) {
+    return users.getAsLong();
   }
 
   @Override

@@ -112,9 +112,6 @@ class SessionTest {
       assertThat(client.call("CLUSTER MEET h 1"))
           .contains("CLUSTER MEET makes no sense on Flotilla")
           .contains("flotilla node");
-      assertThat(client.call("ACL LIST"))
-          .startsWith("(error) ERR unknown command 'ACL'")
-          .contains("access rules");
     }
   }
 

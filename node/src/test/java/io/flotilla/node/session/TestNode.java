@@ -1,6 +1,10 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.acl.AccessRules;
+import io.flotilla.node.acl.ClusterUsers;
+import io.flotilla.node.acl.NodeUsers;
 import io.flotilla.node.blocking.BlockingCommands;
+import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeFacts;
 import io.flotilla.node.commands.NodeFacts.Follower;
@@ -30,6 +34,7 @@ import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -50,6 +55,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,10 +125,28 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** The features that every node has, with fakes of what they need of it. */
   private List<NodeFeature> features() {
     return List.of(
+        access(),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES),
         new PubSubCommands(exchange, new ToOthers()),
         new TrackingCommands(tracked));
+  }
+
+  private AccessRules access() {
+    NodeUsers users =
+        new NodeUsers(A.hex(), MetadataState.getDefaultInstance(), kept -> {}, Runnable::run);
+    users.follow(cluster.metadata(), new Clients());
+    cluster.users =
+        () -> {
+          users.follow(cluster.metadata(), front.clients());
+          return users.obeyedVersion();
+        };
+    Predicate<String> isCommand = name -> NodeCommands.names(front.book().table()).test(name);
+    return new AccessRules(
+        users,
+        new ClusterUsers(
+            cluster, isCommand, () -> front.settings().password(), ClusterUsers.TIMEOUT),
+        ClientList::line);
   }
 
   private static final class NoOtherNodes implements OtherNodes {

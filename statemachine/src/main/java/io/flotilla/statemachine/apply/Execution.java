@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
@@ -44,6 +45,7 @@ final class Execution {
   private WriteContext context;
   private long scriptsBegun;
   private boolean overLimit;
+  private Rights caller = Rights.ALL;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
   private MachineObserver observer = MachineObserver.NONE;
 
@@ -106,6 +108,15 @@ final class Execution {
   /** Says whether the proposer of the item that has begun was short of memory. */
   void overLimit(boolean value) {
     overLimit = value;
+  }
+
+  /** Says whose item or read is next. */
+  void caller(Rights rights) {
+    caller = rights;
+  }
+
+  Rights caller() {
+    return caller;
   }
 
   boolean isOverLimit() {

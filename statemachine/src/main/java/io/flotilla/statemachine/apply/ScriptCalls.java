@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.access.Denial;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.Dice;
@@ -8,6 +10,7 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.values.Budget;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The commands that one call of a script makes: refused in Redis's words, paid for by the script,
@@ -18,6 +21,7 @@ import io.flotilla.statemachine.scripting.values.Budget;
  */
 final class ScriptCalls implements Host {
   private static final int CALL_STEPS = 100;
+  private static final int RULE_BYTES_A_STEP = 16;
 
   static final Reply.Error OUT_OF_MEMORY =
       new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
@@ -51,6 +55,11 @@ final class ScriptCalls implements Host {
   public Reply call(byte[][] argv) {
     budget.steps(CALL_STEPS);
     Command command = execution.find(argv);
+    Denial denial =
+        command != null && command.acceptsCount(argv.length) ? denial(command, argv) : null;
+    if (denial != null) {
+      return new Reply.Error("ERR ACL failure in script: " + denial.words());
+    }
     if (command == null || command.body() instanceof Body.Node) {
       Reply answer =
           ScriptMessages.isOne(argv)
@@ -84,5 +93,31 @@ final class ScriptCalls implements Host {
     return reply instanceof Reply.Elsewhere
         ? new Reply.Error("ERR Script attempted to access a non local key in a cluster node")
         : reply;
+  }
+
+  @Override
+  public Reply mayCall(byte[][] argv) {
+    budget.steps(CALL_STEPS);
+    Command command = execution.find(argv);
+    if (command == null || (command.body() instanceof Body.Container && argv.length > 1)) {
+      return new Reply.Error("ERR Invalid command passed to redis.acl_check_cmd()");
+    }
+    return command.acceptsCount(argv.length)
+        ? new Reply.Bool(denial(command, argv) == null)
+        : new Reply.Error("ERR Wrong number of args for redis.acl_check_cmd()");
+  }
+
+  /** Each argument may be held against each of the caller's patterns. */
+  private @Nullable Denial denial(Command command, byte[][] argv) {
+    Rights caller = execution.caller();
+    if (caller.areAll()) {
+      return null;
+    }
+    for (byte[] argument : argv) {
+      budget.steps(
+          (1L + argument.length / Budget.BYTES_A_STEP)
+              * (1 + caller.text().length() / RULE_BYTES_A_STEP));
+    }
+    return caller.denial(command, argv);
   }
 }

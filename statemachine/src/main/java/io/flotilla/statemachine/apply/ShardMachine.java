@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Command;
@@ -170,6 +171,7 @@ public final class ShardMachine {
         }
         lookAhead();
       }
+      execution.caller(items.get(i).caller());
       switch (items.get(i)) {
         case Item.Single single -> {
           execution.begin(false, Dice.seed(seed, state.index, logged++));
@@ -186,7 +188,8 @@ public final class ShardMachine {
         }
         case Item.LocalRead read -> {
           long diceSeed = Dice.seed(seed, state.index, ~i);
-          Reply answer = read(read.command(), read.argv(), state.machineTimeMillis, diceSeed);
+          Reply answer =
+              execution.read(read.command(), read.argv(), state.machineTimeMillis, diceSeed);
           if (answer == null) {
             throw new AssertionError("a read at machine time met a deadline ahead of it");
           }
@@ -279,6 +282,13 @@ public final class ShardMachine {
    *     with the same now
    */
   public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long diceSeed) {
+    return read(command, argv, Rights.ALL, nowMillis, diceSeed);
+  }
+
+  /** The same for a caller whose scripts may not do everything. */
+  public @Nullable Reply read(
+      Command command, byte[][] argv, Rights caller, long nowMillis, long diceSeed) {
+    execution.caller(caller);
     return execution.read(command, argv, nowMillis, diceSeed);
   }
 

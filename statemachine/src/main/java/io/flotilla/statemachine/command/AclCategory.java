@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.command;
 
+import java.util.Arrays;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** The categories that access rules name, as in {@code +@read}. Source: Redis's ACL categories. */
 public enum AclCategory {
@@ -29,5 +31,13 @@ public enum AclCategory {
   /** The name, as {@code ACL CAT} and {@code COMMAND INFO} show it behind the {@code @}. */
   public String redisName() {
     return name().toLowerCase(Locale.ROOT);
+  }
+
+  /** The one of this name, in any case; null if there is none. */
+  public static @Nullable AclCategory named(String name) {
+    return Arrays.stream(values())
+        .filter(each -> each.name().equalsIgnoreCase(name))
+        .findAny()
+        .orElse(null);
   }
 }

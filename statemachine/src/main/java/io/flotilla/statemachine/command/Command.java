@@ -34,6 +34,7 @@ public final class Command {
   private final Body body;
   private final Map<String, Command> subcommands;
   private final boolean writes;
+  private final boolean runsScript;
   private final boolean quick;
   private final int onlyKeyPlace;
   private final @Nullable KeyFinder keyFinder;
@@ -55,6 +56,7 @@ public final class Command {
     this.subcommands = Collections.unmodifiableMap(subcommands);
     this.keyFinder = row.keyFinder();
     this.writes = body instanceof Body.Write;
+    this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
     this.quick = flags.contains(Flag.FAST) || complexity.equals("O(1)");
     this.onlyKeyPlace =
         keySpecs.size() == 1
@@ -181,7 +183,7 @@ public final class Command {
 
   /** Whether it is EVAL, FCALL or one of their kin. */
   public boolean runsScript() {
-    return categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
+    return runsScript;
   }
 
   /**

@@ -15,6 +15,8 @@ import io.flotilla.proto.log.Setting;
 import io.flotilla.proto.log.Settle;
 import io.flotilla.proto.log.Sweep;
 import io.flotilla.proto.log.Withdraw;
+import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.access.RuleException;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
@@ -22,6 +24,7 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -98,14 +101,12 @@ public final class EntryCodec {
     for (Item item : batch.items()) {
       switch (item) {
         case Item.Single single -> {
-          if (single.overLimit()) {
-            sink.varint(FACTS)
-                .block(ItemFacts.newBuilder().setOverLimit(true).build().toByteArray());
-          }
+          facts(single.overLimit(), single.caller(), sink);
           sink.varint((long) single.argv().length << 1);
           blocks(single.argv(), sink);
         }
         case Item.Transaction transaction -> {
+          facts(false, transaction.caller(), sink);
           sink.varint((long) transaction.commands().size() << 1 | 1);
           sink.varint(transaction.watched().size());
           for (Item.Watched watched : transaction.watched()) {
@@ -136,17 +137,44 @@ public final class EntryCodec {
     for (int i = 0; i < count; i++) {
       long head = source.varint();
       boolean overLimit = false;
+      Rights caller = Rights.ALL;
       if (head == FACTS) {
-        overLimit = facts(source.block()).getOverLimit();
+        ItemFacts facts = facts(source.block());
+        overLimit = facts.getOverLimit();
+        caller = caller(facts, items.isEmpty() ? Rights.ALL : items.getLast().caller());
         head = source.varint();
       }
       items.add(
           (head & 1) == 0
-              ? new Item.Single(argv(source, head >>> 1), overLimit)
-              : transaction(source, head >>> 1));
+              ? new Item.Single(argv(source, head >>> 1), overLimit, caller)
+              : transaction(source, head >>> 1, caller));
     }
     source.end();
     return new Entry.Batch(id, stamp, items);
+  }
+
+  /** Mostly it is the one of the item before, which is read already. */
+  private static Rights caller(ItemFacts facts, Rights before) {
+    String text = facts.getCaller().toString(StandardCharsets.ISO_8859_1);
+    try {
+      return text.isEmpty() ? Rights.ALL : text.equals(before.text()) ? before : Rights.parse(text);
+    } catch (RuleException e) {
+      throw new CorruptException("the rights of a caller cannot be read: " + e.getMessage());
+    }
+  }
+
+  private static void facts(boolean overLimit, Rights caller, ByteSink sink) {
+    if (overLimit || !caller.areAll()) {
+      ByteString rights =
+          ByteString.copyFrom(caller.areAll() ? "" : caller.text(), StandardCharsets.ISO_8859_1);
+      sink.varint(FACTS)
+          .block(
+              ItemFacts.newBuilder()
+                  .setOverLimit(overLimit)
+                  .setCaller(rights)
+                  .build()
+                  .toByteArray());
+    }
   }
 
   private static ItemFacts facts(byte[] bytes) {
@@ -157,7 +185,7 @@ public final class EntryCodec {
     }
   }
 
-  private static Item.Transaction transaction(ByteSource source, long size) {
+  private static Item.Transaction transaction(ByteSource source, long size, Rights caller) {
     if (size > source.remaining()) {
       throw new CorruptException(
           "a transaction of " + size + " commands in " + source.remaining() + " bytes");
@@ -171,7 +199,7 @@ public final class EntryCodec {
     for (long i = 0; i < size; i++) {
       commands.add(argv(source, source.varint()));
     }
-    return new Item.Transaction(watched, commands);
+    return new Item.Transaction(watched, commands, caller);
   }
 
   private static byte[][] argv(ByteSource source, long count) {

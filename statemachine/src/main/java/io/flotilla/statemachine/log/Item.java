@@ -1,10 +1,14 @@
 package io.flotilla.statemachine.log;
 
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
 import java.util.List;
 
 /** One client's request within a batch. The arrays are never changed. */
 public sealed interface Item {
+  /** What the scripts that it runs may call; anything but all from feature level 2 on. */
+  Rights caller();
+
   /**
    * A command.
    *
@@ -12,22 +16,33 @@ public sealed interface Item {
    *     level 2 on
    */
   @SuppressWarnings("ArrayRecordComponent") // compared by identity on purpose: never used as a key
-  record Single(byte[][] argv, boolean overLimit) implements Item {
+  record Single(byte[][] argv, boolean overLimit, Rights caller) implements Item {
     /** A command of which there is nothing else to say. */
     public Single(byte[][] argv) {
-      this(argv, false);
+      this(argv, false, Rights.ALL);
     }
   }
 
   /** An EXEC: all of its commands or, where a watched key has changed, none. */
-  record Transaction(List<Watched> watched, List<byte[][]> commands) implements Item {}
+  record Transaction(List<Watched> watched, List<byte[][]> commands, Rights caller)
+      implements Item {
+    /** One of who may do all, or without a script. */
+    public Transaction(List<Watched> watched, List<byte[][]> commands) {
+      this(watched, commands, Rights.ALL);
+    }
+  }
 
   /**
    * A read that stands among the writes of its connection. Only the leader's batch in memory has
    * it: it is not in the log, and changes nothing.
    */
   @SuppressWarnings("ArrayRecordComponent")
-  record LocalRead(Command command, byte[][] argv) implements Item {}
+  record LocalRead(Command command, byte[][] argv, Rights caller) implements Item {
+    /** One of who may do all, or without a script. */
+    public LocalRead(Command command, byte[][] argv) {
+      this(command, argv, Rights.ALL);
+    }
+  }
 
   /**
    * A key that the transaction depends on.

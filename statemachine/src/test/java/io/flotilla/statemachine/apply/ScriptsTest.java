@@ -4,6 +4,7 @@ import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -263,7 +264,7 @@ final class ScriptsTest {
   void thatMemoryWasShortStandsInTheLog() {
     byte[][] adding = bytes("EVAL", "return redis.call('INCR', KEYS[1])", "1", "{b}n");
 
-    List<String> replies = run(new Item.Single(adding, true), new Item.Single(adding));
+    List<String> replies = run(new Item.Single(adding, true, Rights.ALL), new Item.Single(adding));
 
     assertThat(replies.getFirst()).contains("OOM command not allowed");
     assertThat(replies.getLast()).isEqualTo("1");

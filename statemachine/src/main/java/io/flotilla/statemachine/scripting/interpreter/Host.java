@@ -8,6 +8,11 @@ public interface Host {
   /** Runs a Redis command, with the same checks as one from a client. */
   Reply call(byte[][] arguments);
 
+  /** Whether the caller's rights allow a command, as a boolean; an error for what is none. */
+  default Reply mayCall(byte[][] arguments) {
+    return new Reply.Bool(false);
+  }
+
   /** Chance that every replica throws alike. */
   Dice dice();
 }

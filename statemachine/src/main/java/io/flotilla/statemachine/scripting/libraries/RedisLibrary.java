@@ -13,6 +13,7 @@ import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,6 +56,7 @@ public final class RedisLibrary {
     return withoutCommands()
         .function("call", call -> run(call, true))
         .function("pcall", call -> run(call, false))
+        .function("acl_check_cmd", RedisLibrary::mayRun)
         .function("error_reply", RedisLibrary::errorReply)
         .function("status_reply", RedisLibrary::statusReply)
         .function("sha1hex", RedisLibrary::sha1hex)
@@ -85,7 +87,7 @@ public final class RedisLibrary {
   // ---------------------------------------------------------------- commands
 
   private static void run(Call call, boolean raises) {
-    Reply reply = answer(call);
+    Reply reply = answer(call, call.host()::call);
     Object value =
         ReplyTables.toLua(reply, call.budget(), call.state(Protocol.class, Protocol::new).version);
     if (raises && reply instanceof Reply.Error) {
@@ -94,7 +96,15 @@ public final class RedisLibrary {
     call.give(value);
   }
 
-  private static Reply answer(Call call) {
+  private static void mayRun(Call call) {
+    Reply reply = answer(call, call.host()::mayCall);
+    if (reply instanceof Reply.Error wrong) {
+      throw new LuaError(error(call, wrong.text()));
+    }
+    call.give(reply.equals(new Reply.Bool(true)));
+  }
+
+  private static Reply answer(Call call, Function<byte[][], Reply> host) {
     if (call.count() == 0) {
       return Reply.error("ERR Please specify at least one argument for this redis lib call");
     }
@@ -109,7 +119,7 @@ public final class RedisLibrary {
         }
       }
     }
-    return call.host().call(argv);
+    return host.apply(argv);
   }
 
   /** A number with all its digits, where {@code tostring} would drop some. */

@@ -1,4 +1,4 @@
-package io.flotilla.node.scripts;
+package io.flotilla.node.errands;
 
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.proposal.GroupId;
@@ -12,7 +12,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /** The time that one command has to reach the whole cluster, spent on a thread that may sleep. */
-final class Patience {
+public final class Patience {
   private static final Duration FIRST_PAUSE = Duration.ofMillis(2);
 
   /** Well below an election, and no load on a node that is asked again and again. */
@@ -20,16 +20,16 @@ final class Patience {
 
   private final long deadlineNanos;
 
-  Patience(Duration time) {
+  public Patience(Duration time) {
     deadlineNanos = System.nanoTime() + time.toNanos();
   }
 
-  Duration left() {
+  public Duration left() {
     return Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime()));
   }
 
   /** Tries until it succeeds, at least once; false if the time is over first, or the node stops. */
-  boolean until(BooleanSupplier attempt) {
+  public boolean until(BooleanSupplier attempt) {
     Duration pause = FIRST_PAUSE;
     while (!attempt.getAsBoolean()) {
       if (left().isZero()) {
@@ -52,7 +52,7 @@ final class Patience {
    *
    * @throws CommandException with {@code TIMEOUT} if the time is over first
    */
-  void untilEachShard(MetadataState metadata, Predicate<GroupId> attempt) {
+  public void untilEachShard(MetadataState metadata, Predicate<GroupId> attempt) {
     List<Shard> open = new ArrayList<>(metadata.getShardsList());
     boolean all =
         until(() -> {

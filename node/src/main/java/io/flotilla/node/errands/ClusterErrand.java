@@ -1,4 +1,4 @@
-package io.flotilla.node.scripts;
+package io.flotilla.node.errands;
 
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
  *     NODE}
  * @param work from the arguments to the reply, or to a {@link CommandException}
  */
-record ClusterErrand(Target target, Function<byte[][], Reply> work) implements CommandRunner {
+public record ClusterErrand(Target target, Function<byte[][], Reply> work)
+    implements CommandRunner {
   private static final Logger log = LoggerFactory.getLogger(ClusterErrand.class);
 
   @Override
@@ -87,7 +88,7 @@ record ClusterErrand(Target target, Function<byte[][], Reply> work) implements C
     } catch (CommandException refused) {
       return refused.reply();
     } catch (RuntimeException e) {
-      log.error("a command about scripts or libraries has failed", e);
+      log.error("a command for the whole cluster has failed", e);
       return Reply.error("TIMEOUT outcome unknown: see the node's log");
     }
   }

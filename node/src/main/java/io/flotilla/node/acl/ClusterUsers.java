@@ -1,0 +1,173 @@
+package io.flotilla.node.acl;
+
+import io.flotilla.node.errands.ClusterReach;
+import io.flotilla.node.errands.MetadataEdits;
+import io.flotilla.node.errands.Patience;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.PutUser;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.metadata.MetadataLimits;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+
+/**
+ * The cluster's users, changed from this node: read behind a barrier, edit, compare-and-set, and
+ * wait until every node obeys.
+ *
+ * <p>Calls block. Whatever goes wrong is thrown as a {@link CommandException}.
+ */
+public final class ClusterUsers {
+  /** How long the metadata may take, and then how long a node may be silent. */
+  public static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+  /** Older programs obey no users. */
+  private static final int LEVEL = 2;
+
+  private final ClusterReach cluster;
+  private final MetadataEdits edits;
+  private final Predicate<String> isCommand;
+  private final Supplier<String> nodePassword;
+  private final Duration timeout;
+
+  /**
+   * The users of this cluster.
+   *
+   * @param isCommand whether Redis has a command of this full name
+   * @param nodePassword this node's {@code requirepass}
+   */
+  public ClusterUsers(
+      ClusterReach cluster,
+      Predicate<String> isCommand,
+      Supplier<String> nodePassword,
+      Duration timeout) {
+    this.cluster = cluster;
+    this.edits = new MetadataEdits(cluster);
+    this.isCommand = isCommand;
+    this.nodePassword = nodePassword;
+    this.timeout = timeout;
+  }
+
+  /** A node's own password becomes the cluster's only where the rules touch passwords. */
+  void set(String name, List<String> rules) {
+    boolean ofPasswords =
+        rules.stream().anyMatch(rule -> rule.matches("(?is)[<>#!].*|nopass|resetpass|reset"));
+    put(
+        name,
+        stored -> {
+          Account before = stored.orElseGet(() -> Account.fresh(name));
+          return Optional.of(
+              AccountEdit.apply(
+                  ofPasswords ? before.under(nodePassword.get()) : before, rules, isCommand));
+        });
+    awaitAllNodes();
+  }
+
+  /** How many of them there were. */
+  int delete(List<String> names) {
+    if (names.contains(Account.DEFAULT_NAME)) {
+      throw new CommandException("ERR The 'default' user cannot be removed");
+    }
+    int deleted = 0;
+    for (String name : names) {
+      deleted += put(name, stored -> Optional.empty()) ? 1 : 0;
+    }
+    awaitAllNodes();
+    return deleted;
+  }
+
+  /**
+   * Makes the users of one of Redis's ACL files as they stand there, once all its lines make sense;
+   * other users stay.
+   *
+   * @return their names
+   */
+  public List<String> load(String file) {
+    Map<String, Account> accounts = new LinkedHashMap<>();
+    List<String> lines =
+        Ascii.text(file.getBytes(StandardCharsets.UTF_8)).lines().map(String::trim).toList();
+    for (int i = 0; i < lines.size(); i++) {
+      try {
+        if (!lines.get(i).isEmpty() && !lines.get(i).startsWith("#")) {
+          read(List.of(lines.get(i).split("[ \t]+", -1)), accounts);
+        }
+      } catch (CommandException wrong) {
+        throw new CommandException(
+            wrong.reply().text().replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
+      }
+    }
+    accounts.forEach((name, account) -> put(name, stored -> Optional.of(account)));
+    awaitAllNodes();
+    return accounts.keySet().stream()
+        .map(name -> new String(Ascii.bytes(name), StandardCharsets.UTF_8))
+        .toList();
+  }
+
+  private void read(List<String> words, Map<String, Account> accounts) {
+    if (words.size() < 2 || !words.getFirst().equalsIgnoreCase("user")) {
+      throw new CommandException("ERR it should begin with 'user' and a name");
+    }
+    String name = words.get(1);
+    if (accounts.put(
+            name, AccountEdit.apply(Account.fresh(name), words.subList(2, words.size()), isCommand))
+        != null) {
+      throw new CommandException("ERR Duplicate user '" + name + "' found");
+    }
+  }
+
+  /** Whether the user was there before. */
+  private boolean put(String name, UnaryOperator<Optional<Account>> edit) {
+    Patience patience = new Patience(timeout);
+    while (!patience.left().isZero()) {
+      MetadataState state = edits.newest(patience);
+      if (state.getFeatureLevel() < LEVEL) {
+        throw new CommandException("ERR users come with 'flotilla upgrade finalize'");
+      }
+      Optional<Account> before = Optional.ofNullable(NodeUsers.accountsOf(state).get(name));
+      PutUser.Builder put = PutUser.newBuilder().setName(name);
+      edit.apply(before).map(Account::stored).ifPresent(put::setRules);
+      if (before.isEmpty() && !put.hasRules()) {
+        return false;
+      }
+      if (before.isEmpty() && state.getUsersCount() >= MetadataLimits.MAX_OBJECTS) {
+        throw new CommandException(
+            "ERR a cluster has at most " + MetadataLimits.MAX_OBJECTS + " users");
+      }
+      if (edits.commit(
+              MetadataEntry.newBuilder().setIfVersion(state.getVersion()).setPutUser(put).build(),
+              patience)
+          != null) {
+        return before.isPresent();
+      }
+    }
+    throw new CommandException("TIMEOUT outcome unknown: others keep changing the metadata");
+  }
+
+  private void awaitAllNodes() {
+    MetadataState state = cluster.metadata();
+    List<Node> open = new ArrayList<>(state.getNodesList());
+    boolean all =
+        new Patience(timeout)
+            .until(() -> {
+              open.removeIf(node -> cluster.usersVersion(node.getId()) >= state.getVersion());
+              return open.isEmpty();
+            });
+    if (!all) {
+      throw new CommandException(
+          "UNCONFIRMED The rule is stored, but not confirmed by node "
+              + open.stream().map(Node::getName).sorted().collect(Collectors.joining(", "))
+              + ", which goes by the old one until it hears of it");
+    }
+  }
+}

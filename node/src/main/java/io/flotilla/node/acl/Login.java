@@ -1,0 +1,75 @@
+package io.flotilla.node.acl;
+
+import io.flotilla.node.session.ClientDescription;
+import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionFeature;
+import io.flotilla.statemachine.access.Rights;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** As whom one connection acts. On its loop, but for {@link #name}. */
+final class Login implements SessionFeature {
+  private final NodeUsers users;
+  private volatile String name = Account.DEFAULT_NAME;
+
+  /** The rights were looked up among these. */
+  private @Nullable Map<String, Account> seen;
+
+  private Rights rights = Rights.ALL;
+
+  private Login(NodeUsers users) {
+    this.users = users;
+  }
+
+  static Login of(Session session, NodeUsers users) {
+    Login known = session.featureIfUsed(Login.class);
+    return known != null ? known : session.feature(Login.class, any -> new Login(users));
+  }
+
+  /** Any thread. */
+  static String nameOf(Session session) {
+    Login login = session.featureIfUsed(Login.class);
+    return login == null ? Account.DEFAULT_NAME : login.name;
+  }
+
+  /**
+   * Users have changed: a connection ends with its user, and what it waits for or hears is checked
+   * again.
+   */
+  static void recheck(Session session) {
+    Login login = session.featureIfUsed(Login.class);
+    if (login == null || session.isGone()) {
+      return;
+    }
+    session.recheck(login.rights());
+    if (!login.users.accounts().containsKey(login.name)) {
+      session.leave();
+    }
+  }
+
+  void become(String user) {
+    name = user;
+    seen = null;
+  }
+
+  @SuppressWarnings("ReferenceEquality") // another map with each change
+  Rights rights() {
+    Map<String, Account> now = users.accounts();
+    if (now != seen) {
+      seen = now;
+      rights = Objects.requireNonNullElseGet(now.get(name), () -> Account.fresh(name)).rights();
+    }
+    return rights;
+  }
+
+  @Override
+  public void reset() {
+    become(Account.DEFAULT_NAME);
+  }
+
+  @Override
+  public void describe(ClientDescription client) {
+    client.set("user", name);
+  }
+}

@@ -1,0 +1,65 @@
+package io.flotilla.node.errands;
+
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.proto.metadata.Barrier;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.metadata.Verdict;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads and changes the metadata for a client. Calls block, and throw a {@link CommandException}
+ * with what he is told.
+ */
+public final class MetadataEdits {
+  private static final MetadataEntry BARRIER =
+      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
+
+  private final ClusterReach cluster;
+
+  public MetadataEdits(ClusterReach cluster) {
+    this.cluster = cluster;
+  }
+
+  /** The metadata with every change that was acknowledged anywhere. */
+  public MetadataState newest(Patience patience) {
+    try {
+      if (!follows(cluster.change(BARRIER, patience.left()), patience)) {
+        throw new CommandException("CLUSTERDOWN This node is behind the metadata group");
+      }
+      return cluster.metadata();
+    } catch (MetadataUnavailableException e) {
+      throw new CommandException("CLUSTERDOWN The metadata group does not answer");
+    }
+  }
+
+  /** Makes a change, and waits until this node has it; null if somebody else was first. */
+  public @Nullable Verdict commit(MetadataEntry entry, Patience patience) {
+    Verdict verdict = propose(entry, patience);
+    if (verdict instanceof Verdict.Invalid invalid) {
+      throw new CommandException("ERR " + invalid.why());
+    }
+    if (verdict instanceof Verdict.Conflict) {
+      return null;
+    }
+    if (!follows(verdict, patience)) {
+      throw new CommandException("TIMEOUT outcome unknown: this node is behind the metadata group");
+    }
+    return verdict;
+  }
+
+  private Verdict propose(MetadataEntry entry, Patience patience) {
+    try {
+      return cluster.change(entry, patience.left());
+    } catch (MetadataUnavailableException e) {
+      throw new CommandException(
+          (e.outcomeUnknown() ? "TIMEOUT outcome unknown: " : "CLUSTERDOWN ") + e.getMessage());
+    }
+  }
+
+  /** Waits until this node has applied what the verdict was given on. */
+  private boolean follows(Verdict verdict, Patience patience) {
+    return patience.until(() -> cluster.metadata().getVersion() >= verdict.version());
+  }
+}

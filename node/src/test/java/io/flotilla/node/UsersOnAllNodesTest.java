@@ -1,0 +1,67 @@
+package io.flotilla.node;
+
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.session.RespClient;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * One list of users holds on every node, on followers that run a script, and on a node that starts
+ * alone.
+ */
+@Tag("cluster")
+final class UsersOnAllNodesTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  @Test
+  void whatOneNodeIsToldAllObey(@TempDir Path directory) throws Exception {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 3).with("cluster.shards", "1")) {
+      nodes.startAll();
+      try (RespClient admin = new RespClient(nodes.port("n2", "client"))) {
+        for (String rules : List.of("ada on >secret +@all ~{k}mine %R~{k}theirs", "default off")) {
+          await().atMost(PATIENCE).until(() -> admin.call("ACL SETUSER " + rules).equals("OK"));
+        }
+      }
+      nodes.names().forEach(name -> asAda(nodes, name, "PING"));
+
+      String script =
+          "EVAL redis.pcall('set','{k}theirs',1);return(redis.call('set',KEYS[1],1)) 1 {k}mine";
+      await()
+          .atMost(PATIENCE)
+          .until(() ->
+              nodes.names().stream().anyMatch(name -> asAda(nodes, name, script).equals("OK")));
+      for (String name : nodes.names()) {
+        await()
+            .atMost(PATIENCE)
+            .until(() -> asAda(nodes, name, "MGET {k}mine {k}theirs").equals("[\"1\", nil]"));
+      }
+
+      nodes.names().forEach(nodes::stop);
+      Future<RunningNode> alone = nodes.begin("n1", nodes.names());
+      await()
+          .atMost(PATIENCE)
+          .ignoreException(UncheckedIOException.class)
+          .until(() -> asAda(nodes, "n1", "ACL WHOAMI").equals("\"ada\""));
+      nodes.start(List.of("n2"), nodes.names());
+      alone.get().close();
+    }
+  }
+
+  /** The reply to one who has logged in; that he had to is asserted on the way. */
+  private static String asAda(NodesInProcess nodes, String name, String line) {
+    try (RespClient client = new RespClient(nodes.port(name, "client"))) {
+      return client
+          .expect("PING", "(error) NOAUTH Authentication required.")
+          .expect("AUTH ada secret", "OK")
+          .expect("READONLY", "OK")
+          .call(line);
+    }
+  }
+}
