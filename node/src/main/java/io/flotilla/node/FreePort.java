@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * A port for a node that lives for a moment. Not one that the system chooses: it chooses among
@@ -19,12 +20,16 @@ final class FreePort {
   private static final int HIGHEST = 32_000;
   private static final int ATTEMPTS = 200;
 
+  /** In turn, not by chance: a port that was given out is free until its node is up. */
+  private static final AtomicInteger next =
+      new AtomicInteger(ThreadLocalRandom.current().nextInt(HIGHEST - LOWEST));
+
   private FreePort() {}
 
   /** Holds a port of the loopback address that was free; it is free again when this is closed. */
   static ServerSocket hold() throws IOException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-      int port = ThreadLocalRandom.current().nextInt(LOWEST, HIGHEST);
+      int port = LOWEST + next.getAndIncrement() % (HIGHEST - LOWEST);
       ServerSocket socket = new ServerSocket();
       try {
         socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 1);
