@@ -252,7 +252,20 @@ final class LinkedAppender extends LogAppenderBase {
     AppendEntriesRequestProto request = super.newAppendEntriesRequest(callId, isHeartbeat);
     return request == null
         ? null
-        : toMember(request, getServer().getRaftConf(), getFollower().getId());
+        : toMember(
+            committingNoMoreThanItShows(request), getServer().getRaftConf(), getFollower().getId());
+  }
+
+  /**
+   * Where an append names no entry before it, Ratis takes entry 0 to match. A follower that had
+   * another entry 0, as a first leader who was voted out, would commit that and refuse the right
+   * one for ever.
+   */
+  static AppendEntriesRequestProto committingNoMoreThanItShows(AppendEntriesRequestProto request) {
+    long shown = request.getEntriesCount() - 1L;
+    return request.hasPreviousLog() || request.getLeaderCommit() <= shown
+        ? request
+        : request.toBuilder().setLeaderCommit(shown).build();
   }
 
   /**

@@ -8,6 +8,7 @@ import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.retry.RetryPolicy;
@@ -70,5 +71,16 @@ class LinkedAppenderTest {
                             .map(id -> RaftPeer.newBuilder().setId(id).build().getRaftPeerProto())
                             .toList()))
             .build());
+  }
+
+  /** A cluster that was formed on a busy machine never came to serve. */
+  @Test
+  void aHeartbeatThatNamesNoEntryCommitsNone() {
+    AppendEntriesRequestProto blind =
+        AppendEntriesRequestProto.newBuilder().setLeaderCommit(0).build();
+    assertThat(LinkedAppender.committingNoMoreThanItShows(blind).getLeaderCommit()).isEqualTo(-1);
+    AppendEntriesRequestProto matching =
+        blind.toBuilder().setPreviousLog(TermIndexProto.newBuilder().setTerm(3)).build();
+    assertThat(LinkedAppender.committingNoMoreThanItShows(matching)).isSameAs(matching);
   }
 }
