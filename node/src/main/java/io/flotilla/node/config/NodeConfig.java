@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -324,8 +325,18 @@ public final class NodeConfig {
     String self = of(Keys.NODE_NAME);
     HostPort admin = advertised(Keys.LISTEN_ADMIN, Keys.ADVERTISE_ADMIN);
     if (!names.contains(self)) {
+      boolean lookAlike = names.stream().map(NodeConfig::composed).anyMatch(composed(self)::equals);
       problems.add(
-          Keys.NODE_NAME + " " + self + " is not in " + Keys.CLUSTER_MEMBERS + " " + members);
+          Keys.NODE_NAME
+              + " "
+              + self
+              + " is not in "
+              + Keys.CLUSTER_MEMBERS
+              + " "
+              + members
+              + (lookAlike
+                  ? ": one looks the same, but its accents are encoded otherwise; copy it"
+                  : ""));
     } else if (!members.contains(new Member(self, admin))) {
       problems.add(
           Keys.CLUSTER_MEMBERS
@@ -356,6 +367,10 @@ public final class NodeConfig {
               + Keys.CLUSTER_MEMBERS
               + " are on other machines and form the cluster over it");
     }
+  }
+
+  private static String composed(String name) {
+    return Normalizer.normalize(name, Normalizer.Form.NFC);
   }
 
   private void endpoint(

@@ -2,12 +2,16 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.resp.Connection;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Closes a client that takes less than it asks for, by Redis's limits for its {@link ClientType}
  * and by those that protect the node.
  */
 final class OutputLimits {
+  private static final Logger log = LoggerFactory.getLogger(OutputLimits.class);
+
   /**
    * A monitor that takes less than it is told is closed, since no tap can be turned on the others.
    */
@@ -47,6 +51,11 @@ final class OutputLimits {
     boolean monitor = client.isMonitoring() && output > MAX_MONITOR_BYTES;
     if (isOver(front.settings().outputLimit(client.type()), output, nowNanos) || share || monitor) {
       front.counters().outputLimitDisconnections.increment();
+      log.warn(
+          "client {} is closed: it has left {} bytes of replies unread{}",
+          connection.remote(),
+          output,
+          share ? ", and all clients together a quarter of the heap" : "");
       connection.abort();
     }
   }

@@ -313,7 +313,7 @@ final class NodeConfigTest {
     assertThat(Keys.all().stream().map(NodeConfig::variable)).doesNotHaveDuplicates();
   }
 
-  /** Run with -Dreference.write=true to write the page anew. */
+  /** Run with -Dreference.write=true to write the page again. */
   @Test
   void theReferencePageIsTrue() throws IOException {
     Path page = Path.of("..", "docs", "reference", "config.md");
@@ -321,5 +321,16 @@ final class NodeConfigTest {
       Files.writeString(page, ConfigReference.markdown(), StandardCharsets.UTF_8);
     }
     assertThat(Files.readString(page)).isEqualTo(ConfigReference.markdown());
+  }
+
+  /** As a Mac types it. Not made equal: a data directory knows its node's name byte by byte. */
+  @Test
+  void aNameThatOnlyLooksLikeAMembersIsToldAsSuch() {
+    assertThat(
+            problems(
+                "node: {name: ko\u0308ln, directory: d}\ncluster.members: [köln=127.0.0.1:36379]"))
+        .singleElement()
+        .asString()
+        .contains("one looks the same");
   }
 }
