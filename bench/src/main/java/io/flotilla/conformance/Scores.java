@@ -85,7 +85,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
     write(file, root.toPrettyString() + "\n");
   }
 
-  /** Writes the page and the README's sentence anew. */
+  /** Writes the page and the README's sentence again. */
   void writePages(Path page, Path readme, int skipLines) {
     write(page, page());
     write(readme, inReadme(read("README", readme), skipLines));
@@ -107,7 +107,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
     }
   }
 
-  /** The README with what is between the two marks made anew. */
+  /** The README with what is between the two marks made again. */
   String inReadme(String readme, int skipLines) {
     int begin = readme.indexOf(BEGIN);
     int end = readme.indexOf(END);

@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
 final class BackupCommand extends ClusterCommand {
   private static final Duration CALL = Duration.ofSeconds(10);
 
-  /** How often a file is begun anew when the way to a node breaks; each time it is another cut. */
+  /** How often a file is begun again when the way to a node breaks; each time it is another cut. */
   private static final int ATTEMPTS = 3;
 
   private static final int SLOTS = 16_384;

@@ -91,7 +91,7 @@ final class BackupFile implements AutoCloseable {
         e);
   }
 
-  /** Whether it can be begun anew without anybody having seen the first beginning. */
+  /** Whether it can be begun again without anybody having seen the first beginning. */
   boolean canBeginAnew() {
     return !written.equals(target);
   }

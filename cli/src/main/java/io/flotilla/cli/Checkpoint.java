@@ -15,7 +15,7 @@ import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * How far an import has come, in a file: written anew whenever the cluster has acknowledged more,
+ * How far an import has come, in a file: written again whenever the cluster has acknowledged more,
  * whole or not at all.
  *
  * <pre>

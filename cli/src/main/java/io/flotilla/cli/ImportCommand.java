@@ -183,12 +183,12 @@ class ImportCommand extends ClusterCommand {
         .build();
   }
 
-  /** What is wanted of a run that begins anew, when the file was found whole. */
+  /** What is wanted of a run that begins again, when the file was found whole. */
   ImportBegin first() {
     return begin();
   }
 
-  /** The wishes of a run without what it has learnt since, and what may be wished anew. */
+  /** The wishes of a run without what it has learnt since, and what may be wished again. */
   private static ImportBegin wishes(ImportBegin begin) {
     return begin.toBuilder()
         .clearFrom()

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 
 /**
  * Texts that stand in files, and are compared whole. {@code -Dflotilla.rewrite=true} writes them
- * anew; the difference is then for a reader's eye in the commit.
+ * again; the difference is then for a reader's eye in the commit.
  */
 final class Golden {
   private Golden() {}

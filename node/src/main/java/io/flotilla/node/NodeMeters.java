@@ -271,7 +271,7 @@ final class NodeMeters implements AutoCloseable {
     return status == null ? -1 : status.snapshot();
   }
 
-  /** The number that the machine said last; each look asks it anew, so it is one scrape old. */
+  /** The number that the machine said last; each look asks it again, so it is one scrape old. */
   private static final class KeyCount {
     private final ClusterMember member;
     private final ClusterView.Shard shard;

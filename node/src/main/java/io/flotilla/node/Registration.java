@@ -16,7 +16,7 @@ final class Registration {
   private static final Logger log = LoggerFactory.getLogger(Registration.class);
 
   /**
-   * How long a change of the metadata that the node itself wants may take before it is tried anew.
+   * How long a change of the metadata that the node itself wants may take before it is tried again.
    */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(10);
 

@@ -65,7 +65,7 @@ final class RunningLocalNode implements LocalNode {
   /** How often a group whose members change is given something to acknowledge. */
   private static final Duration NUDGE = Duration.ofSeconds(1);
 
-  /** How long a replica waits for the entry of a backup's cut: what it takes to begin anew. */
+  /** How long a replica waits for the entry of a backup's cut: what it takes to begin again. */
   private static final Duration CUT_PATIENCE = Duration.ofSeconds(10);
 
   private final NodeConfig config;

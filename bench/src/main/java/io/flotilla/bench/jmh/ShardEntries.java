@@ -25,7 +25,7 @@ import org.openjdk.jmh.annotations.State;
 /**
  * A batch of 1000 SETs from the log's bytes into a shard of 100 000 keys, and GETs from there.
  *
- * <p>An entry is decoded anew for each time that it is applied, as on a follower, since the
+ * <p>An entry is decoded again for each time that it is applied, as on a follower, since the
  * keyspace keeps the arrays that an entry brings. So what the machine alone takes is {@link
  * #decodeAndApply} less {@link #decode}.
  */

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * of them, links become narrow, and cables are pulled.
  *
  * <p>Each node's network has a firewall of its own (iptables), which drops what arrives from a node
- * that it is not to hear. What it is to drop is kept here and laid anew as a whole, so that faults
+ * that it is not to hear. What it is to drop is kept here and laid again as a whole, so that faults
  * may overlap and healing is complete. Operators' calls are never dropped, or nobody could see what
  * happens.
  */

@@ -203,7 +203,7 @@ public final class Faults {
 
   /**
    * Of faults that were injected together, that with the least is healed first: what is to end must
-   * not be frozen, what starts anew needs room on its disk, and to put a node into a place takes a
+   * not be frozen, what starts again needs room on its disk, and to put a node into a place takes a
    * cluster that is otherwise whole.
    */
   public static int turnToHeal(String name) {

@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Moves the leadership of a group at an operator's word, and keeps it there. */
 final class LeaderTransfer {
-  /** How often a preference is looked at anew when something else was written down meanwhile. */
+  /** How often a preference is looked at again when something else was written down meanwhile. */
   private static final int PREFER_ATTEMPTS = 5;
 
   private final NodeCalls calls;

@@ -90,7 +90,7 @@ final class NodeReplacement {
   private static final int EXCHANGED_VOTERS_LEAST = 3;
 
   /**
-   * How long a step is tried anew that fails for reasons that pass: a leader that is lost in the
+   * How long a step is tried again that fails for reasons that pass: a leader that is lost in the
    * middle, another change under way. Several elections on a busy machine; a change that is being
    * made is waited for by its own time.
    */

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * <p>What a collection leaves is summed over the heap's pools. A young collection empties Eden and
  * tells of the old objects what is used, dead ones among them; one that marks the old ones
  * concurrently says nothing of Eden, which has filled since with what is mostly garbage: of pools
- * that a collector does not collect, only those of long-lived objects count anew, which are those
+ * that a collector does not collect, only those of long-lived objects count again, which are those
  * that the JVM can watch by a threshold. {@code MemoryPoolMXBean.getCollectionUsage} would be
  * simpler, but G1 leaves it as it is for the old objects at ordinary young collections.
  *

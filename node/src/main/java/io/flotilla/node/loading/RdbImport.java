@@ -74,7 +74,7 @@ import org.jspecify.annotations.Nullable;
  * deadline: nobody ever sees half of a value under its key. The other name is drawn for each
  * attempt and expires after an hour unless a piece is added, so that what an import leaves behind
  * goes by itself, and so that a piece of unknown fate, done late, spoils nothing: where a piece
- * cannot be said twice, the value begins anew under another name. The last entry is
+ * cannot be said twice, the value begins again under another name. The last entry is
  *
  * <pre>
  *   PERSIST or PEXPIREAT name · RENAME name key          (REPLACE)
@@ -652,7 +652,7 @@ public final class RdbImport {
 
   // ---------------------------------------------------------------- large keys
 
-  /** The fate of a piece that must not be said twice is unknown: the value begins anew. */
+  /** The fate of a piece that must not be said twice is unknown: the value begins again. */
   private static final class Doubtful extends RuntimeException {
     private static final long serialVersionUID = 1L;
   }
@@ -727,7 +727,7 @@ public final class RdbImport {
     }
   }
 
-  /** Gives the value its name; false if its parts are gone, and it must begin anew. */
+  /** Gives the value its name; false if its parts are gone, and it must begin again. */
   private boolean finish(byte[] parts, byte[] key, Value value, long deadline, Stall stall) {
     List<byte[][]> commands = new ArrayList<>();
     commands.add(

@@ -350,7 +350,7 @@ public final class Joining implements AutoCloseable {
       tell(missing, told);
       lock.lock();
       try {
-        // Who was not reached is told anew after a pause; who has made its replicas wakes us.
+        // Who was not reached is told again after a pause; who has made its replicas wakes us.
         long pause = System.nanoTime() + PAUSE.toNanos();
         missing = without(holders, others);
         for (long left = PAUSE.toNanos(); !missing.isEmpty() && left > 0 && !closed; ) {

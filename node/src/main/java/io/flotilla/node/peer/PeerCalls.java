@@ -167,7 +167,7 @@ public final class PeerCalls {
           }
           return hit;
         });
-    // Told when the map is whole again: whoever hears it may ask anew.
+    // Told when the map is whole again: whoever hears it may ask again.
     for (Open each : failed) {
       each.answer.completeExceptionally(why.apply(each));
     }

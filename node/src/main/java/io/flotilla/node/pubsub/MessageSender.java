@@ -214,7 +214,7 @@ public final class MessageSender implements OtherNodes {
       }
     }
 
-    /** Forgets what all have heard, and lets those publish who waited for who listens. */
+    /** Forgets what all have heard, and lets those publish who waited for whoever listens. */
     private void settle() {
       long heardByAll = log.end();
       long heardByListeners = log.end();

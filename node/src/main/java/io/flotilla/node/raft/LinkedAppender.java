@@ -84,7 +84,7 @@ final class LinkedAppender extends LogAppenderBase {
 
   /**
    * How long a piece of a snapshot is sent again before the transfer is given up: a follower that
-   * is away for longer was probably started anew, and then has nothing of it.
+   * is away for longer was probably started again, and then has nothing of it.
    */
   private static final Duration PIECE_PATIENCE = Duration.ofMinutes(1);
 

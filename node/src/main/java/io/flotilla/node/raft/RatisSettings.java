@@ -71,7 +71,7 @@ final class RatisSettings {
   static final Duration CLOSE_AFTER_PAUSE = Duration.ofDays(3650);
 
   /**
-   * How long an append waits for its answer before it is sent anew: well above a slow fsync, below
+   * How long an append waits for its answer before it is sent again: well above a slow fsync, below
    * a user's patience.
    */
   static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);

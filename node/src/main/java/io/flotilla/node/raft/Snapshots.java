@@ -201,7 +201,7 @@ final class Snapshots {
     }
   }
 
-  /** Keeps what was written for who had an appointment, if that one still wants it. */
+  /** Keeps what was written for whoever had an appointment, if that one still wants it. */
   private void keep(SnapshotAppointment appointed, LogPosition written) {
     try {
       KeptSnapshot kept = files.keep(written);

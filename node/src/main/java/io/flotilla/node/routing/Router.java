@@ -49,7 +49,7 @@ public final class Router {
   }
 
   /**
-   * Works the routes out anew. Needed where a hint was taken back, of which nobody hears ({@link
+   * Works the routes out again. Needed where a hint was taken back, of which nobody hears ({@link
    * LeaderHints#refused}).
    */
   public void refresh() {

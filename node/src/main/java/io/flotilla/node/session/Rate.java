@@ -14,7 +14,7 @@ final class Rate {
   private final long[] nanos = new long[LOOKS];
   private int looks;
 
-  /** The count as of now. One that is smaller than the last began anew, and the rate with it. */
+  /** The count as of now. One that is smaller than the last began again, and the rate with it. */
   synchronized void tell(long count, long atNanos) {
     if (looks > 0 && count < counts[looks - 1]) {
       looks = 0;

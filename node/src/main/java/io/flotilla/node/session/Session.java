@@ -307,7 +307,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
-  /** As {@link #push}, but it leaves with {@link #flushPushes}: for who says much at once. */
+  /** As {@link #push}, but it leaves with {@link #flushPushes}: for whoever says much at once. */
   public void pushMore(Reply reply) {
     if (!closed && !waits.has(Reason.LEAVING)) {
       line.push(reply);

@@ -20,7 +20,7 @@ public interface PortTls {
    * Somebody has connected.
    *
    * @param admitted adds the protocol's handlers, which are then told that the socket is active;
-   *     never called for who is refused
+   *     never called for whoever is refused
    */
   void accepted(Channel socket, Runnable admitted);
 

@@ -29,7 +29,7 @@ final class CommandsPageTest {
     }
   }
 
-  /** Run with -Dreference.write=true to write the page anew. */
+  /** Run with -Dreference.write=true to write the page again. */
   @Test
   void thePageIsTrue() throws IOException {
     if (Boolean.getBoolean("reference.write")) {

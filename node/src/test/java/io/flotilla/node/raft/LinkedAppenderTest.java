@@ -46,7 +46,7 @@ class LinkedAppenderTest {
   /**
    * A node that had been put into a lost one's place was a voter of the metadata group, and still
    * took itself for one that is being filled when the next node was lost: it did not vote, and the
-   * group had no leader until it was started anew.
+   * group had no leader until it was started again.
    */
   @Test
   void aVoterIsNotToldThatItIsOnlyBeingFilled() {

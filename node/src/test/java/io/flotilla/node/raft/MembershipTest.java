@@ -98,7 +98,7 @@ class MembershipTest {
   }
 
   /**
-   * A leader that begins anew with a member offers it the snapshot before the log; the member
+   * A leader that begins again with a member offers it the snapshot before the log; the member
    * answers that it is beyond that. The leader then believed it to be at the log's beginning, and
    * offered the snapshot again, for ever: a chaos run met it after a first attempt at taking the
    * member in had been given up too early.

@@ -50,7 +50,7 @@ class SnapshotTransferTest {
     cluster.close();
   }
 
-  /** Each break once began the transfer anew, and one that broke often enough never ended. */
+  /** Each break once began the transfer again, and one that broke often enough never ended. */
   @Test
   void aBrokenLinkCostsOnePieceAndNotTheTransfer() throws Exception {
     long pieces =

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * What a node makes of the groups that its directory names: only what cannot have voted is made,
- * and what may have voted is never made anew.
+ * and what may have voted is never made again.
  */
 @Tag("slow")
 class GroupsTest {

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 /**
- * Told, item by item, that an item of a batch was answered: for who wants to know how long each
+ * Told, item by item, that an item of a batch was answered: for whoever wants to know how long each
  * took. The clock is theirs; the machine only tells, and nothing comes back.
  */
 @FunctionalInterface

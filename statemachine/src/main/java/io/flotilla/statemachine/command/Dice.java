@@ -12,7 +12,7 @@ public final class Dice {
     state = seed;
   }
 
-  /** Begins anew from another seed. */
+  /** Begins again from another seed. */
   public void reseed(long seed) {
     state = seed;
   }

@@ -110,7 +110,7 @@ public sealed class ReadContext permits WriteContext {
    * something, and until then must have left the keys as they were. Within a transaction it is as
    * if the time were over.
    *
-   * @throws CommandException outside of the log, for who waits is replicated state
+   * @throws CommandException outside of the log, for whoever waits is replicated state
    */
   public Reply await(Wait wait) {
     if (inScript) {

@@ -31,7 +31,7 @@ import java.util.TreeMap;
  * <p>Ids are distances from the node's. What is in brackets came with the second kind (Redis 7.0),
  * when a consumer was last given entries with the third (7.2), producers with the fourth (8.6),
  * entries released by their consumers with the fifth (8.8). Which entries shared a node is not
- * kept: the stream fills its blocks anew.
+ * kept: the stream fills its blocks again.
  *
  * <p>Where a file's counts are not those of its entries, as some versions of Redis have left them,
  * the entries are right.

@@ -17,7 +17,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** A sorted set beside a map that is sorted anew each time: scores, ranks, ranges, removals. */
+/** A sorted set beside a map that is sorted again each time: scores, ranks, ranges, removals. */
 class SortedSetValueTest {
   private static final SipHash HASH = new SipHash(7, 8);
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;

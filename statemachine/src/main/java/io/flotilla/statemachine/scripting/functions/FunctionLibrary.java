@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * <p><b>No Lua value outlives a call.</b> Redis runs a library's top level once and keeps its
  * closures, so a function can leave something in a local of the library for the next. Here a
  * replica that was restored from a snapshot, or one that has answered an FCALL_RO, would then
- * differ from the others. So each call runs the top level anew. That reaches nothing but {@code
+ * differ from the others. So each call runs the top level again. That reaches nothing but {@code
  * redis.register_function} and a few constants, as in Redis, and so always comes to the same.
  */
 public final class FunctionLibrary {

@@ -28,7 +28,7 @@ final class Registrations {
    */
   private static final int MOST_TEXT_BYTES = 64 << 10;
 
-  /** Of one library: each call of one makes all anew. */
+  /** Of one library: each call of one makes all again. */
   private static final int MOST_FUNCTIONS = 1000;
 
   private static final int NONE = -1;

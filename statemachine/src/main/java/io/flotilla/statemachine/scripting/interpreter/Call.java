@@ -220,7 +220,7 @@ public final class Call {
   /**
    * The place in the script, such as {@code user_script:3: }, or nothing where there is none.
    *
-   * @param level 1 for who called this function, 2 for who called him
+   * @param level 1 for whoever called this function, 2 for whoever called him
    */
   public String where(int level) {
     return interpreter.where(level, fromLua);

@@ -63,7 +63,7 @@ public final class Coroutine implements Named {
   /** The number of frames in use. */
   int depth;
 
-  /** The first place that is free for who calls from Java. */
+  /** The first place that is free for whoever calls from Java. */
   int top;
 
   State state = State.SUSPENDED;

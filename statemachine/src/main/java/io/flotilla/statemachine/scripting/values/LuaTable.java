@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * <p><b>A new key</b> goes to its main place, the one that its hash names. If the key there lost
  * its value, it gives way. Else one of the two must go to a free node: the one that is there, if
  * that is not its own main place; else the new one. When no free node is left, and only then,
- * everything is laid out anew: the array becomes the largest power of two that is more than half
+ * everything is laid out again: the array becomes the largest power of two that is more than half
  * full, and the nodes as many as there are other keys, rounded up to a power of two.
  *
  * <p><b>A key without value stays</b> where it is until then, so that a walk by {@link #next} may
