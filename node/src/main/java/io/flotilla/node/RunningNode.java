@@ -208,9 +208,11 @@ final class RunningNode implements AutoCloseable {
       parts.keep(new LiveHeap(memory::left));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       parts.<AutoCloseable>keep(calls::shutdownNow);
-      ExecutorService userChanges = Executors.newSingleThreadExecutor(Thread.ofVirtual().factory());
-      parts.<AutoCloseable>keep(userChanges::shutdownNow);
-      users = new NodeUsers(self.getId(), directory.keptUsers(), directory::keepUsers, userChanges);
+      ScheduledExecutorService access =
+          Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+      parts.<AutoCloseable>keep(access::shutdownNow);
+      every(access, CHORES, "reading certificates", tls::look);
+      users = new NodeUsers(self.getId(), directory.keptUsers(), directory::keepUsers, access);
       parts.keep(cuts);
       links = parts.keep(new GrpcLinks(token, calls, tls.admin()));
       joining =
@@ -316,6 +318,9 @@ final class RunningNode implements AutoCloseable {
 
   private void join() throws StartException, IOException, InterruptedException {
     Membership membership = joining.run();
+    if (!membership.hasPlan()) {
+      users.joinsLate();
+    }
     if (membership.getRecovering()) {
       throw new UnusableDirectoryException(
           directory.path(),
@@ -516,7 +521,7 @@ final class RunningNode implements AutoCloseable {
     }
     peers.inquire(m.metadata().log().leader() == null);
     disk.look();
-    tls.look();
+    users.follow(state, door.front().clients());
     cuts.tidy();
     if (draining || disk.isCritical()) {
       m.handOver(peers::isAlive);

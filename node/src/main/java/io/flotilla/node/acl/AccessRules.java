@@ -19,6 +19,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,9 @@ public final class AccessRules implements NodeFeature, Logins, Gate {
       List.of(Family.of("server", List.of(AclCommands.ROWS)));
 
   private static final Logger log = LoggerFactory.getLogger(AccessRules.class);
+
+  /** What a node answers while it joins. */
+  private static final Set<String> HARMLESS = Set.of("auth", "hello", "info", "ping", "quit");
 
   private final NodeUsers users;
   private final ClusterUsers cluster;
@@ -99,7 +103,7 @@ public final class AccessRules implements NodeFeature, Logins, Gate {
     String name = Ascii.text(user);
     Account account = users.accounts().get(name);
     if (account != null && account.under(session.front().settings().password()).takes(password)) {
-      Login.of(session, users).become(name);
+      Login.of(session, users).become(account);
       session.authenticate(true);
       return true;
     }
@@ -127,6 +131,9 @@ public final class AccessRules implements NodeFeature, Logins, Gate {
 
   @Override
   public @Nullable Reply refusal(Session session, ClientRequest request) {
+    if (users.areUnknown() && !HARMLESS.contains(request.entry().command().fullName())) {
+      return Reply.error("LOADING This node does not know the users of its cluster yet");
+    }
     Denial denial = rights(session).denial(request.entry().command(), request.arguments());
     if (denial == null) {
       return null;

@@ -15,17 +15,25 @@ import java.util.stream.Collectors;
  * A user: whether and by what he logs in, and what he may do then. In all texts a char is a byte.
  *
  * @param hashes SHA-256 of each password, in hexadecimal; none where any password will do
+ * @param birth the version of the metadata when he was made, which tells him from an earlier user
+ *     of his name
  */
 record Account(
-    boolean enabled, boolean anyPassword, List<String> hashes, boolean sanitizes, Rights rights) {
+    boolean enabled,
+    boolean anyPassword,
+    List<String> hashes,
+    boolean sanitizes,
+    Rights rights,
+    long birth) {
   static final String DEFAULT_NAME = "default";
 
   /** As long as nobody has changed it. */
-  static final Account DEFAULT = new Account(true, true, List.of(), true, Rights.ALL);
+  static final Account DEFAULT = new Account(true, true, List.of(), true, Rights.ALL, 0);
 
   /** One that cannot log in, and may do nothing. */
   static Account fresh(String name) {
-    return new Account(false, false, List.of(), true, new Rights(name, List.of(new Selector())));
+    return new Account(
+        false, false, List.of(), true, new Rights(name, List.of(new Selector())), -1);
   }
 
   /** Reads {@link #stored}. */
@@ -38,12 +46,18 @@ record Account(
         words.contains("nopass"),
         words.stream().filter(word -> word.startsWith("#")).map(word -> word.substring(1)).toList(),
         words.contains("sanitize-payload"),
-        Rights.parse(text.substring(end + 1)));
+        Rights.parse(text.substring(end + 1)),
+        words.getFirst().matches("[0-9]{1,18}") ? Long.parseLong(words.getFirst()) : -1);
   }
 
   /** As the metadata and backups keep it: a line about logging in, then the rights. */
   ByteString stored() {
-    return ByteString.copyFrom(loginWords() + "\n" + rights.text(), StandardCharsets.ISO_8859_1);
+    return ByteString.copyFrom(
+        birth + " " + loginWords() + "\n" + rights.text(), StandardCharsets.ISO_8859_1);
+  }
+
+  Account bornAt(long version) {
+    return new Account(enabled, anyPassword, hashes, sanitizes, rights, version);
   }
 
   String name() {
@@ -76,7 +90,8 @@ record Account(
             false,
             List.of(hash(nodePassword.getBytes(StandardCharsets.UTF_8))),
             sanitizes,
-            rights)
+            rights,
+            birth)
         : this;
   }
 

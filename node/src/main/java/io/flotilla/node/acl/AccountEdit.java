@@ -45,7 +45,8 @@ final class AccountEdit {
         edit.anyPassword,
         List.copyOf(edit.hashes),
         edit.sanitizes,
-        new Rights(before.name(), edit.selectors));
+        new Rights(before.name(), edit.selectors),
+        before.birth());
   }
 
   /** A selector may come in one argument or in several. */

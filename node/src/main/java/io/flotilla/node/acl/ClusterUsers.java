@@ -13,10 +13,13 @@ import io.flotilla.statemachine.metadata.MetadataLimits;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -33,7 +36,7 @@ public final class ClusterUsers {
   public static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   /** Older programs obey no users. */
-  private static final int LEVEL = 2;
+  public static final int LEVEL = 2;
 
   private final ClusterReach cluster;
   private final MetadataEdits edits;
@@ -107,7 +110,13 @@ public final class ClusterUsers {
             wrong.reply().text().replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
       }
     }
-    accounts.forEach((name, account) -> put(name, stored -> Optional.of(account)));
+    Set<String> all = new HashSet<>(accounts.keySet());
+    cluster.metadata().getUsersList().forEach(user -> all.add(user.getName()));
+    checkCount(all.size());
+    // The default user last: if this breaks off, nobody is locked out.
+    accounts.values().stream()
+        .sorted(Comparator.comparing(account -> account.name().equals(Account.DEFAULT_NAME)))
+        .forEachOrdered(account -> put(account.name(), stored -> Optional.of(account)));
     awaitAllNodes();
     return accounts.keySet().stream()
         .map(name -> new String(Ascii.bytes(name), StandardCharsets.UTF_8))
@@ -119,10 +128,21 @@ public final class ClusterUsers {
       throw new CommandException("ERR it should begin with 'user' and a name");
     }
     String name = words.get(1);
-    if (accounts.put(
-            name, AccountEdit.apply(Account.fresh(name), words.subList(2, words.size()), isCommand))
-        != null) {
+    Account account =
+        AccountEdit.apply(Account.fresh(name), words.subList(2, words.size()), isCommand);
+    if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
+        || account.bornAt(Long.MAX_VALUE).stored().size() > MetadataLimits.MAX_VALUE_BYTES) {
+      throw new CommandException("ERR the user's name or rules are too long");
+    }
+    if (accounts.put(name, account) != null) {
       throw new CommandException("ERR Duplicate user '" + name + "' found");
+    }
+  }
+
+  private static void checkCount(int users) {
+    if (users > MetadataLimits.MAX_OBJECTS) {
+      throw new CommandException(
+          "ERR a cluster has at most " + MetadataLimits.MAX_OBJECTS + " users");
     }
   }
 
@@ -134,16 +154,20 @@ public final class ClusterUsers {
       if (state.getFeatureLevel() < LEVEL) {
         throw new CommandException("ERR users come with 'flotilla upgrade finalize'");
       }
-      Optional<Account> before = Optional.ofNullable(NodeUsers.accountsOf(state).get(name));
+      Optional<Account> before =
+          state.getUsersList().stream()
+              .filter(user -> user.getName().equals(name))
+              .findAny()
+              .map(NodeUsers::accountOf)
+              .or(() ->
+                  Optional.of(Account.DEFAULT).filter(unchanged -> unchanged.name().equals(name)));
+      long birth = before.map(Account::birth).orElse(state.getVersion());
       PutUser.Builder put = PutUser.newBuilder().setName(name);
-      edit.apply(before).map(Account::stored).ifPresent(put::setRules);
+      edit.apply(before).map(account -> account.bornAt(birth).stored()).ifPresent(put::setRules);
       if (before.isEmpty() && !put.hasRules()) {
         return false;
       }
-      if (before.isEmpty() && state.getUsersCount() >= MetadataLimits.MAX_OBJECTS) {
-        throw new CommandException(
-            "ERR a cluster has at most " + MetadataLimits.MAX_OBJECTS + " users");
-      }
+      checkCount(state.getUsersCount() + (before.isEmpty() ? 1 : 0));
       if (edits.commit(
               MetadataEntry.newBuilder().setIfVersion(state.getVersion()).setPutUser(put).build(),
               patience)

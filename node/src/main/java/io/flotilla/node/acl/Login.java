@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 final class Login implements SessionFeature {
   private final NodeUsers users;
   private volatile String name = Account.DEFAULT_NAME;
+  private long birth = Account.DEFAULT.birth();
 
   /** The rights were looked up among these. */
   private @Nullable Map<String, Account> seen;
@@ -43,13 +44,20 @@ final class Login implements SessionFeature {
       return;
     }
     session.recheck(login.rights());
-    if (!login.users.accounts().containsKey(login.name)) {
+    if (login.account(login.users.accounts()) == null) {
       session.leave();
     }
   }
 
-  void become(String user) {
-    name = user;
+  /** Null if his user is gone, though another may have the name. */
+  private @Nullable Account account(Map<String, Account> all) {
+    Account account = all.get(name);
+    return account != null && account.birth() == birth ? account : null;
+  }
+
+  void become(Account user) {
+    name = user.name();
+    birth = user.birth();
     seen = null;
   }
 
@@ -58,14 +66,14 @@ final class Login implements SessionFeature {
     Map<String, Account> now = users.accounts();
     if (now != seen) {
       seen = now;
-      rights = Objects.requireNonNullElseGet(now.get(name), () -> Account.fresh(name)).rights();
+      rights = Objects.requireNonNullElseGet(account(now), () -> Account.fresh(name)).rights();
     }
     return rights;
   }
 
   @Override
   public void reset() {
-    become(Account.DEFAULT_NAME);
+    become(Account.DEFAULT);
   }
 
   @Override

@@ -6,8 +6,10 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.User;
 import io.flotilla.statemachine.access.RuleException;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -39,9 +41,9 @@ public final class NodeUsers {
   private volatile Map<String, Account> accounts;
   private volatile long obeyedVersion;
 
-  // Touched by who follows the metadata.
-  private MetadataState followed;
-  private boolean member;
+  // Written by who follows the metadata.
+  private volatile MetadataState followed;
+  private volatile boolean unknown;
 
   /** Touched in order: whether the file lacks the newest change. */
   private boolean unkept;
@@ -57,24 +59,43 @@ public final class NodeUsers {
     this.store = store;
     this.inOrder = inOrder;
     this.followed = kept;
-    this.accounts = accountsOf(kept);
+    this.accounts = accountsOf(kept.getUsersList(), List.of(), Map.of());
   }
 
-  /**
-   * By name; the default user is always there. One that cannot be read, out of a damaged backup,
-   * can do nothing.
-   */
-  static Map<String, Account> accountsOf(MetadataState state) {
+  /** By name, with the default user; those that were the same before are not read again. */
+  private static Map<String, Account> accountsOf(
+      List<User> users, List<User> before, Map<String, Account> read) {
+    Set<User> same = new HashSet<>(before);
     Map<String, Account> all = new TreeMap<>(Map.of(Account.DEFAULT_NAME, Account.DEFAULT));
-    for (User user : state.getUsersList()) {
-      try {
-        all.put(user.getName(), Account.parse(user.getRules()));
-      } catch (RuleException e) {
-        log.error("the rules of a user cannot be read, so he is switched off: {}", e.getMessage());
-        all.put(user.getName(), Account.fresh(user.getName()));
-      }
+    for (User user : users) {
+      Account known = same.contains(user) ? read.get(user.getName()) : null;
+      all.put(user.getName(), known == null ? accountOf(user) : known);
     }
     return all;
+  }
+
+  /** One that cannot be read, out of a damaged backup, can do nothing. */
+  static Account accountOf(User user) {
+    try {
+      return Account.parse(user.getRules());
+    } catch (RuleException e) {
+      log.error("the rules of a user cannot be read, so he is switched off: {}", e.getMessage());
+      return Account.fresh(user.getName());
+    }
+  }
+
+  /** The node was taken into a cluster that had a life before it. */
+  public synchronized void joinsLate() {
+    unknown = !isIn(followed);
+  }
+
+  /** Whether it has not come to the metadata that name it: the users before them are history. */
+  boolean areUnknown() {
+    return unknown;
+  }
+
+  private boolean isIn(MetadataState state) {
+    return state.getNodesList().stream().anyMatch(node -> node.getId().equals(self));
   }
 
   /** Another map whenever a user has changed. Any thread. */
@@ -89,23 +110,29 @@ public final class NodeUsers {
     return obeyedVersion;
   }
 
-  /** The metadata have come further; does not block. */
+  /**
+   * Takes the metadata as they are now, and tries again what could not be written; does not block.
+   */
   public synchronized void follow(MetadataState state, Clients clients) {
     if (state.getVersion() < followed.getVersion()) {
       return;
     }
     boolean changed = !state.getUsersList().equals(followed.getUsersList());
-    boolean joins = !member;
-    member = state.getNodesList().stream().anyMatch(node -> node.getId().equals(self));
-    followed = state;
+    boolean joins = !isIn(followed);
     if (changed) {
-      accounts = accountsOf(state);
+      accounts = accountsOf(state.getUsersList(), followed.getUsersList(), accounts);
     }
+    followed = state;
+    boolean member = isIn(state);
+    long version = state.getVersion();
     inOrder.execute(() -> {
       if (changed) {
         lookAt(clients.all(), joins);
       }
-      confirm(state, changed);
+      if (member) {
+        unknown = false;
+      }
+      confirm(version, changed);
     });
   }
 
@@ -120,8 +147,12 @@ public final class NodeUsers {
         .forEach(CompletableFuture::join);
   }
 
-  private void confirm(MetadataState users, boolean changed) {
+  private void confirm(long version, boolean changed) {
     unkept |= changed;
+    MetadataState users = followed;
+    if (users.getVersion() != version) {
+      return; // The task of the newer ones is behind this one.
+    }
     try {
       if (unkept) {
         store.keep(users);

@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import static io.flotilla.node.admin.NodeCalls.admin;
 
+import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.backup.BackupException;
 import io.flotilla.node.backup.ClusterBackup;
@@ -485,6 +486,12 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private SharedState shared(ClusterContext cluster, ImportBegin begin) {
     return new SharedFields(entry -> {
       if (begin.getSharedState() && !begin.getCheckOnly()) {
+        if (entry.hasPutUser() && cluster.state().get().getFeatureLevel() < ClusterUsers.LEVEL) {
+          throw new AdminException(
+              Kind.FORBIDDEN_NOW,
+              "old-level",
+              "the backup has users, which come with `flotilla upgrade finalize`");
+        }
         Verdict unused = cluster.change(entry);
       }
     });

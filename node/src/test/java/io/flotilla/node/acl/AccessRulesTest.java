@@ -5,10 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.commands.NodeCommands;
+import io.flotilla.node.session.Clients;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.proto.metadata.MetadataState;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -175,9 +180,47 @@ final class AccessRulesTest {
     String file = "# ours\r\nuser ada on >secret ~a:* +@all -replicaof (+get ~b)\r\n\r\n";
     assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user bob onn"))
         .hasMessageContaining("line 4: ");
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user " + "b".repeat(129)))
+        .hasMessageContaining("too long");
     assertThat(node.cluster.metadata().getUsersCount()).isZero();
     assertThat(users(ClusterUsers.TIMEOUT).load(file)).containsExactly("ada");
     ada.expect("AUTH ada secret", "OK").expect("GET b", "nil").expect("SET b 1", NO_KEY);
+  }
+
+  /** A node that was cut off hears of both changes at once. */
+  @Test
+  void aConnectionOfADeletedUserDoesNotBecomeThatOfHisNamesake() {
+    adaWith("+@all");
+    LongSupplier following = node.cluster.users;
+    node.cluster.users = () -> Long.MAX_VALUE;
+    admin.expect("ACL DELUSER ada", "1");
+    node.cluster.users = following;
+    admin.expect("ACL SETUSER ada on >other +@all", "OK");
+    assertThat(ada.readToEnd()).isEmpty();
+  }
+
+  @Test
+  void aNodeThatJoinsKnowsNoUsersBeforeTheMetadataNameItAndConfirmsNoneThatItCouldNotKeep() {
+    adaWith("+@all");
+    MetadataState state = node.cluster.metadata();
+    AtomicBoolean full = new AtomicBoolean(true);
+    NodeUsers late =
+        new NodeUsers(
+            TestNode.A.hex(),
+            MetadataState.getDefaultInstance(),
+            kept -> {
+              if (full.getAndSet(false)) {
+                throw new IOException("the disk is full");
+              }
+            },
+            Runnable::run);
+    late.joinsLate();
+    late.follow(state.toBuilder().clearNodes().build(), new Clients());
+    assertThat(late.areUnknown()).isTrue();
+    assertThat(late.obeyedVersion()).isZero();
+    late.follow(state, new Clients());
+    assertThat(late.areUnknown()).isFalse();
+    assertThat(late.obeyedVersion()).isEqualTo(state.getVersion());
   }
 
   private ClusterUsers users(Duration timeout) {
