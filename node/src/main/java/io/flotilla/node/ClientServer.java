@@ -224,7 +224,8 @@ final class ClientServer implements AutoCloseable {
   private record Guarded(RunningNode node) implements Admission {
     @Override
     public @Nullable Reply refusal(Command command) {
-      if (node.memory().isFull()) {
+      // A script that hears OOM here still goes into the log, so for it the disk comes first.
+      if (node.memory().isFull() && !(command.runsScript() && node.disk().isFull())) {
         return OUT_OF_MEMORY;
       }
       return node.disk().isFull() ? DISK_FULL : null;

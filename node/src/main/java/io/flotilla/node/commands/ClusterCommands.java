@@ -202,7 +202,10 @@ final class ClusterCommands {
   }
 
   private Reply described(Node node, String role) {
-    String health = facts.health(node.id()).name().toLowerCase(Locale.ROOT);
+    NodeFacts.Health known = facts.health(node.id());
+    // A master serves its slots while its replicas of other shards catch up.
+    boolean serves = role.equals("master") && known == NodeFacts.Health.LOADING;
+    String health = (serves ? NodeFacts.Health.ONLINE : known).name().toLowerCase(Locale.ROOT);
     return new Reply.Map(
         List.of(
             Reply.bulk("id"), Reply.bulk(node.id().hex()),

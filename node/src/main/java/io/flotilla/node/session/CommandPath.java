@@ -9,6 +9,7 @@ import io.flotilla.node.session.Gate.Station;
 import io.flotilla.node.session.WaitReasons.Reason;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -157,7 +158,9 @@ final class CommandPath {
   private @Nullable Reply refusal(ClientRequest request) {
     BoundCommand entry = request.entryIfKnown();
     byte[][] argv = request.arguments();
-    if (entry == null) {
+    // Asked again: it may have been found before the node knew its cluster's level.
+    if (entry == null
+        || !(entry.command().isKnownAt(FeatureLevel.FIRST) || isKnown(entry.command()))) {
       return front.unsupported(argv, transactions.isOpen(), Refusals.unknownCommand(argv));
     }
     int count = argv.length;

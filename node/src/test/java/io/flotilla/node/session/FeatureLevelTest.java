@@ -27,6 +27,7 @@ class FeatureLevelTest {
   void aNewCommandIsUnknownUntilTheLevelIsRaised() {
     try (TestNode node = new TestNode(1, 1, SessionSettings.DEFAULTS, ROWS, List.of());
         RespClient client = node.connect()) {
+      client.expect("NEWER k", "OK"); // remembered, as by a node that does not know its level yet
       node.featureLevel = 1;
       node.publish(1);
       client

@@ -45,6 +45,7 @@ final class Execution {
   private WriteContext context;
   private long scriptsBegun;
   private boolean overLimit;
+  private long publishedBytes;
   private Rights caller = Rights.ALL;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
   private MachineObserver observer = MachineObserver.NONE;
@@ -102,6 +103,7 @@ final class Execution {
   void begin(boolean transaction, long diceSeed) {
     context.begin(transaction);
     overLimit = false;
+    publishedBytes = 0;
     dice.reseed(diceSeed);
   }
 
@@ -117,6 +119,12 @@ final class Execution {
 
   Rights caller() {
     return caller;
+  }
+
+  /** Counts what the scripts of the item publish; how much that is by now. */
+  long publishes(long bytes) {
+    publishedBytes += bytes;
+    return publishedBytes;
   }
 
   boolean isOverLimit() {

@@ -282,4 +282,18 @@ final class ScriptsTest {
     assertThat(run("EVAL", "return 1", "0")).contains("unknown command");
     assertThat(run("SCRIPT", "EXISTS", "x")).isEqualTo("[0]");
   }
+
+  /** A small request must not make its proposer hold gigabytes. */
+  @Test
+  void whatTheScriptsOfATransactionPublishIsBoundedTogether() {
+    byte[][] loud =
+        bytes(
+            "EVAL",
+            "local s = string.rep('x', 1e6) for i = 1, 25 do redis.call('publish', 'c', s) end",
+            "0");
+    List<String> replies =
+        run(new Item.Transaction(List.of(), List.of(loud, loud, loud)), new Item.Single(loud));
+    assertThat(replies.getFirst()).containsOnlyOnce("may publish 64 MiB");
+    assertThat(replies.getLast()).doesNotContain("ERR");
+  }
 }
