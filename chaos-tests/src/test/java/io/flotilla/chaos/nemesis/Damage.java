@@ -76,8 +76,7 @@ final class Damage {
       String what = Cluster.nameOf(node) + ": " + file.getFileName() + hurt.how;
       byte[] whole = Files.readAllBytes(file);
       Files.write(file, hurt.damaged);
-      Path aside = file.resolveSibling(file.getFileName() + ".damaged");
-      if (isRefused(stage, node, what, aside)) {
+      if (isRefused(stage, node, what, file)) {
         Files.write(file, whole);
         stage.start(node);
         return Injected.atOnce(what + ", which was refused");
@@ -277,11 +276,17 @@ final class Damage {
   }
 
   /** Whether a start on a damaged file was refused; false if the node goes on by right. */
-  private static boolean isRefused(Stage stage, int node, String what, Path aside) {
+  private static boolean isRefused(Stage stage, int node, String what, Path file) {
     switch (start(stage, node, what)) {
       case ENDED -> {}
       case SERVES -> {
-        if (Files.exists(aside)) {
+        // By its log: what was set aside goes when the leader sends a snapshot.
+        String named = file.getFileName() + ": ";
+        if (stage
+            .cluster()
+            .log(node)
+            .lines()
+            .anyMatch(line -> line.contains(named) && line.contains("; set aside"))) {
           return false;
         }
         stage.violation(what + STARTED);
