@@ -474,6 +474,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** Closes behind the reply to the command that is being answered, and takes no further one. */
   public void leave() {
     waits.begin(Reason.LEAVING);
+    features.forEach(SessionFeature::leaving);
     if (!path.isBusy()) {
       drain();
     }

@@ -12,6 +12,9 @@ public interface SessionFeature {
   /** RESET: as on a new connection. */
   default void reset() {}
 
+  /** The client is told nothing new any more, though its socket may linger. */
+  default void leaving() {}
+
   /** The connection is gone. Called once; nothing is called behind it. */
   default void closed() {}
 

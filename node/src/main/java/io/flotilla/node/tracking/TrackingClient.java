@@ -156,6 +156,11 @@ final class TrackingClient implements SessionFeature {
   }
 
   @Override
+  public void leaving() {
+    reset();
+  }
+
+  @Override
   public void closed() {
     reset();
   }

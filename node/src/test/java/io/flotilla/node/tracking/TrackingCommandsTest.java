@@ -171,4 +171,12 @@ final class TrackingCommandsTest {
       cache.expectNext("push[\"tracking-redir-broken\", " + id + "]");
     }
   }
+
+  @Test
+  void whoHasSaidQuitIsNotTrackedWhileItsSocketIsStillOpen() {
+    try (RespClient leaver = node.connect()) {
+      leaver.expect("CLIENT TRACKING ON", "OK").expect("QUIT", "OK");
+      assertThat(cache.call("INFO clients")).contains("tracking_clients:0");
+    }
+  }
 }
