@@ -603,17 +603,16 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Whether Ratis has closed. It may wait for itself for ever: the close of a log holds the lock of
-   * that log while it waits for the thread that evicts entries from memory, and that one may just
-   * have begun to wait for the lock (seen in Ratis 3.3.0, once in some thousand closes). Then
-   * nothing is lost by going on: what was acknowledged is on disk, and the process ends. The
-   * markers stay as they were raised last, for to raise them takes the same lock.
+   * Whether Ratis has closed; {@link LogEviction} takes the known reason away for which it would
+   * not. Else nothing is lost by going on: what was acknowledged is on disk, and the process ends.
+   * The markers stay as they were raised last, for to raise them takes the same lock.
    */
   private boolean closeRatis() {
     Thread closer =
         new Thread(
             () -> {
               try {
+                replicas.values().forEach(LogEviction::end);
                 server.close();
               } catch (IOException e) {
                 log.warn("node {}: closing Ratis", self.brief(), e);
