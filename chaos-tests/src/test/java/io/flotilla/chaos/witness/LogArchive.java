@@ -9,7 +9,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -91,38 +90,22 @@ public final class LogArchive implements Closeable {
     }
   }
 
-  /**
-   * The committed entries of each group in their order, once all nodes have come to rest.
-   *
-   * <p>Of several entries at one place the one of the highest term is committed: no leader of a
-   * later term has written another one over what was committed. What stands at the end, with a
-   * lower term than something before it, is what a leader wrote that was cut off, and nobody has.
-   */
+  /** The committed entries of each group in their order, once all nodes have come to rest. */
   public synchronized Map<String, List<LogRecords.Entry>> committed() throws IOException {
     look();
-    Map<String, TreeMap<Long, LogRecords.Entry>> groups = new TreeMap<>();
+    Map<String, WrittenEntries> groups = new TreeMap<>();
     List<Path> kept;
     try (Stream<Path> found = Files.list(archive)) {
       kept = found.sorted().toList();
     }
     for (Path file : kept) {
       String name = file.getFileName().toString();
-      TreeMap<Long, LogRecords.Entry> entries =
-          groups.computeIfAbsent(name.substring(0, name.indexOf('@')), g -> new TreeMap<>());
-      for (LogRecords.Entry entry : LogRecords.read(Files.readAllBytes(file))) {
-        entries.merge(entry.index(), entry, (a, b) -> a.term() >= b.term() ? a : b);
-      }
+      WrittenEntries written =
+          groups.computeIfAbsent(name.substring(0, name.indexOf('@')), g -> new WrittenEntries());
+      LogRecords.read(Files.readAllBytes(file)).forEach(written::add);
     }
     Map<String, List<LogRecords.Entry>> committed = new TreeMap<>();
-    groups.forEach((group, entries) -> {
-      List<LogRecords.Entry> inOrder = new ArrayList<>();
-      for (LogRecords.Entry entry : entries.values()) {
-        if (inOrder.isEmpty() || entry.term() >= inOrder.getLast().term()) {
-          inOrder.add(entry);
-        }
-      }
-      committed.put(group, inOrder);
-    });
+    groups.forEach((group, written) -> committed.put(group, written.committed()));
     return committed;
   }
 
