@@ -149,6 +149,9 @@ public interface Cluster extends AutoCloseable {
 
   /** Removes all data of a node that does not run: its disk is lost. */
   default void wipe(int node) {
+    if (!Files.exists(dataOf(node))) {
+      return; // It was killed before it had made any.
+    }
     try (Stream<Path> files = Files.walk(dataOf(node))) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(file);

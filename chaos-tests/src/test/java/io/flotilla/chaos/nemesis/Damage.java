@@ -2,9 +2,8 @@ package io.flotilla.chaos.nemesis;
 
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.nemesis.Fault.Injected;
-import io.flotilla.chaos.witness.LogRecords;
+import io.flotilla.chaos.nemesis.NeededFiles.Choice;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,13 +13,11 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,9 +51,6 @@ final class Damage {
   /** How many of the entries that were durable are forgotten, at most. */
   private static final int FORGOTTEN_MAX = 20;
 
-  /** Where the index stands in the file that says how far a log is durable. */
-  private static final int MARK_AT = 8;
-
   private Damage() {}
 
   static Injected inject(Stage stage, Random random) {
@@ -84,7 +78,7 @@ final class Damage {
       stage.start(node);
       return Injected.atOnce(what + ", and was set aside");
     } catch (IOException e) {
-      throw new AssertionError("the files of " + Cluster.nameOf(node), e);
+      throw new AssertionError("the files of " + Cluster.nameOf(node) + ": " + e, e);
     }
   }
 
@@ -138,16 +132,16 @@ final class Damage {
       both.forEach(stage::start);
       return Injected.atOnce(what + ", which was refused");
     } catch (IOException e) {
-      throw new AssertionError("the files of " + Cluster.nameOf(other), e);
+      throw new AssertionError("the files of " + Cluster.nameOf(other) + ": " + e, e);
     }
   }
 
   /** An open log without its last entries, among them such as were durable. */
   private static @Nullable Hurt forgotten(Path data, Random random) throws IOException {
     Map<Path, List<Choice>> byFile = new LinkedHashMap<>();
-    for (Choice choice : choices(data)) {
-      if (isOpen(choice.file)) {
-        byFile.computeIfAbsent(choice.file, f -> new ArrayList<>()).add(choice);
+    for (Choice choice : NeededFiles.durableEntries(data)) {
+      if (isOpen(choice.file())) {
+        byFile.computeIfAbsent(choice.file(), f -> new ArrayList<>()).add(choice);
       }
     }
     // The log that was written to most, which is a shard's.
@@ -161,18 +155,16 @@ final class Damage {
     int forgotten = Math.min(most.size(), 1 + random.nextInt(FORGOTTEN_MAX));
     Choice choice = most.get(most.size() - forgotten);
     return new Hurt(
-        choice.file,
-        " is cut before entry " + choice.place.entry().index(),
-        Arrays.copyOf(Files.readAllBytes(choice.file), choice.place.from()));
+        choice.file(),
+        " is cut before entry " + choice.place().entry().index(),
+        Arrays.copyOf(Files.readAllBytes(choice.file()), choice.place().from()));
   }
 
   @SuppressWarnings("ArrayRecordComponent") // compared by nobody
   private record Hurt(Path file, String how, byte[] damaged) {}
 
-  private record Choice(Path file, LogRecords.Place place) {}
-
   private static @Nullable Hurt snapshot(Path data, Random random) throws IOException {
-    List<Path> files = newestSnapshots(data);
+    List<Path> files = NeededFiles.newestSnapshots(data);
     if (files.isEmpty()) {
       return null;
     }
@@ -192,7 +184,8 @@ final class Damage {
 
   private static @Nullable Hurt log(Path data, Random random) throws IOException {
     Map<Boolean, List<Choice>> all =
-        choices(data).stream().collect(Collectors.partitioningBy(choice -> isOpen(choice.file)));
+        NeededFiles.durableEntries(data).stream()
+            .collect(Collectors.partitioningBy(choice -> isOpen(choice.file())));
     List<Choice> open = all.getOrDefault(true, List.of());
     List<Choice> closed = all.getOrDefault(false, List.of());
     List<Choice> from =
@@ -201,50 +194,25 @@ final class Damage {
       return null;
     }
     Choice choice = from.get(random.nextInt(from.size()));
-    byte[] whole = Files.readAllBytes(choice.file);
-    int first = choice.place.from();
-    int within = first + 1 + random.nextInt(choice.place.to() - first - 1);
-    String entry = " entry " + choice.place.entry().index();
+    byte[] whole = Files.readAllBytes(choice.file());
+    int first = choice.place().from();
+    int within = first + 1 + random.nextInt(choice.place().to() - first - 1);
+    String entry = " entry " + choice.place().entry().index();
     return switch (random.nextInt(4)) {
       case 0 ->
-          new Hurt(choice.file, " has a bit flipped in" + entry, flipped(whole, within, random));
-      case 1 -> new Hurt(choice.file, " is cut within" + entry, Arrays.copyOf(whole, within));
-      case 2 -> new Hurt(choice.file, " is cut before" + entry, Arrays.copyOf(whole, first));
+          new Hurt(choice.file(), " has a bit flipped in" + entry, flipped(whole, within, random));
+      case 1 -> new Hurt(choice.file(), " is cut within" + entry, Arrays.copyOf(whole, within));
+      case 2 -> new Hurt(choice.file(), " is cut before" + entry, Arrays.copyOf(whole, first));
       default -> {
         byte[] zeros = whole.clone();
         Arrays.fill(zeros, first, zeros.length, (byte) 0);
-        yield new Hurt(choice.file, " is zeros from" + entry, zeros);
+        yield new Hurt(choice.file(), " is zeros from" + entry, zeros);
       }
     };
   }
 
   private static boolean isOpen(Path log) {
     return log.getFileName().toString().startsWith("log_inprogress");
-  }
-
-  /** All entries that the node had said to be durable, and that no snapshot of its covers. */
-  private static List<Choice> choices(Path data) throws IOException {
-    List<Choice> choices = new ArrayList<>();
-    for (Path file : files(data, "log_\\S+")) {
-      Path group = parent(parent(file));
-      long durable = mark(group.resolve("flotilla").resolve("durable"));
-      long covered =
-          files(group, "snapshot\\.\\d+_\\d+").stream().mapToLong(Damage::index).max().orElse(-1);
-      for (LogRecords.Place place : LogRecords.places(Files.readAllBytes(file))) {
-        if (place.entry().index() > covered && place.entry().index() <= durable) {
-          choices.add(new Choice(file, place));
-        }
-      }
-    }
-    return choices;
-  }
-
-  private static Path parent(Path path) {
-    return Objects.requireNonNull(path.getParent());
-  }
-
-  private static long mark(Path file) throws IOException {
-    return Files.exists(file) ? ByteBuffer.wrap(Files.readAllBytes(file)).getLong(MARK_AT) : -1;
   }
 
   /** What became of a node that was started on a damaged file. */
@@ -300,29 +268,5 @@ final class Damage {
   /** How often a node has said that it serves. */
   private static int timesServed(Stage stage, int node) {
     return stage.cluster().log(node).split(SERVES, -1).length - 1;
-  }
-
-  /** The newest of each group: the one that a start reads. */
-  private static List<Path> newestSnapshots(Path data) throws IOException {
-    Map<Path, Path> newest = new LinkedHashMap<>();
-    for (Path file : files(data, "snapshot\\.\\d+_\\d+")) {
-      newest.merge(file.getParent(), file, (a, b) -> index(a) > index(b) ? a : b);
-    }
-    return List.copyOf(newest.values());
-  }
-
-  private static long index(Path snapshot) {
-    String name = snapshot.getFileName().toString();
-    return Long.parseLong(name.substring(name.lastIndexOf('_') + 1));
-  }
-
-  private static List<Path> files(Path data, String names) throws IOException {
-    try (Stream<Path> files = Files.walk(data)) {
-      return files
-          .filter(Files::isRegularFile)
-          .filter(f -> f.getFileName().toString().matches(names))
-          .sorted(Comparator.comparing(Path::toString))
-          .toList();
-    }
   }
 }

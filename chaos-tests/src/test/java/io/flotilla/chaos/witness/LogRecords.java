@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,6 +84,11 @@ public final class LogRecords {
       int body = at + length.getTotalBytesRead();
       if (bytes < 0 || (long) body + bytes + CRC_BYTES > file.length) {
         break; // torn
+      }
+      CRC32C crc = new CRC32C();
+      crc.update(file, at, body + bytes - at);
+      if ((int) crc.getValue() != ByteBuffer.wrap(file).getInt(body + bytes)) {
+        break; // torn, in a file that was filled with zeros beforehand
       }
       int end = body + bytes + CRC_BYTES;
       places.add(new Place(entry(CodedInputStream.newInstance(file, body, bytes)), at, end));

@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.CodedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 
 /** The second witness reads what the notation says, and each of its complaints can be provoked. */
@@ -231,14 +233,6 @@ final class LogWitnessTest {
     return out.toByteArray();
   }
 
-  private static void record(ByteArrayOutputStream file, byte[] body) throws IOException {
-    CodedOutputStream length = CodedOutputStream.newInstance(file);
-    length.writeUInt32NoTag(body.length);
-    length.flush();
-    file.write(body);
-    file.write(new byte[4]);
-  }
-
   /** So the script workload has its second witness on the day that scripts land. */
   @Test
   void aScriptIsACompareAndSet() {
@@ -279,5 +273,14 @@ final class LogWitnessTest {
     Spoken popped = said(40, 50, "\"2", "LPOP q");
     assertThat(check(log, blocked, first, second, popped)).isEmpty();
     accuses("nobody said it", log, blocked, first, popped);
+  }
+
+  private static void record(ByteArrayOutputStream file, byte[] body) throws IOException {
+    byte[] withLength = new byte[CodedOutputStream.computeByteArraySizeNoTag(body)];
+    CodedOutputStream.newInstance(withLength).writeByteArrayNoTag(body);
+    CRC32C crc = new CRC32C();
+    crc.update(withLength);
+    file.write(withLength);
+    file.write(ByteBuffer.allocate(4).putInt((int) crc.getValue()).array());
   }
 }
