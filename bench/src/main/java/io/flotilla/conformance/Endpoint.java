@@ -1,9 +1,15 @@
 package io.flotilla.conformance;
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 
@@ -14,6 +20,7 @@ record Endpoint(String host, int port) {
 
   private static final int HIGHEST_PORT = 31_000;
   private static final int ATTEMPTS = 500;
+  private static final Duration REPLY_PATIENCE = Duration.ofMinutes(3);
 
   static Endpoint parse(String text) {
     int colon = text.lastIndexOf(':');
@@ -42,6 +49,23 @@ record Endpoint(String host, int port) {
       return true;
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  /** The first line of the reply, or why there is none. */
+  String ask(String inlineCommand) {
+    try (Socket socket = new Socket(host, port)) {
+      socket.setSoTimeout((int) REPLY_PATIENCE.toMillis());
+      OutputStream out = socket.getOutputStream();
+      out.write((inlineCommand + "\r\n").getBytes(StandardCharsets.US_ASCII));
+      out.flush();
+      String line =
+          new BufferedReader(
+                  new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII))
+              .readLine();
+      return line == null ? "closed the connection" : line;
+    } catch (IOException e) {
+      return e.toString();
     }
   }
 }

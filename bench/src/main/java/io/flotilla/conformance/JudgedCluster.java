@@ -1,13 +1,7 @@
 package io.flotilla.conformance;
 
-import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.OutputStream;
-import java.net.InetAddress;
-import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,7 +20,7 @@ import java.util.stream.Stream;
  * there are several, it is taught to, and begins at any of them. Leaders must not change: elections
  * are given more time than a busy machine can take from a leader.
  */
-final class JudgedCluster implements AutoCloseable {
+final class JudgedCluster implements JudgedServer {
   /** {@code flotilla up} takes these further ports for each node. */
   private static final int[] OFFSETS = {0, 100, 200, 300, 400};
 
@@ -134,33 +128,18 @@ final class JudgedCluster implements AutoCloseable {
    * A node that takes writes to the key of the suite's test of pipelining, which goes past its own
    * client: the leader of the one shard, or of that key's.
    */
-  Endpoint leader() {
+  @Override
+  public Endpoint leader() {
     List<String> answers = new ArrayList<>();
     for (int node = 0; node < nodes; node++) {
       Endpoint endpoint = new Endpoint("127.0.0.1", firstPort + node);
-      String answer = ask(endpoint, "DEL k1");
+      String answer = endpoint.ask("DEL k1");
       if (answer.startsWith(":")) {
         return endpoint;
       }
       answers.add(endpoint.port() + ": " + answer);
     }
     throw new ConformanceException("no node takes a write: " + answers);
-  }
-
-  private static String ask(Endpoint endpoint, String inlineCommand) {
-    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), endpoint.port())) {
-      socket.setSoTimeout((int) PATIENCE.toMillis());
-      OutputStream out = socket.getOutputStream();
-      out.write((inlineCommand + "\r\n").getBytes(StandardCharsets.US_ASCII));
-      out.flush();
-      String line =
-          new BufferedReader(
-                  new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII))
-              .readLine();
-      return line == null ? "closed the connection" : line;
-    } catch (IOException e) {
-      return e.toString();
-    }
   }
 
   @Override

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
@@ -79,6 +80,12 @@ public final class Main implements Callable<Integer> {
   private @Nullable String server;
 
   @Option(
+      names = "--redis",
+      description =
+          "Judge a real redis-server by the files whose tags are dropped, leaving nothing out; with --update, what passes becomes their reference.")
+  private boolean redis;
+
+  @Option(
       names = "--reference",
       paramLabel = "FILE",
       description = "Names that pass on a real Redis, as JSON by file.")
@@ -143,24 +150,23 @@ public final class Main implements Callable<Integer> {
         new Suite(
             suiteDirectory.toAbsolutePath(), logs, Duration.ofSeconds(patienceSeconds), start());
     String version = suite.version();
+    if (redis) {
+      judgeRedis(suite);
+      return 0;
+    }
     SkipList skips = SkipList.read(lists.resolve("skips.txt"));
     Path passingFile =
         lists.resolve(
             "passing-" + version + (shards == 1 ? "" : "-" + shards + "-shards") + ".json");
-    NamesByUnit before =
-        Files.exists(passingFile)
-            ? NamesByUnit.read(passingFile)
-            : new NamesByUnit(new TreeMap<>());
+    NamesByUnit before = NamesByUnit.readOrNone(passingFile);
     List<String> chosen =
         !units.isEmpty() ? units : shards > 1 ? Units.KEYS : fast ? Units.FAST : Units.ALL;
     System.out.println("The suite of Redis " + version + ", " + chosen.size() + " files");
     List<Verdict> verdicts = new ArrayList<>();
     int regressions = 0;
-    try (JudgedCluster cluster = server == null ? JudgedCluster.start(work, nodes, shards) : null) {
-      Endpoint endpoint =
-          cluster == null ? Endpoint.parse(String.valueOf(server)) : cluster.leader();
+    try (Servers servers = new Servers(this::startServer)) {
       for (String unit : chosen) {
-        Verdict verdict = judge(suite, unit, endpoint, skips, before);
+        Verdict verdict = judge(suite, unit, servers, skips, before);
         verdicts.add(verdict);
         regressions += report(verdict, before);
       }
@@ -186,6 +192,30 @@ public final class Main implements Callable<Integer> {
             + total(verdicts, Verdict::skippedCount)
             + " skipped");
     return regressions > 0 && !update ? 1 : 0;
+  }
+
+  private JudgedServer startServer() {
+    String named = server;
+    return named == null ? JudgedCluster.start(work, nodes, shards) : () -> Endpoint.parse(named);
+  }
+
+  /** What a real Redis passes of the files whose tags are dropped. */
+  private Path untaggedFile(String version) {
+    return lists.resolve("redis-" + version + "-untagged.json");
+  }
+
+  private void judgeRedis(Suite suite) {
+    Path file = untaggedFile(suite.version());
+    for (String unit : units.isEmpty() ? Units.UNTAGGED : units) {
+      try (Servers servers = new Servers(() -> JudgedRedis.start(work))) {
+        NamesByUnit before = NamesByUnit.readOrNone(file);
+        Verdict verdict = suite.judge(unit, servers, List.of());
+        report(verdict, before);
+        if (update) {
+          before.with(Map.of(unit, verdict.passedNames())).write(file);
+        }
+      }
+    }
   }
 
   private List<Verdict> verdictsOfEarlier(List<String> chosen) {
@@ -219,15 +249,15 @@ public final class Main implements Callable<Integer> {
   }
 
   private static Verdict judge(
-      Suite suite, String unit, Endpoint endpoint, SkipList skips, NamesByUnit before) {
+      Suite suite, String unit, Servers servers, SkipList skips, NamesByUnit before) {
     if (skips.coversWhole(unit)) {
       return new Verdict(unit);
     }
-    Verdict verdict = suite.judge(unit, endpoint, skips.namesOf(unit));
+    Verdict verdict = suite.judge(unit, servers, skips.namesOf(unit));
     if (!before.missing(unit, verdict.passed()).isEmpty()) {
       // The suite has tests of time, which a busy machine fails: only what fails twice has failed.
       System.out.println(unit + ": something that passed before did not; once more");
-      suite.again(verdict, endpoint, skips.namesOf(unit));
+      suite.again(verdict, servers, skips.namesOf(unit));
     }
     return verdict;
   }
@@ -268,7 +298,8 @@ public final class Main implements Callable<Integer> {
           "Not held against a real Redis: name its passing tests with --reference FILE.");
       return null;
     }
-    NamesByUnit real = NamesByUnit.read(reference);
+    NamesByUnit real =
+        NamesByUnit.read(reference).with(NamesByUnit.readOrNone(untaggedFile(version)).names());
     System.out.println("\nBeside a real Redis (" + reference.getFileName() + "), by name:");
     SortedMap<String, Score.Row> rows = new TreeMap<>();
     for (Verdict verdict : verdicts) {

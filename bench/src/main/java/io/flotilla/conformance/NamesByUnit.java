@@ -40,6 +40,17 @@ record NamesByUnit(SortedMap<String, List<String>> names) {
     }
   }
 
+  static NamesByUnit readOrNone(Path file) {
+    return Files.exists(file) ? read(file) : new NamesByUnit(new TreeMap<>());
+  }
+
+  /** These names, with others in their place for some files. */
+  NamesByUnit with(Map<String, List<String>> newer) {
+    SortedMap<String, List<String>> all = new TreeMap<>(names);
+    all.putAll(newer);
+    return new NamesByUnit(all);
+  }
+
   /** Writes the file, one name a line, so that a change of it can be read as a difference. */
   void write(Path file) {
     StringBuilder text = new StringBuilder("{");

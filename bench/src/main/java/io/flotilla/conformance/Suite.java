@@ -43,6 +43,7 @@ final class Suite {
   /** Longer than any file takes on a slow machine: behind it something has hung for good. */
   private static final Duration FILE_PATIENCE = Duration.ofMinutes(20);
 
+  private static final Pattern EXCLUDING_TAG = Pattern.compile("external:skip|needs:[a-z-]+");
   private static final Pattern VERSION = Pattern.compile("REDIS_VERSION \"([^\"]+)\"");
   private static final Pattern LOST_CONNECTION =
       Pattern.compile(
@@ -85,24 +86,27 @@ final class Suite {
   }
 
   /** Goes through one file. */
-  Verdict judge(String unit, Endpoint server, List<String> skips) {
+  Verdict judge(String unit, Servers servers, List<String> skips) {
     Verdict verdict = new Verdict(unit);
-    run(verdict, server, skips);
+    run(verdict, servers, skips);
     return verdict;
   }
 
   /** Goes through the file once more, and adds what passes now. */
-  void again(Verdict verdict, Endpoint server, List<String> skips) {
-    run(verdict, server, skips);
+  void again(Verdict verdict, Servers servers, List<String> skips) {
+    run(verdict, servers, skips);
   }
 
-  private void run(Verdict verdict, Endpoint server, List<String> skips) {
+  private void run(Verdict verdict, Servers servers, List<String> skips) {
     Set<String> left = new LinkedHashSet<>();
     for (int runs = 1; ; runs++) {
       List<String> names = new ArrayList<>(skips);
       names.addAll(left);
       long began = System.nanoTime();
-      Transcript transcript = Transcript.of(runOnce(verdict.unit(), server, names, runs));
+      Transcript transcript;
+      try (JudgedServer server = servers.forRunOf(verdict.unit())) {
+        transcript = Transcript.of(runOnce(verdict.unit(), server.leader(), names, runs));
+      }
       verdict.add(transcript, left, (System.nanoTime() - began) / 1e9);
       String culprit = culprit(transcript);
       if (culprit.isEmpty() || left.contains(culprit)) {
@@ -135,7 +139,7 @@ final class Suite {
     return "";
   }
 
-  /** The file itself, or for {@link Units#UNTAGGED} a copy beside it without the tag. */
+  /** The file itself, or for {@link Units#UNTAGGED} a copy beside it without those tags. */
   private String fileOf(String unit) {
     if (!Units.UNTAGGED.contains(unit)) {
       return unit;
@@ -144,7 +148,8 @@ final class Suite {
     try {
       String text = Files.readString(directory.resolve("tests/" + unit + ".tcl"));
       Files.writeString(
-          directory.resolve("tests/" + copy + ".tcl"), text.replace(" external:skip", ""));
+          directory.resolve("tests/" + copy + ".tcl"),
+          EXCLUDING_TAG.matcher(text).replaceAll("untagged"));
       return copy;
     } catch (IOException e) {
       throw new ConformanceException(unit + " cannot be copied: " + e, e);

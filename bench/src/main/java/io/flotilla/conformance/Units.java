@@ -76,8 +76,26 @@ final class Units {
           "unit/info-command",
           "unit/quit");
 
-  /** Those that the suite keeps from external servers, though they can judge one. */
-  static final List<String> UNTAGGED = List.of("unit/pubsubshard", "unit/obuf-limits");
+  /**
+   * Those that the suite keeps from external servers, though they can judge one: they run without
+   * the tags external:skip and needs:*. {@code --redis --update} writes down what a real Redis
+   * passes of them.
+   */
+  static final List<String> UNTAGGED =
+      List.of(
+          "unit/pubsubshard",
+          "unit/obuf-limits",
+          "unit/acl",
+          "unit/acl-v2",
+          "unit/auth",
+          "unit/maxmemory",
+          "unit/client-eviction",
+          "unit/latency-monitor",
+          "unit/info");
+
+  /** Those that leave passwords or limits behind: each run of one has a new server. */
+  static final List<String> ALONE =
+      List.of("unit/acl", "unit/acl-v2", "unit/auth", "unit/maxmemory", "unit/client-eviction");
 
   /** Those about keys, which say something of a cluster whose keys are on several shards. */
   static final List<String> KEYS =
