@@ -34,6 +34,7 @@ import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.Admission;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.NodeFeature;
+import io.flotilla.node.session.ScriptCallViews;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
@@ -144,10 +145,12 @@ final class ClientServer implements AutoCloseable {
             SessionSettings.DEFAULTS
                 .withPassword(password == null ? "" : password)
                 .withMaxClients(config.of(Keys.CLIENT_MAX_CONNECTIONS))
+                .withDebugCommand(config.of(Keys.CLIENT_DEBUG_COMMAND))
                 .withParkMillis(config.of(Keys.CLIENT_PARK_MILLIS))
                 .withMaxTransactionBytes(limits.maxRequestBytes()),
             System::nanoTime,
             System::currentTimeMillis);
+    parameters.follow("latency-monitor-threshold", front.latency()::thresholdMillis);
     int loops = config.of(Keys.CLIENT_EVENT_LOOPS);
     RespServer server =
         RespServer.start(
@@ -202,6 +205,7 @@ final class ClientServer implements AutoCloseable {
    */
   void listenTo(LocalShards shards) {
     shards.tell(new ShardMessages(exchange, messages), tracked);
+    shards.watchScripts(new ScriptCallViews(front));
   }
 
   /** Whether this node refuses clients of other machines while it has no password. */

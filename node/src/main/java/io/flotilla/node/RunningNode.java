@@ -30,6 +30,7 @@ import io.flotilla.node.metadata.MetadataDriver;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.ShardFeeder;
 import io.flotilla.node.metadata.UnusableDirectoryException;
+import io.flotilla.node.metrics.CollectorPauses;
 import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.peer.ConfirmationFrames;
 import io.flotilla.node.peer.LeaderFrames;
@@ -249,6 +250,7 @@ final class RunningNode implements AutoCloseable {
               () -> ClientServer.open(config, this, views, hints, admin.reach()));
       meters.node();
       meters.clients(door);
+      parts.keep(new CollectorPauses(door.front().latency()));
     } catch (IOException e) {
       parts.close();
       throw failed(e);

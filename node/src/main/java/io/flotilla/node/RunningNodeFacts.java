@@ -253,6 +253,14 @@ final class RunningNodeFacts implements NodeFacts {
   }
 
   @Override
+  public void holdSweeps(boolean held) {
+    ClusterMember member = node.member();
+    if (member != null) {
+      member.shards().holdSweeps(held);
+    }
+  }
+
+  @Override
   public void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done) {
     ClusterMember member = node.member();
     if (member == null) {

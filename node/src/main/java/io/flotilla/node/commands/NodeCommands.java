@@ -34,7 +34,12 @@ public final class NodeCommands {
         Family.of(
             "server",
             List.of(
-                ServerCommands.ROWS, InfoCommand.ROWS, ConfigCommands.ROWS, MemoryCommands.ROWS)),
+                ServerCommands.ROWS,
+                LatencyCommands.ROWS,
+                DebugCommands.ROWS,
+                InfoCommand.ROWS,
+                ConfigCommands.ROWS,
+                MemoryCommands.ROWS)),
         Family.of("generic", AclCategory.CONNECTION, List.of(WaitCommands.ROWS)),
         Family.of("generic", AclCategory.KEYSPACE, List.of(MigrateCommand.ROWS)),
         Family.of("cluster", AclCategory.CONNECTION, List.of(ConnectionCommands.CLUSTER_ROWS)),
@@ -64,6 +69,8 @@ public final class NodeCommands {
     new InfoCommand(facts, parameters).bind(bindings);
     new ConfigCommands(facts, parameters).bind(bindings);
     new ServerCommands(facts).bind(bindings);
+    LatencyCommands.bind(bindings);
+    new DebugCommands(facts).bind(bindings);
     new MemoryCommands(facts).bind(bindings);
     WaitCommands.bind(bindings);
     MigrateCommand.bind(bindings);

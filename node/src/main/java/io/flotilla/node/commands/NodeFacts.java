@@ -61,6 +61,9 @@ public interface NodeFacts {
   /** Memory, as INFO shows it. */
   Memory memory();
 
+  /** While held, the shards that this node leads do not remove their expired keys. */
+  void holdSweeps(boolean held);
+
   /**
    * Changes settings that the whole cluster shares.
    *

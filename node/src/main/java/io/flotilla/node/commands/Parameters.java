@@ -4,7 +4,6 @@ import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionSettings;
-import io.flotilla.node.session.SessionSettings.DebugCommand;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import java.util.List;
@@ -579,10 +578,5 @@ public final class Parameters {
       }
     }
     return changed;
-  }
-
-  /** How DEBUG's setting is read from the node's file. */
-  public static DebugCommand debugCommand(String word) {
-    return DebugCommand.valueOf(word.toUpperCase(Locale.ROOT));
   }
 }

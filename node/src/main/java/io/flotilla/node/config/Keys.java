@@ -138,6 +138,14 @@ public final class Keys {
               "A file whose first line is the password of the default user; nothing: no password.",
               "A file and not a value: configurations are printed, compared and kept in repositories."));
 
+  public static final Key<DebugAccess> CLIENT_DEBUG_COMMAND =
+      key(
+          Key.choice(
+              "client.debug-command",
+              DebugAccess.NO,
+              "Who may send DEBUG, as Redis's `enable-debug-command` says; `local` means clients of the node's own machine.",
+              "It is for tests: it writes to the log, and can keep expired keys in memory."));
+
   public static final Key<Boolean> CLIENT_PROTECTED_MODE =
       key(
           Key.bool(

@@ -2,10 +2,13 @@ package io.flotilla.node.metrics;
 
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How long something took, each time that it was done: counted in buckets whose bounds are powers
- * of two of about a microsecond, as those of Redis's LATENCY HISTOGRAM.
+ * of two of about a microsecond, as those of Redis's LATENCY HISTOGRAM. For percentiles each is cut
+ * into equal steps.
  *
  * <p>It stands on the road of every command, so it is what a counter and a sum would cost, which it
  * replaces: one atomic increment and one adder, no allocation. HdrHistogram's concurrent recorders
@@ -19,13 +22,51 @@ public final class Durations {
 
   private static final int LEAST_BITS = 10; // 1024 ns
 
-  private final AtomicLongArray counts = new AtomicLongArray(BUCKETS);
+  private static final int STEP_BITS = 3;
+  private static final int STEPS = 1 << STEP_BITS;
+
+  private final AtomicLongArray counts = new AtomicLongArray(BUCKETS * STEPS);
   private final LongAdder nanos = new LongAdder();
+  private volatile @Nullable LongConsumer listener;
 
   /** Once more, and so long. */
   public void record(long tookNanos) {
-    counts.getAndIncrement(bucket(tookNanos));
+    int bucket = bucket(tookNanos);
+    int step = Math.clamp((tookNanos - 1 - lowerNanos(bucket)) >> stepBits(bucket), 0, STEPS - 1);
+    counts.getAndIncrement(bucket * STEPS + step);
     nanos.add(tookNanos);
+    LongConsumer told = listener;
+    if (told != null) {
+      told.accept(tookNanos);
+    }
+  }
+
+  /** Each time is told to this one too, on the thread that records it. */
+  void alsoTell(LongConsumer tookNanos) {
+    listener = tookNanos;
+  }
+
+  private static long lowerNanos(int bucket) {
+    return bucket == 0 ? 0 : 1L << (LEAST_BITS + bucket - 1);
+  }
+
+  private static int stepBits(int bucket) {
+    return LEAST_BITS + Math.max(0, bucket - 1) - STEP_BITS;
+  }
+
+  /**
+   * The time that so many percent did not exceed, rounded up by at most an eighth; 0 if nothing was
+   * done.
+   */
+  public long percentileNanos(double percent) {
+    long missing = Math.max(1, Math.round(count() * percent / 100));
+    for (int i = 0; i < counts.length(); i++) {
+      missing -= counts.get(i);
+      if (missing <= 0) {
+        return lowerNanos(i / STEPS) + ((i % STEPS + 1L) << stepBits(i / STEPS));
+      }
+    }
+    return 0;
   }
 
   static int bucket(long tookNanos) {
@@ -44,7 +85,7 @@ public final class Durations {
   /** How often it was done, over all buckets. */
   public long count() {
     long count = 0;
-    for (int i = 0; i < BUCKETS; i++) {
+    for (int i = 0; i < counts.length(); i++) {
       count += counts.get(i);
     }
     return count;
@@ -52,7 +93,11 @@ public final class Durations {
 
   /** How often it took so long as this bucket says, and not so long as the one before. */
   public long count(int bucket) {
-    return counts.get(bucket);
+    long count = 0;
+    for (int step = 0; step < STEPS; step++) {
+      count += counts.get(bucket * STEPS + step);
+    }
+    return count;
   }
 
   /** How long it took in all. */
@@ -62,7 +107,7 @@ public final class Durations {
 
   /** Sets all to zero. */
   public void reset() {
-    for (int i = 0; i < BUCKETS; i++) {
+    for (int i = 0; i < counts.length(); i++) {
       counts.set(i, 0);
     }
     nanos.reset();

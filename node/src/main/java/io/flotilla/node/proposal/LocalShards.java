@@ -45,6 +45,8 @@ public final class LocalShards implements AutoCloseable {
   final ProposalCounters counters = new ProposalCounters();
   volatile Subscribers subscribers = NoListeners.INSTANCE;
   volatile ClientCaches caches = NoListeners.INSTANCE;
+  volatile @Nullable ScriptWatch scriptWatch;
+  volatile boolean sweepsHeld;
 
   private final ReadRounds rounds;
   private final ReplicaProgress progress;
@@ -106,6 +108,16 @@ public final class LocalShards implements AutoCloseable {
   public void tell(Subscribers newSubscribers, ClientCaches newCaches) {
     subscribers = newSubscribers;
     caches = newCaches;
+  }
+
+  /** Who hears of the calls of scripts in the shards that are opened from now on. */
+  public void watchScripts(ScriptWatch watch) {
+    scriptWatch = watch;
+  }
+
+  /** While held, leaders here propose no removal of expired keys; for DEBUG. */
+  public void holdSweeps(boolean held) {
+    sweepsHeld = held;
   }
 
   /** A group that is no shard takes part in rounds: this node answers for its term, and may ask. */

@@ -24,6 +24,12 @@ public final class ProposalCounters {
   private final Durations gathered = new Durations();
   private final Durations replicated = new Durations();
   private final Durations rounded = new Durations();
+  private final Durations sweeps = new Durations();
+
+  /** How long a machine was busy with an entry that removes expired keys. */
+  public Durations sweeps() {
+    return sweeps;
+  }
 
   /** From the arrival of an entry's first command at its shard until it is handed to the log. */
   public Durations gathered() {

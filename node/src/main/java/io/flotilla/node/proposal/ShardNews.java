@@ -35,6 +35,7 @@ final class ShardNews implements MachineObserver {
   private final Subscribers subscribers;
   private final ClientCaches caches;
   private final Function<Waiter.Name, @Nullable Request> waiters;
+  private @Nullable ScriptWatch scriptWatch;
 
   // Of the entry, or the run of reads.
   private boolean own;
@@ -48,6 +49,9 @@ final class ShardNews implements MachineObserver {
   private boolean cleared;
   private boolean reading;
   private byte @Nullable [] lastMissed;
+
+  /** Of a script's last call, until it is known whether the script ends by it. */
+  private Reply.@Nullable Error callError;
 
   /**
    * Looks on at this machine; {@code waiters} finds the requests of this node's clients that wait.
@@ -63,6 +67,10 @@ final class ShardNews implements MachineObserver {
     this.subscribers = subscribers;
     this.caches = caches;
     this.waiters = waiters;
+  }
+
+  void watchScripts(@Nullable ScriptWatch watch) {
+    scriptWatch = watch;
   }
 
   // ------------------------------------------------------------------ what the replica says
@@ -92,6 +100,7 @@ final class ShardNews implements MachineObserver {
 
   /** A read outside of the log has ended; without a reply it will run again. */
   void answered(Request read, @Nullable Reply reply) {
+    settleCallError(reply);
     if (!hasNews()) {
       return;
     }
@@ -161,6 +170,26 @@ final class ShardNews implements MachineObserver {
   }
 
   @Override
+  public void scriptCalled(Command command, byte[][] argv, Reply reply) {
+    if (own && scriptWatch != null) {
+      settleCallError(Reply.OK);
+      callError = reply instanceof Reply.Error error ? error : null;
+      scriptWatch.called(command, argv, callError != null);
+    }
+  }
+
+  /** An error that ends its script is counted with the client's reply, so not here. */
+  private void settleCallError(@Nullable Reply outcome) {
+    if (callError == null) {
+      return;
+    }
+    if (scriptWatch != null && outcome != null && !(outcome instanceof Reply.Error)) {
+      scriptWatch.caught(callError);
+    }
+    callError = null;
+  }
+
+  @Override
   public void published(byte[] channel, byte[] text, boolean inShard) {
     if (own) {
       messages.add(() -> subscribers.publish(channel, text, inShard));
@@ -169,6 +198,7 @@ final class ShardNews implements MachineObserver {
 
   @Override
   public void itemEnded(int place, Reply reply) {
+    settleCallError(reply);
     if (hasNews()) {
       tell(authors.apply(place), !(reply instanceof Reply.Waits));
     }

@@ -106,6 +106,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     this.waiting = new WaitingRequests(proposer::propose);
     machine.effects().tell(waiting::happened);
     this.news = new ShardNews(log.group(), machine, node.subscribers, node.caches, waiting::find);
+    news.watchScripts(node.scriptWatch);
     machine.observer(news);
     this.reader = new ShardReader(this, loop, machine, node.clocks.nanoTime(), counters);
     this.queue = new ReadRounds.Queue(log, reader, settings);
@@ -382,7 +383,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   private void maybeSweep() {
-    if (!leading || sweeping) {
+    if (!leading || sweeping || node.sweepsHeld) {
       return;
     }
     long now = clock.nowMillis();
@@ -444,6 +445,12 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   private void applyControl(long term, long index, Entry entry) {
+    if (entry instanceof Entry.Sweep) {
+      long begunNanos = node.clocks.nanoTime().getAsLong();
+      machine.apply(term, index, entry);
+      counters.sweeps().record(node.clocks.nanoTime().getAsLong() - begunNanos);
+      return;
+    }
     machine.apply(term, index, entry);
     if (entry instanceof Entry.Check check) {
       lastCheck = check.checkId();

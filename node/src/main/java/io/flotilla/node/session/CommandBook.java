@@ -102,6 +102,7 @@ public final class CommandBook {
     private final boolean queued;
     private final boolean ofShard;
     private final Durations durations = new Durations();
+    private final LongAdder within = new LongAdder();
     private final LongAdder rejected = new LongAdder();
     private final LongAdder failed = new LongAdder();
 
@@ -136,7 +137,7 @@ public final class CommandBook {
 
     /** How often it ran. */
     public long calls() {
-      return durations.count();
+      return durations.count() + within.sum();
     }
 
     /** Time from its arrival to its reply, in all, microseconds: what clients waited. */
@@ -146,7 +147,7 @@ public final class CommandBook {
 
     /**
      * How long clients waited for it, each time that it ran: from its arrival to its reply. Inside
-     * a transaction it counts as no time, for it is EXEC that is waited for.
+     * a transaction or a script it is not among these, for it is the whole that is waited for.
      */
     public Durations durations() {
       return durations;
@@ -242,12 +243,21 @@ public final class CommandBook {
       }
     }
 
+    /** It ran as a part of a transaction or a script. */
+    void ranWithin(boolean error) {
+      within.increment();
+      if (error) {
+        failed.increment();
+      }
+    }
+
     void refused() {
       rejected.increment();
     }
 
     private void reset() {
       durations.reset();
+      within.reset();
       rejected.reset();
       failed.reset();
     }

@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Intake;
@@ -46,6 +47,7 @@ public final class Front implements RespServer.Sessions {
   private final Clients clients = new Clients();
   private final Counters counters = new Counters();
   private final SlowLog slowLog = new SlowLog();
+  private final LatencyEvents latency;
   private final WebPageGuard webPageGuard = new WebPageGuard();
   private final Rate commandRate = new Rate();
   private final AtomicLong output = new AtomicLong();
@@ -79,6 +81,7 @@ public final class Front implements RespServer.Sessions {
     this.settings = settings;
     this.nanoTime = nanoTime;
     this.wallMillis = wallMillis;
+    this.latency = new LatencyEvents(wallMillis);
   }
 
   @Override
@@ -131,6 +134,11 @@ public final class Front implements RespServer.Sessions {
   /** What took long. */
   public SlowLog slowLog() {
     return slowLog;
+  }
+
+  /** What made clients wait. */
+  public LatencyEvents latency() {
+    return latency;
   }
 
   /** What all requests hold. */

@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.statemachine.reply.Reply;
+import java.util.HexFormat;
 import java.util.Locale;
 
 /** MONITOR's lines: every command as it is run, to every monitor. */
@@ -16,18 +17,32 @@ final class Monitor {
   }
 
   private static void feed(Front front, Session source, byte[][] argv) {
-    long now = front.wallMillis();
-    StringBuilder line = new StringBuilder();
-    line.append(String.format(Locale.ROOT, "%d.%06d", now / 1000, now % 1000 * 1000));
-    line.append(" [0 ").append(source.connection().remote()).append(']');
-    for (int i = 0; i < argv.length; i++) {
-      line.append(' ');
-      quote(line, argv[i]);
-    }
-    Reply told = new Reply.Simple(line.toString());
+    Reply told = line(front.wallMillis(), source.connection().remote(), argv);
     for (Session monitor : front.clients().monitors()) {
       monitor.connection().loop().execute(() -> monitor.push(told));
     }
+  }
+
+  static Reply line(long nowMillis, String source, byte[][] argv) {
+    StringBuilder line = new StringBuilder();
+    line.append(String.format(Locale.ROOT, "%d.%06d", nowMillis / 1000, nowMillis % 1000 * 1000));
+    line.append(" [0 ").append(source).append(']');
+    for (byte[] argument : argv) {
+      line.append(' ');
+      quote(line, argument);
+    }
+    return new Reply.Simple(line.toString());
+  }
+
+  /** About how long the arguments are in a line. */
+  static long quotedBytes(byte[][] argv) {
+    long bytes = 3L * argv.length;
+    for (byte[] argument : argv) {
+      for (byte b : argument) {
+        bytes += b >= ' ' && b < 127 ? 1 : 4;
+      }
+    }
+    return bytes;
   }
 
   /** Redis's notation of any bytes: printable ASCII in double quotes, the rest escaped. */
@@ -45,7 +60,7 @@ final class Monitor {
           if (b >= ' ' && b < 127) {
             line.append((char) b);
           } else {
-            line.append(String.format(Locale.ROOT, "\\x%02x", b & 0xff));
+            HexFormat.of().toHexDigits(line.append("\\x"), b);
           }
         }
       }

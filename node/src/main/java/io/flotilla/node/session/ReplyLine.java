@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -89,6 +90,12 @@ final class ReplyLine {
       BoundCommand entry = request.entry();
       long now = runNanos != 0 ? runNanos : front.nanoTime();
       entry.ran(now - request.sinceNanos(), failed);
+      if (request.ranNanos() > 0) {
+        boolean fast = entry.command().has(Flag.FAST);
+        front
+            .latency()
+            .took(fast ? LatencyEvent.FAST_COMMAND : LatencyEvent.COMMAND, request.ranNanos());
+      }
       long limit = front.settings().slowLogMicros();
       if (limit >= 0
           && request.ranNanos() >= limit * 1000

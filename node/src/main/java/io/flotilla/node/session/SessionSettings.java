@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.config.DebugAccess;
 import io.flotilla.node.resp.RequestLimits;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.Collections;
@@ -35,18 +36,10 @@ public record SessionSettings(
     int slowLogLength,
     int denialLogLength,
     boolean linearizableReplicaReads,
-    DebugCommand debugCommand,
+    DebugAccess debugCommand,
     long parkMillis,
     long maxTransactionBytes)
     implements SessionSettingsBuilder.With {
-  /** Whether DEBUG is answered: Redis's enable-debug-command. */
-  public enum DebugCommand {
-    NO,
-    YES,
-    /** Only to clients on this machine. */
-    LOCAL
-  }
-
   /** Redis's defaults. */
   public static final SessionSettings DEFAULTS =
       new SessionSettings(
@@ -58,7 +51,7 @@ public record SessionSettings(
           128,
           128,
           false,
-          DebugCommand.NO,
+          DebugAccess.NO,
           1_500,
           RequestLimits.DEFAULT_MAX_REQUEST_BYTES);
 

@@ -408,11 +408,14 @@ final class Transactions {
     }
 
     private void take(int at, Reply reply) {
-      commands.get(at).entry().ran(0, reply instanceof Reply.Error);
+      commands.get(at).entry().ranWithin(reply instanceof Reply.Error);
       put(at, reply);
     }
 
     private void put(int at, Reply reply) {
+      if (reply instanceof Reply.Error error) {
+        front.counters().error(error.code());
+      }
       replies[at] = reply;
       oneIsThere();
     }

@@ -3,12 +3,12 @@ package io.flotilla.node.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.config.DebugAccess;
 import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.session.CommandBook;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
-import io.flotilla.node.session.SessionSettings.DebugCommand;
 import io.flotilla.node.session.TestNode;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -599,7 +599,7 @@ class NodeCommandsTest {
     try (RespClient client = node.connect()) {
       assertThat(client.call("DEBUG SLEEP 0")).startsWith("(error) ERR DEBUG command not allowed.");
     }
-    use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugCommand.LOCAL)));
+    use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.LOCAL)));
     try (RespClient client = node.connect()) {
       client.pipeline("DEBUG SLEEP 0.05", "PING");
       client.expectNext("OK").expectNext("PONG");
@@ -770,7 +770,7 @@ class NodeCommandsTest {
 
   @Test
   void everyCommandOfTheNodeCanBeCalledWithoutHarm() {
-    use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugCommand.YES)));
+    use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES)));
     for (CommandBook.BoundCommand entry : node.front.book().entries()) {
       String name = entry.command().fullName().replace('|', ' ');
       int words = name.split(" ", -1).length;

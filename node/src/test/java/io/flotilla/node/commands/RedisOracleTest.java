@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.TestPorts;
+import io.flotilla.node.config.DebugAccess;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
@@ -82,8 +83,7 @@ class RedisOracleTest {
 
   /** Asks both, each on a connection of its own, and expects the same. */
   private static void same(String... requests) {
-    SessionSettings settings =
-        SessionSettings.DEFAULTS.withDebugCommand(SessionSettings.DebugCommand.YES);
+    SessionSettings settings = SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES);
     for (String hello : List.of("HELLO 2", "HELLO 3")) {
       try (TestNode node = new TestNode(1, 1, settings);
           RespClient ours = node.connect();

@@ -231,6 +231,11 @@ public final class MachineShard implements LocalShard {
     return waiting.size() * 400L;
   }
 
+  /** Who hears of the commands that scripts call. */
+  public synchronized void watchScripts(ScriptWatch watch) {
+    news.watchScripts(watch);
+  }
+
   private Reply answer(Request request) {
     nowMillis++;
     Item item = request.item();

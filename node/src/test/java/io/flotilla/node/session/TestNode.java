@@ -215,6 +215,8 @@ public final class TestNode implements AutoCloseable, NodeFacts {
             initial,
             () -> nanos.get() + System.nanoTime(),
             wallMillis::get);
+    parameters.follow("latency-monitor-threshold", front.latency()::thresholdMillis);
+    shards.forEach(shard -> shard.watchScripts(new ScriptCallViews(front)));
     try {
       server =
           RespServer.start(
@@ -397,6 +399,9 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   public Memory memory() {
     return new Memory(1000, 2000, 3000, 0, 900, 9000, false);
   }
+
+  @Override
+  public void holdSweeps(boolean held) {} // its shards never sweep
 
   @Override
   public void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done) {

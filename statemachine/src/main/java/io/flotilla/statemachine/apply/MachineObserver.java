@@ -21,6 +21,9 @@ public interface MachineObserver extends KeyEvents {
   /** That command has ended. */
   default void readEnded() {}
 
+  /** A command that a script called has run. */
+  default void scriptCalled(Command command, byte[][] argv, Reply reply) {}
+
   /** A script has called PUBLISH, or SPUBLISH. */
   default void published(byte[] channel, byte[] text, boolean inShard) {}
 

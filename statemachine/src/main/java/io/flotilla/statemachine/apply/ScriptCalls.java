@@ -66,6 +66,9 @@ final class ScriptCalls implements Host {
               ? ScriptMessages.publish(execution, budget, mayWrite, argv)
               : NodeAnswers.answer(context, argv);
       if (answer != null) {
+        if (command != null) {
+          execution.observer().scriptCalled(command, argv, answer);
+        }
         return answer;
       }
     }
@@ -89,10 +92,19 @@ final class ScriptCalls implements Host {
       return OUT_OF_MEMORY;
     }
     mayAdd |= command.writes();
-    Reply reply = prices.paying(command, argv, () -> execution.callWithin(context, command, argv));
+    Reply reply = prices.paying(command, argv, () -> run(command, argv));
     return reply instanceof Reply.Elsewhere
         ? new Reply.Error("ERR Script attempted to access a non local key in a cluster node")
         : reply;
+  }
+
+  /** The observer hears of it before its price may end the script: what it wrote stays. */
+  private Reply run(Command command, byte[][] argv) {
+    Reply reply = execution.callWithin(context, command, argv);
+    if (!(reply instanceof Reply.Elsewhere)) {
+      execution.observer().scriptCalled(command, argv, reply);
+    }
+    return reply;
   }
 
   @Override
