@@ -33,6 +33,7 @@ final class JudgedCluster implements JudgedServer {
    */
   private static final List<String> SETTINGS =
       List.of(
+          "client.debug-command=local",
           "raft.election-min-millis=4000",
           "raft.election-max-millis=5000",
           "write.max-command-mebibytes=40");

@@ -1,16 +1,16 @@
 package io.flotilla.node;
 
 import io.flotilla.node.admin.CheckCounts;
+import io.flotilla.node.commands.NodeFacts;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metrics.Durations;
+import io.flotilla.node.metrics.LatencyEvent;
+import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ProposalCounters;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardReplica;
-import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftCounters;
-import io.flotilla.node.raft.RaftHost;
+import io.flotilla.node.replicas.Groups;
 import io.flotilla.node.session.CommandBook;
 import io.flotilla.node.session.Counters;
 import io.flotilla.statemachine.command.Command;
@@ -20,18 +20,26 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 
 /** Ties the node's counters to the names under which Prometheus finds them. */
 final class NodeMeters implements AutoCloseable {
+  /** How long a scrape waits for the shards' loops; of one that is busy it tells older numbers. */
+  private static final int PATIENCE_MILLIS = 200;
+
   private final RunningNode node;
+  private final NodeFacts facts;
   private final NodeMetrics metrics = new NodeMetrics();
   private final Set<GroupId> registered = new HashSet<>();
 
+  /** As of the scrape that is under way. */
+  private volatile List<NodeFacts.Replica> replicas = List.of();
+
   NodeMeters(RunningNode node) {
     this.node = node;
+    this.facts = new RunningNodeFacts(node);
   }
 
   /** Registers what clients do; once, when the door is open. */
@@ -48,6 +56,14 @@ final class NodeMeters implements AutoCloseable {
     metrics.counter("flotilla.client.received.bytes", "Bytes read from clients.", c.bytesIn::sum);
     metrics.counter("flotilla.client.sent.bytes", "Bytes sent to clients.", c.bytesOut::sum);
     metrics.counter("flotilla.client.error.replies", "Error replies.", c.errorReplies::sum);
+    metrics.gauge(
+        "flotilla.client.blocked",
+        "Clients that wait for keys.",
+        door.front().clients()::blockedCount);
+    metrics.gauge(
+        "flotilla.client.buffer.bytes",
+        "What requests and unread replies take.",
+        door.front()::clientBytes);
     parking(door);
     Map<String, ToLongFunction<String>> families = new TreeMap<>();
     for (CommandBook.BoundCommand entry : door.front().book().entries()) {
@@ -81,7 +97,7 @@ final class NodeMeters implements AutoCloseable {
     }
     metrics.durations(
         "flotilla_command_duration_seconds",
-        "What clients waited for commands, from arrival to reply, by family; nothing for those inside a transaction.",
+        "What clients waited for commands, from arrival to reply, by family; nothing for those inside a transaction or a script.",
         "family",
         durations);
   }
@@ -135,12 +151,17 @@ final class NodeMeters implements AutoCloseable {
         p::readsUnconfirmed);
     metrics.durations(
         "flotilla_stage_duration_seconds",
-        "How long entries and rounds took: gather (first command to log), replicate (log to applied), confirm (a read's round).",
+        "How long entries and rounds took: gather (first command to log), replicate (log to applied), confirm (a read's round), fsync (a log to this node's disk).",
         "stage",
         Map.of(
-            "gather", List.of(p.gathered()),
-            "replicate", List.of(p.replicated()),
-            "confirm", List.of(p.rounded())));
+            "gather",
+            List.of(p.gathered()),
+            "replicate",
+            List.of(p.replicated()),
+            "confirm",
+            List.of(p.rounded()),
+            "fsync",
+            List.of(member.raft().counters().fsyncs)));
     metrics.counter("flotilla.keys.swept", "Expired keys removed by sweeps.", p::sweptKeys);
 
     RaftCounters r = member.raft().counters();
@@ -175,6 +196,15 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.snapshots.installed",
         "Snapshots received and loaded.",
         r.snapshotsInstalled::sum);
+    GroupId metadata = Groups.groupId(member.membership().getMetadataGroupId());
+    new GroupMeters(metrics, member.raft(), metadata, "flotilla.metadata").register();
+    LinkMeters.register(metrics, node);
+
+    LatencyEvents events = node.door().front().latency();
+    events.watch(LatencyEvent.EXPIRE_CYCLE, p.sweeps());
+    events.watch(LatencyEvent.AOF_FSYNC_ALWAYS, r.fsyncs);
+    events.watch(LatencyEvent.RAFT_COMMIT, p.replicated());
+    events.watch(LatencyEvent.READ_CONFIRM, p.rounded());
   }
 
   /** Registers the replicas that are here and not registered yet; again at each new view. */
@@ -188,46 +218,32 @@ final class NodeMeters implements AutoCloseable {
 
   private void shard(ClusterMember member, ClusterView.Shard shard) {
     String number = Integer.toString(shard.number());
-    RaftHost raft = member.raft();
-    metrics.gauge(
-        "flotilla.shard.leading",
-        "1 on the shard's leader.",
-        () -> leading(raft, shard),
-        "shard",
-        number);
-    metrics.gauge(
-        "flotilla.shard.term",
-        "The shard's Raft term here.",
-        () -> log(raft, shard, ShardLog::currentTerm),
-        "shard",
-        number);
-    metrics.gauge(
-        "flotilla.shard.committed.index",
-        "Highest index known committed.",
-        () -> log(raft, shard, ShardLog::committedIndex),
-        "shard",
-        number);
-    metrics.gauge(
-        "flotilla.shard.applied.index",
-        "Last index applied.",
-        () -> log(raft, shard, l -> l.lastApplied().index()),
-        "shard",
-        number);
-    metrics.gauge(
-        "flotilla.shard.snapshot.index",
-        "Index of the newest snapshot.",
-        () -> snapshot(raft, shard),
-        "shard",
-        number);
-    metrics.gauge(
-        "flotilla.shard.commit.wait.seconds",
-        "On the shard's leader: for how long entries have waited while none was committed.",
-        () -> raft.waitsMillis(shard.group()) / 1000,
-        "shard",
-        number);
+    new GroupMeters(metrics, member.raft(), shard.group(), "flotilla.shard", "shard", number)
+        .register();
     checks(node.detector().counts(shard.group()), number);
-    KeyCount keys = new KeyCount(member, shard);
-    metrics.gauge("flotilla.shard.keys", "Keys in this replica.", keys::last, "shard", number);
+    metrics.gauge(
+        "flotilla.shard.keys",
+        "Keys in this replica.",
+        of(shard, NodeFacts.Replica::keys),
+        "shard",
+        number);
+    metrics.counter(
+        "flotilla.keyspace.hits",
+        "Keys that reads found in this replica.",
+        of(shard, NodeFacts.Replica::keyspaceHits),
+        "shard",
+        number);
+    metrics.counter(
+        "flotilla.keyspace.misses",
+        "Keys that reads did not find in this replica.",
+        of(shard, NodeFacts.Replica::keyspaceMisses),
+        "shard",
+        number);
+  }
+
+  private LongSupplier of(ClusterView.Shard shard, ToLongFunction<NodeFacts.Replica> number) {
+    return () ->
+        replicas.stream().filter(each -> each.number() == shard.number()).mapToLong(number).sum();
   }
 
   private void checks(CheckCounts c, String shard) {
@@ -257,42 +273,28 @@ final class NodeMeters implements AutoCloseable {
         shard);
   }
 
-  private static long leading(RaftHost raft, ClusterView.Shard shard) {
-    return log(raft, shard, l -> l.isLeaderReady() ? 1 : 0);
-  }
-
-  private static long log(RaftHost raft, ClusterView.Shard shard, ToLongFunction<ShardLog> what) {
-    ShardLog l = raft.log(shard.group());
-    return l == null ? -1 : what.applyAsLong(l);
-  }
-
-  private static long snapshot(RaftHost raft, ClusterView.Shard shard) {
-    GroupStatus status = raft.status(shard.group());
-    return status == null ? -1 : status.snapshot();
-  }
-
-  /** The number that the machine said last; each look asks it again, so it is one scrape old. */
-  private static final class KeyCount {
-    private final ClusterMember member;
-    private final ClusterView.Shard shard;
-    private volatile long last;
-
-    KeyCount(ClusterMember member, ClusterView.Shard shard) {
-      this.member = member;
-      this.shard = shard;
-    }
-
-    long last() {
-      ShardReplica replica = member.shards().shard(shard.group());
-      if (replica != null) {
-        CompletableFuture<?> unused = replica.onLoop(m -> m.keys()).thenAccept(n -> last = n);
-      }
-      return last;
-    }
-  }
-
   /** Registers what is there from the first moment on. */
   void node() {
+    metrics.gauge(
+        "flotilla.build.info",
+        "The program that runs.",
+        () -> 1,
+        "version",
+        RunningNode.VERSION,
+        "commit",
+        System.getProperty("flotilla.commit", ""),
+        "java",
+        Runtime.version().toString(),
+        "node",
+        node.self().getName());
+    metrics.gauge(
+        "flotilla.cluster.feature.level",
+        "The feature level in force, as seen here.",
+        () -> node.views().get().featureLevel());
+    metrics.gauge(
+        "process.resident.memory.bytes",
+        "What the process takes of the machine's memory.",
+        () -> facts.memory().resident());
     metrics.gauge(
         "flotilla.uptime.seconds", "Seconds since the process began.", node::uptimeSeconds);
     metrics.gauge(
@@ -329,6 +331,12 @@ final class NodeMeters implements AutoCloseable {
   }
 
   String scrape() {
+    facts
+        .refresh()
+        .completeOnTimeout(null, PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
+        .exceptionally(closedMeanwhile -> null)
+        .join();
+    replicas = facts.replicas();
     return metrics.scrape();
   }
 

@@ -10,6 +10,7 @@ import io.flotilla.node.metadata.Inquiry;
 import io.flotilla.node.metadata.Whereabouts;
 import io.flotilla.node.metadata.Whereabouts.Place;
 import io.flotilla.node.peer.LinkStatus;
+import io.flotilla.node.peer.PeerCounters;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
 import io.flotilla.node.peer.WhereaboutsFrames;
@@ -32,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -215,7 +217,13 @@ final class PeerLinks {
     return InetSocketAddress.createUnresolved(at.host(), at.port());
   }
 
-  private @Nullable LinkStatus link(NodeId other) {
+  /** One of the counts of the links that rounds take; 0 before there are any. */
+  long count(ToLongFunction<PeerCounters> which) {
+    PeerMesh met = mesh;
+    return met == null ? 0 : which.applyAsLong(met.counters());
+  }
+
+  @Nullable LinkStatus link(NodeId other) {
     PeerMesh met = mesh;
     return met == null ? null : met.link(other);
   }

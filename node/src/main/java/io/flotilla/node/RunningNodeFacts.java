@@ -11,6 +11,7 @@ import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.Verdict;
@@ -21,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -42,11 +44,13 @@ final class RunningNodeFacts implements NodeFacts {
 
   private final RunningNode node;
   private final AtomicLong peakBytes = new AtomicLong();
+  private final StorageSurvey survey = new StorageSurvey();
 
   /** What the machines said last; asked again with every look, and by who wants to be exact. */
   private final Map<GroupId, Counts> counts = new ConcurrentHashMap<>();
 
   private record Counts(
+      ScriptCounts scripts,
       long keys,
       long keysWithDeadline,
       long changesSinceSnapshot,
@@ -57,6 +61,7 @@ final class RunningNodeFacts implements NodeFacts {
       long meanDeadlineMillis) {
     static Counts of(ShardMachine machine) {
       return new Counts(
+          machine.scriptCounts(),
           machine.keys(),
           machine.keysWithDeadline(),
           machine.changesSinceSnapshot(),
@@ -68,7 +73,7 @@ final class RunningNodeFacts implements NodeFacts {
     }
   }
 
-  private static final Counts NOTHING = new Counts(0, 0, 0, 0, 0, 0, 0, 0);
+  private static final Counts NOTHING = new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, 0, 0);
 
   RunningNodeFacts(RunningNode node) {
     this.node = node;
@@ -195,7 +200,11 @@ final class RunningNodeFacts implements NodeFacts {
 
   @Override
   public CompletableFuture<?> refresh() {
-    return ofAll(this::refresh);
+    ClusterMember member = node.member();
+    CompletableFuture<?> counted = ofAll(this::refresh);
+    return member == null
+        ? counted
+        : CompletableFuture.allOf(counted, survey.refresh(member.raft()));
   }
 
   @Override
@@ -250,6 +259,20 @@ final class RunningNodeFacts implements NodeFacts {
     } catch (IOException | NumberFormatException e) {
       return Runtime.getRuntime().totalMemory();
     }
+  }
+
+  @Override
+  public ScriptCounts scripts() {
+    return counts.values().stream()
+        .map(Counts::scripts)
+        .max(Comparator.comparingInt(ScriptCounts::scripts))
+        .orElse(ScriptCounts.NONE);
+  }
+
+  @Override
+  public Storage storage() {
+    ClusterMember member = node.member();
+    return member == null ? Storage.NONE : survey.storage(member.raft().counters());
   }
 
   @Override

@@ -46,7 +46,7 @@ final class ClientCommands {
               "2.4.0",
               "Terminates open connections."),
           admin(
-                  "CLIENT LIST [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
+                  "CLIENT LIST [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]] [filter value [filter value ...]]",
                   "2.4.0",
                   "Lists open connections.")
               .tips("nondeterministic_output"),

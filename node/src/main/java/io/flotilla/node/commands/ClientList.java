@@ -1,21 +1,13 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.session.ClientDescription;
-import io.flotilla.node.session.ClientFilter;
 import io.flotilla.node.session.ClientState;
-import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.Locale;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -28,29 +20,6 @@ import java.util.function.Predicate;
 public final class ClientList {
   private static final Reply NO_SUCH_CLIENT = Reply.error("ERR No such client");
 
-  /** What CLIENT KILL can choose by, but for SKIPME, which is no choice by itself. */
-  private static final Map<String, ClientFilter> FILTERS =
-      Map.of(
-          "ID",
-          value -> {
-            long id = positive(value, "ERR client-id should be greater than 0");
-            return each -> each.id() == id;
-          },
-          "ADDR",
-          value -> each -> each.connection().remote().equals(Ascii.text(value)),
-          "LADDR",
-          value -> each -> each.connection().local().equals(Ascii.text(value)),
-          "TYPE",
-          value -> {
-            ClientType type = type(value);
-            return each -> each.client().type() == type;
-          },
-          "MAXAGE",
-          value -> {
-            long seconds = positive(value, "ERR maxage should be greater than 0");
-            return each -> each.client().ageSeconds() >= seconds;
-          });
-
   private ClientList() {}
 
   static void bind(Bindings bindings) {
@@ -62,30 +31,12 @@ public final class ClientList {
         .inTurn("client|list", Words.prompt(ClientList::list));
   }
 
-  private static long positive(byte[] value, String otherwise) {
-    Long number = Words.integer(value);
-    if (number == null || number < 1) {
-      throw new CommandException(otherwise);
-    }
-    return number;
-  }
-
-  private static ClientType type(byte[] value) {
-    return switch (Words.upper(value)) {
-      case "NORMAL" -> ClientType.NORMAL;
-      case "MASTER" -> ClientType.MASTER;
-      case "SLAVE", "REPLICA" -> ClientType.REPLICA;
-      case "PUBSUB" -> ClientType.PUBSUB;
-      default -> throw new CommandException("ERR Unknown client type '" + Ascii.text(value) + "'");
-    };
-  }
-
   // ------------------------------------------------------------------ LIST and INFO
 
   private static Reply list(Session session, byte[][] argv) {
     Predicate<Session> wanted;
     try {
-      wanted = listed(argv);
+      wanted = ClientChoice.listed(session, argv);
     } catch (CommandException e) {
       return e.reply();
     }
@@ -96,29 +47,6 @@ public final class ClientList {
       }
     }
     return new Reply.Verbatim("txt", lines.toString().getBytes(StandardCharsets.ISO_8859_1));
-  }
-
-  private static Predicate<Session> listed(byte[][] argv) {
-    if (argv.length == 2) {
-      return each -> true;
-    }
-    String choice = Words.upper(argv[2]);
-    if (choice.equals("TYPE") && argv.length == 4) {
-      ClientType type = type(argv[3]);
-      return each -> each.client().type() == type;
-    }
-    if (!choice.equals("ID") || argv.length < 4) {
-      throw new CommandException(Errors.SYNTAX);
-    }
-    Set<Long> ids = new HashSet<>();
-    for (int i = 3; i < argv.length; i++) {
-      Long id = Words.integer(argv[i]);
-      if (id == null) {
-        throw new CommandException("ERR Invalid client ID");
-      }
-      ids.add(id);
-    }
-    return each -> ids.contains(each.id());
   }
 
   /** How long a request is as an array of bulk strings: Redis counts the one that it runs too. */
@@ -145,6 +73,10 @@ public final class ClientList {
    * @param running bytes of the request that it is running, if it is the one that asks
    */
   private static String line(Session session, long running) {
+    return description(session, running).toString();
+  }
+
+  static ClientDescription description(Session session, long running) {
     ClientState client = session.client();
     var connection = session.connection();
     long input = connection.inputBytes() + running;
@@ -189,7 +121,7 @@ public final class ClientList {
     flag(line, client.isNoEvict(), 'e');
     flag(line, client.isNoTouch(), 'T');
     session.describe(line);
-    return line.toString();
+    return line;
   }
 
   private static void flag(ClientDescription line, boolean value, char letter) {
@@ -213,7 +145,7 @@ public final class ClientList {
     }
     Predicate<Session> wanted;
     try {
-      wanted = killed(session, argv);
+      wanted = ClientChoice.killed(session, argv);
     } catch (CommandException e) {
       return e.reply();
     }
@@ -225,34 +157,6 @@ public final class ClientList {
       }
     }
     return Reply.integer(killed);
-  }
-
-  private static Predicate<Session> killed(Session session, byte[][] argv) {
-    Map<String, ClientFilter> filters = new HashMap<>(FILTERS);
-    filters.putAll(session.front().book().clientFilters());
-    Predicate<Session> wanted = each -> true;
-    boolean skipMe = true;
-    for (int i = 2; i < argv.length; i += 2) {
-      String word = Words.upper(argv[i]);
-      ClientFilter filter = filters.get(word);
-      if (i + 1 == argv.length || (filter == null && !word.equals("SKIPME"))) {
-        throw new CommandException(Errors.SYNTAX);
-      }
-      if (filter == null) {
-        skipMe = isYes(argv[i + 1]);
-      } else {
-        wanted = wanted.and(filter.choose(argv[i + 1]));
-      }
-    }
-    return skipMe ? wanted.and(each -> each.id() != session.id()) : wanted;
-  }
-
-  private static boolean isYes(byte[] word) {
-    return switch (Ascii.text(word).toLowerCase(Locale.ROOT)) {
-      case "yes" -> true;
-      case "no" -> false;
-      default -> throw new CommandException(Errors.SYNTAX);
-    };
   }
 
   private static void end(Session victim, Session killer) {

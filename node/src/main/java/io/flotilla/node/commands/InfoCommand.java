@@ -1,17 +1,21 @@
 package io.flotilla.node.commands;
 
+import static io.flotilla.node.commands.InfoText.decimal;
+import static io.flotilla.node.commands.InfoText.field;
+import static io.flotilla.node.commands.InfoText.human;
 import static io.flotilla.statemachine.command.Flag.LOADING;
 import static io.flotilla.statemachine.command.Flag.STALE;
 
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.node.session.CommandBook;
+import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.Counters;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -31,8 +35,8 @@ import java.util.function.ToLongFunction;
  * INFO: what the node can tell of itself, in sections, by the names that Redis's tools read; and a
  * section of Flotilla's own, raft.
  *
- * <p>What has no meaning here (RDB, AOF, replication backlogs) is left out, but for the few fields
- * that clients ask for.
+ * <p>Raft's logs are told as the AOF, and snapshots as the RDB. What has no meaning here is in
+ * {@link IdleFields}.
  */
 final class InfoCommand {
   /** The Redis whose commands and words these are. */
@@ -72,39 +76,47 @@ final class InfoCommand {
 
   private final NodeFacts facts;
   private final Parameters parameters;
+  private final long startupBytes;
   private final Map<String, BiConsumer<Front, StringBuilder>> sections = new LinkedHashMap<>();
 
-  InfoCommand(NodeFacts facts, Parameters parameters) {
+  InfoCommand(NodeFacts facts, Parameters parameters, long startupBytes) {
+    this.startupBytes = startupBytes;
     this.facts = facts;
     this.parameters = parameters;
     sections.put("server", this::server);
-    sections.put("clients", InfoCommand::clients);
+    sections.put("clients", this::clients);
     sections.put("memory", this::memory);
     sections.put("persistence", this::persistence);
     sections.put("stats", this::stats);
     sections.put("replication", this::replication);
     sections.put("cpu", InfoCommand::cpu);
     sections.put("modules", (front, out) -> {});
-    sections.put("commandstats", InfoCommand::commandStats);
-    sections.put("errorstats", InfoCommand::errorStats);
-    sections.put("latencystats", (front, out) -> {});
+    sections.put("commandstats", CommandStatistics::commandStats);
+    sections.put("errorstats", CommandStatistics::errorStats);
+    sections.put(
+        "latencystats", (front, out) -> CommandStatistics.latencyStats(front, parameters, out));
     sections.put("cluster", (front, out) -> field(out, "cluster_enabled", 1));
     sections.put("keyspace", this::keyspace);
     sections.put("raft", this::raft);
   }
 
   void bind(Bindings bindings) {
-    bindings.inTurn("info", (NodeCommand.Slow) this::infoOfNow);
+    bindings.inTurn("info", ofNow(facts, this::info));
   }
 
-  /** Tells the numbers of now, or, where a loop is too busy to say, of a moment ago. */
-  private void infoOfNow(Session session, byte[][] argv, NodeCommand.Later later) {
-    CompletableFuture<?> unused =
-        facts
-            .refresh()
-            .completeOnTimeout(null, PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
-            .whenComplete((done, problem) ->
-                session.connection().loop().execute(() -> later.answer(info(session, argv))));
+  /** Answers by the numbers of now, or, where a loop is too busy to say, of a moment ago. */
+  static NodeCommand.Slow ofNow(NodeFacts facts, NodeCommand.Prompt command) {
+    return (session, argv, later) -> {
+      CompletableFuture<?> unused =
+          facts
+              .refresh()
+              .completeOnTimeout(null, PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
+              .whenComplete((done, problem) ->
+                  session
+                      .connection()
+                      .loop()
+                      .execute(() -> later.answer(command.answer(session, argv))));
+    };
   }
 
   private Reply info(Session session, byte[][] argv) {
@@ -125,6 +137,7 @@ final class InfoCommand {
       if (wanted.contains(name)) {
         out.append(out.isEmpty() ? "" : "\r\n").append("# ").append(title(name)).append("\r\n");
         section.accept(session.front(), out);
+        out.append(IdleFields.of(name));
       }
     });
     return Words.text(out.toString());
@@ -134,10 +147,6 @@ final class InfoCommand {
     return name.equals("cpu")
         ? "CPU"
         : name.substring(0, 1).toUpperCase(Locale.ROOT) + name.substring(1);
-  }
-
-  private static void field(StringBuilder out, String name, Object value) {
-    out.append(name).append(':').append(value).append("\r\n");
   }
 
   private void server(Front front, StringBuilder out) {
@@ -161,6 +170,7 @@ final class InfoCommand {
     field(out, "arch_bits", 64);
     field(out, "java_version", Runtime.version());
     field(out, "process_id", ProcessHandle.current().pid());
+    field(out, "process_supervised", "no");
     field(out, "run_id", facts.self().hex());
     field(out, "tcp_port", self == null ? 0 : self.client().port());
     field(out, "server_time_usec", front.wallMillis() * 1000);
@@ -173,12 +183,21 @@ final class InfoCommand {
     field(out, "io_threads_active", 0);
   }
 
-  private static void clients(Front front, StringBuilder out) {
+  private void clients(Front front, StringBuilder out) {
     field(out, "connected_clients", front.clients().count());
-    field(out, "cluster_connections", 0);
+    field(out, "cluster_connections", facts.links().size());
     field(out, "maxclients", front.settings().maxClients());
-    field(out, "client_recent_max_input_buffer", 0);
-    field(out, "client_recent_max_output_buffer", 0);
+    long input = 0;
+    long output = 0;
+    int subscribers = 0;
+    for (Session each : front.clients().all()) {
+      input = Math.max(input, each.connection().inputBytes());
+      output = Math.max(output, each.connection().outputBytes());
+      subscribers += each.client().type() == ClientType.PUBSUB ? 1 : 0;
+    }
+    field(out, "client_recent_max_input_buffer", input);
+    field(out, "client_recent_max_output_buffer", output);
+    field(out, "pubsub_clients", subscribers);
     field(out, "blocked_clients", front.clients().blockedCount() + front.clients().pausedCount());
     field(out, "tracking_clients", front.book().gauge("tracking_clients"));
     field(out, "clients_in_timeout_table", 0);
@@ -202,7 +221,6 @@ final class InfoCommand {
     field(out, "used_memory_dataset", dataset);
     field(out, "total_system_memory", ProcessUsage.SYSTEM_BYTES);
     field(out, "total_system_memory_human", human(ProcessUsage.SYSTEM_BYTES));
-    field(out, "used_memory_lua", 0);
     field(out, "maxmemory", memory.max());
     field(out, "maxmemory_human", human(memory.max()));
     field(out, "maxmemory_policy", parameters.value(front, "maxmemory-policy"));
@@ -218,42 +236,54 @@ final class InfoCommand {
     field(out, "mem_fragmentation_bytes", memory.resident() - memory.used());
     field(out, "mem_clients_normal", front.clientBytes());
     field(out, "mem_allocator", "jvm");
-    field(out, "active_defrag_running", 0);
-    field(out, "lazyfree_pending_objects", 0); // what is removed is the collector's at once
-    field(out, "lazyfreed_objects", 0);
+    field(out, "used_memory_startup", startupBytes);
+    field(
+        out,
+        "used_memory_dataset_perc",
+        decimal(100.0 * dataset / Math.max(1, memory.used())) + "%");
+    allocator(Heap.now(), memory.resident(), out);
+    scripts(facts.scripts(), out);
   }
 
-  private static String decimal(double value) {
-    return String.format(Locale.ROOT, "%.2f", value);
+  private static void allocator(Heap heap, long resident, StringBuilder out) {
+    field(out, "allocator_allocated", heap.used());
+    field(out, "allocator_active", heap.committed());
+    field(out, "allocator_resident", heap.committed());
+    field(out, "allocator_frag_ratio", decimal(heap.slackRatio()));
+    field(out, "allocator_frag_bytes", heap.committed() - heap.used());
+    field(out, "allocator_rss_ratio", "1.00");
+    field(out, "allocator_rss_bytes", 0);
+    field(out, "rss_overhead_ratio", decimal((double) resident / heap.committed()));
+    field(out, "rss_overhead_bytes", resident - heap.committed());
   }
 
-  private static String human(long bytes) {
-    String[] units = {"B", "K", "M", "G", "T", "P"};
-    double value = bytes;
-    int unit = 0;
-    while (value >= 1024 && unit < units.length - 1) {
-      value /= 1024;
-      unit++;
-    }
-    return unit == 0 ? bytes + "B" : String.format(Locale.ROOT, "%.2f%s", value, units[unit]);
+  private static void scripts(ScriptCounts lua, StringBuilder out) {
+    field(out, "number_of_cached_scripts", lua.scripts());
+    field(out, "number_of_functions", lua.functions());
+    field(out, "number_of_libraries", lua.libraries());
+    field(out, "used_memory_scripts_eval", lua.scriptBytes());
+    field(out, "used_memory_functions", lua.libraryBytes());
+    field(out, "used_memory_scripts", lua.scriptBytes() + lua.libraryBytes());
+    field(out, "used_memory_scripts_human", human(lua.scriptBytes() + lua.libraryBytes()));
   }
 
   private void persistence(Front front, StringBuilder out) {
     field(out, "loading", facts.isLoading() ? 1 : 0);
-    field(out, "async_loading", 0);
     if (facts.isLoading()) {
       field(out, "loading_eta_seconds", 1);
     }
     field(
         out, "rdb_changes_since_last_save", sumOfReplicas(NodeFacts.Replica::changesSinceSnapshot));
-    field(out, "rdb_bgsave_in_progress", 0);
+    NodeFacts.Storage storage = facts.storage();
+    field(out, "rdb_bgsave_in_progress", storage.writing() ? 1 : 0);
     field(out, "rdb_last_save_time", front.wallMillis() / 1000);
-    field(out, "rdb_last_bgsave_status", "ok");
+    field(out, "rdb_last_bgsave_status", storage.lastFailed() ? "err" : "ok");
+    field(out, "rdb_last_bgsave_time_sec", Math.floorDiv(storage.lastMillis(), 1000));
+    field(out, "rdb_saves", storage.snapshots());
     field(out, "aof_enabled", 1);
-    field(out, "aof_rewrite_in_progress", 0);
-    field(out, "aof_rewrite_scheduled", 0);
-    field(out, "aof_last_bgrewrite_status", "ok");
-    field(out, "aof_last_write_status", "ok");
+    field(out, "aof_last_write_status", "ok"); // one that fails ends the process
+    field(out, "aof_current_size", storage.snapshotBytes() + storage.logBytes());
+    field(out, "aof_base_size", storage.snapshotBytes());
   }
 
   private void stats(Front front, StringBuilder out) {
@@ -288,9 +318,6 @@ final class InfoCommand {
             "acl_access_denied_channel")) {
       field(out, each, front.book().gauge(each));
     }
-    field(out, "migrate_cached_sockets", 0);
-    field(out, "latest_fork_usec", 0);
-    field(out, "total_forks", 0);
   }
 
   private void replication(Front front, StringBuilder out) {
@@ -304,34 +331,6 @@ final class InfoCommand {
     field(out, "used_cpu_user", String.format(Locale.ROOT, "%.6f", usage.userSeconds()));
     field(out, "used_cpu_sys_children", "0.000000");
     field(out, "used_cpu_user_children", "0.000000");
-  }
-
-  private static void commandStats(Front front, StringBuilder out) {
-    for (CommandBook.BoundCommand entry : front.book().entries()) {
-      if (entry.calls() + entry.rejectedCalls() + entry.failedCalls() > 0) {
-        double each = entry.calls() == 0 ? 0 : (double) entry.micros() / entry.calls();
-        field(
-            out,
-            "cmdstat_" + entry.command().fullName(),
-            "calls="
-                + entry.calls()
-                + ",usec="
-                + entry.micros()
-                + ",usec_per_call="
-                + decimal(each)
-                + ",rejected_calls="
-                + entry.rejectedCalls()
-                + ",failed_calls="
-                + entry.failedCalls());
-      }
-    }
-  }
-
-  private static void errorStats(Front front, StringBuilder out) {
-    front
-        .counters()
-        .errors()
-        .forEach((code, count) -> field(out, "errorstat_" + code, "count=" + count));
   }
 
   /** Over the shards that this node leads; of a node that leads none, over those that it holds. */

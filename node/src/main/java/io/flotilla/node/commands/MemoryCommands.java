@@ -38,8 +38,10 @@ final class MemoryCommands {
                   "response_policy:special"));
 
   private final NodeFacts facts;
+  private final long startupBytes;
 
-  MemoryCommands(NodeFacts facts) {
+  MemoryCommands(NodeFacts facts, long startupBytes) {
+    this.startupBytes = startupBytes;
     this.facts = facts;
   }
 
@@ -49,40 +51,66 @@ final class MemoryCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .atOnce(
-            "memory|doctor",
-            Words.prompt((session, argv) ->
-                Words.text(
-                    "Flotilla leaves memory to the JVM. INFO memory and MEMORY STATS tell how much is in use; the node's metrics tell how"
-                        + " the collector does.\n")))
+        .inTurn("memory|doctor", Words.prompt(this::doctor))
         .atOnce(
             "memory|malloc-stats",
             Words.prompt(
                 (session, argv) -> Words.text("Stats not supported for the current allocator")))
         .atOnce("memory|purge", Words.prompt((session, argv) -> Reply.OK))
-        .inTurn("memory|stats", Words.prompt(this::stats));
+        .inTurn("memory|stats", InfoCommand.ofNow(facts, this::stats));
   }
 
+  private Reply doctor(Session session, byte[][] argv) {
+    return Words.text(
+        MemoryDoctor.report(
+            facts.memory(), Heap.now(), session.front().clientBytes(), ProcessUsage.SYSTEM_BYTES));
+  }
+
+  /** Redis's names. Keys are those of all replicas here, led or not, since all take memory. */
   private Reply stats(Session session, byte[][] argv) {
     NodeFacts.Memory memory = facts.memory();
-    long keys =
-        facts.replicas().stream()
-            .filter(NodeFacts.Replica::leading)
-            .mapToLong(NodeFacts.Replica::keys)
-            .sum();
+    Heap heap = Heap.now();
+    long keys = facts.replicas().stream().mapToLong(NodeFacts.Replica::keys).sum();
+    long dataset = Math.min(memory.live(), memory.used());
     List<Reply> pairs = new ArrayList<>();
-    add(pairs, "peak.allocated", Reply.integer(memory.peak()));
-    add(pairs, "total.allocated", Reply.integer(memory.used()));
-    add(pairs, "keys.count", Reply.integer(keys));
-    add(pairs, "keys.bytes-per-key", Reply.integer(keys == 0 ? 0 : memory.used() / keys));
-    add(pairs, "clients.normal", Reply.integer(session.front().intake().heldBytes()));
-    add(pairs, "rss", Reply.integer(memory.resident()));
-    add(pairs, "maxmemory", Reply.integer(memory.max()));
+    add(pairs, "peak.allocated", memory.peak());
+    add(pairs, "total.allocated", memory.used());
+    add(pairs, "startup.allocated", startupBytes);
+    add(pairs, "replication.backlog", 0);
+    add(pairs, "clients.slaves", 0);
+    add(pairs, "clients.normal", session.front().clientBytes());
+    add(pairs, "aof.buffer", 0);
+    add(pairs, "lua.caches", facts.scripts().scriptBytes());
+    add(pairs, "functions.caches", facts.scripts().libraryBytes());
+    add(pairs, "overhead.total", memory.used() - dataset);
+    add(pairs, "keys.count", keys);
+    add(pairs, "keys.bytes-per-key", keys == 0 ? 0 : dataset / keys);
+    add(pairs, "dataset.bytes", dataset);
+    addRatio(pairs, "dataset.percentage", 100 * dataset, memory.used());
+    addRatio(pairs, "peak.percentage", 100 * memory.used(), memory.peak());
+    add(pairs, "allocator.allocated", heap.used());
+    add(pairs, "allocator.active", heap.committed());
+    add(pairs, "allocator.resident", heap.committed());
+    addRatio(pairs, "allocator-fragmentation.ratio", heap.committed(), heap.used());
+    add(pairs, "allocator-fragmentation.bytes", heap.committed() - heap.used());
+    addRatio(pairs, "allocator-rss.ratio", 1, 1);
+    add(pairs, "allocator-rss.bytes", 0);
+    addRatio(pairs, "rss-overhead.ratio", memory.resident(), heap.committed());
+    add(pairs, "rss-overhead.bytes", memory.resident() - heap.committed());
+    addRatio(pairs, "fragmentation", memory.resident(), memory.used());
+    add(pairs, "fragmentation.bytes", memory.resident() - memory.used());
+    add(pairs, "rss", memory.resident());
+    add(pairs, "maxmemory", memory.max());
     return new Reply.Map(pairs);
   }
 
-  private static void add(List<Reply> pairs, String name, Reply value) {
+  private static void add(List<Reply> pairs, String name, long value) {
     pairs.add(Reply.bulk(name));
-    pairs.add(value);
+    pairs.add(Reply.integer(value));
+  }
+
+  private static void addRatio(List<Reply> pairs, String name, long part, long whole) {
+    pairs.add(Reply.bulk(name));
+    pairs.add(new Reply.Double((double) part / Math.max(1, whole)));
   }
 }

@@ -66,12 +66,13 @@ public final class NodeCommands {
     ClientCommands.bind(bindings);
     ClientList.bind(bindings);
     new CommandCommands(table).bind(bindings);
-    new InfoCommand(facts, parameters).bind(bindings);
+    long startupBytes = Heap.now().used(); // no shard is open yet
+    new InfoCommand(facts, parameters, startupBytes).bind(bindings);
     new ConfigCommands(facts, parameters).bind(bindings);
     new ServerCommands(facts).bind(bindings);
     LatencyCommands.bind(bindings);
     new DebugCommands(facts).bind(bindings);
-    new MemoryCommands(facts).bind(bindings);
+    new MemoryCommands(facts, startupBytes).bind(bindings);
     WaitCommands.bind(bindings);
     MigrateCommand.bind(bindings);
     new ClusterCommands(facts).bind(bindings);

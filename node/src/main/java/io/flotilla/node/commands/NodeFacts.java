@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.ShardId;
 import java.util.List;
@@ -61,6 +62,12 @@ public interface NodeFacts {
   /** Memory, as INFO shows it. */
   Memory memory();
 
+  /** Of the replica that keeps most scripts: those that were loaded are in every shard. */
+  ScriptCounts scripts();
+
+  /** Logs and snapshots of all groups of this node. */
+  Storage storage();
+
   /** While held, the shards that this node leads do not remove their expired keys. */
   void holdSweeps(boolean held);
 
@@ -93,6 +100,24 @@ public interface NodeFacts {
    * @param silentMillis the time since its last answer
    */
   record Follower(NodeId node, long missingEntries, long silentMillis) {}
+
+  /**
+   * What is on disk, and how snapshots go.
+   *
+   * @param snapshots how many were written since the process began
+   * @param writing whether one is being written
+   * @param lastMillis how long the last one took; -1 before the first
+   * @param lastFailed whether the last attempt has failed
+   */
+  record Storage(
+      long logBytes,
+      long snapshotBytes,
+      long snapshots,
+      boolean writing,
+      long lastMillis,
+      boolean lastFailed) {
+    public static final Storage NONE = new Storage(0, 0, 0, false, -1, false);
+  }
 
   /**
    * A connection to another node.

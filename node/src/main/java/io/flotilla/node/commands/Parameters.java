@@ -4,8 +4,11 @@ import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionSettings;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
+import java.math.BigDecimal;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -35,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Parameters {
   private static final long INT_MAX = Integer.MAX_VALUE;
+
+  /** INFO works each out for every command. */
+  private static final int MAX_PERCENTILES = 100;
 
   /** What a value may be; answers its normal form, or throws with Redis's words. */
   private interface Type {
@@ -203,6 +209,7 @@ public final class Parameters {
     kept("dynamic-hz", YES_NO, "yes");
     kept("latency-monitor-threshold", integer(0, Long.MAX_VALUE), "0");
     kept("latency-tracking", YES_NO, "yes");
+    kept("latency-tracking-info-percentiles", Parameters::percentiles, "50 99 99.9");
     kept("lazyfree-lazy-eviction", YES_NO, "no");
     kept("lazyfree-lazy-expire", YES_NO, "no");
     kept("lazyfree-lazy-server-del", YES_NO, "no");
@@ -463,6 +470,22 @@ public final class Parameters {
       throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
     }
     return choice.shown();
+  }
+
+  private static String percentiles(String value) throws BadValue {
+    String[] words = value.isEmpty() ? new String[0] : value.split(" ", MAX_PERCENTILES + 1);
+    for (int i = 0; i < words.length; i++) {
+      double percent = Doubles.parse(Ascii.bytes(words[i]));
+      if (Double.isNaN(percent) || i == MAX_PERCENTILES) {
+        throw new BadValue("Invalid latency-tracking-info-percentiles parameters");
+      }
+      if (percent < 0 || percent > 100) {
+        throw new BadValue(
+            "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]");
+      }
+      words[i] = BigDecimal.valueOf(percent).stripTrailingZeros().toPlainString();
+    }
+    return String.join(" ", words);
   }
 
   /** Pairs of seconds and changes; nothing for never. */

@@ -11,6 +11,7 @@ import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
+import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
 import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * The node's numbers for Prometheus.
@@ -60,6 +62,29 @@ public final class NodeMetrics implements AutoCloseable {
         .tags(Tags.of(tags))
         .strongReference(true)
         .register(registry);
+  }
+
+  /**
+   * Gauges for things that come and go, one for each value of a label.
+   *
+   * @param name in Prometheus' own notation
+   */
+  public void gauges(
+      String name, String help, String label, Supplier<Map<String, Double>> byLabel) {
+    registry
+        .getPrometheusRegistry()
+        .register(() -> {
+          GaugeSnapshot.Builder gauges = GaugeSnapshot.builder().name(name).help(help);
+          byLabel
+              .get()
+              .forEach((which, value) ->
+                  gauges.dataPoint(
+                      GaugeSnapshot.GaugeDataPointSnapshot.builder()
+                          .labels(Labels.of(label, which))
+                          .value(value)
+                          .build()));
+          return gauges.build();
+        });
   }
 
   /** A number that only grows. */

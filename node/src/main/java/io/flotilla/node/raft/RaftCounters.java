@@ -1,13 +1,14 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.metrics.Durations;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
  * What a node's Raft groups have done since the process began, all groups together; read by {@code
  * node.metrics}.
  *
- * <p>Each is a plain adder: cheap to raise from any thread, exact when nothing runs, monotonic but
- * for {@link #proposalsInFlight}.
+ * <p>Most are plain adders: cheap to raise from any thread, exact when nothing runs, monotonic but
+ * for what is under way.
  */
 public final class RaftCounters {
   /** Entries that machines applied. */
@@ -42,6 +43,18 @@ public final class RaftCounters {
 
   /** Times that the watchdog made a leader step down. */
   public final LongAdder watchdogStepDowns = new LongAdder();
+
+  /** How long logs took to reach the disk. */
+  public final Durations fsyncs = new Durations();
+
+  /** Snapshots that are being written. */
+  public final LongAdder snapshotsUnderWay = new LongAdder();
+
+  /** How long the last snapshot took to write; -1 before the first. */
+  public volatile long lastSnapshotMillis = -1;
+
+  /** Whether the last attempt at a snapshot has failed. */
+  public volatile boolean lastSnapshotFailed;
 
   /** Snapshots written here. */
   public final LongAdder snapshotsTaken = new LongAdder();

@@ -101,6 +101,7 @@ public final class RaftHost implements AutoCloseable {
       throws IOException {
     RaftHost opened = new RaftHost(options, machines, halt);
     try {
+      RatisQuietMetrics.timeFsyncs(opened.self, opened.counters.fsyncs);
       opened.start(options);
       return opened;
     } catch (IOException | RuntimeException | Error e) {
@@ -262,6 +263,11 @@ public final class RaftHost implements AutoCloseable {
   /** What the groups of this node have done since it was opened. */
   public RaftCounters counters() {
     return counters;
+  }
+
+  /** What a group has on this node's disk, which is asked: it may block. */
+  public GroupFiles files(GroupId group) {
+    return replicas.containsKey(group) ? GroupFiles.of(folders.of(group)) : GroupFiles.NONE;
   }
 
   /**
@@ -589,6 +595,7 @@ public final class RaftHost implements AutoCloseable {
       return;
     }
     closing = true;
+    RatisQuietMetrics.forget(self);
     replicas.values().forEach(Replica::closing);
     watchdog.close();
     snapshotWriter.shutdown();

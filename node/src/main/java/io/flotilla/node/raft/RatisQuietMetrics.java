@@ -1,9 +1,13 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.metrics.Durations;
+import io.flotilla.statemachine.metadata.NodeId;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.ratis.metrics.LongCounter;
@@ -11,10 +15,11 @@ import org.apache.ratis.metrics.MetricRegistries;
 import org.apache.ratis.metrics.MetricRegistryInfo;
 import org.apache.ratis.metrics.RatisMetricRegistry;
 import org.apache.ratis.metrics.Timekeeper;
+import org.apache.ratis.server.metrics.SegmentedRaftLogMetrics;
 import org.apache.ratis.util.TimeDuration;
 
 /**
- * Ratis' metrics, kept by nobody.
+ * Ratis' metrics, kept by nobody, but for the time that logs take to reach the disk.
  *
  * <p>Ratis times some twenty steps of each entry, each into a sampled histogram of a thousand
  * values, per group and per follower. We count what operators need ourselves ({@link
@@ -39,10 +44,36 @@ public final class RatisQuietMetrics extends MetricRegistries {
         }
       };
 
+  /** By node: Ratis has one of this class for the process, in which tests run several nodes. */
+  private static final Map<String, Durations> FSYNCS = new ConcurrentHashMap<>();
+
+  /** The logs that this node opens from now on tell there how long each fsync took. */
+  static void timeFsyncs(NodeId node, Durations fsyncs) {
+    FSYNCS.put(node.hex(), fsyncs);
+  }
+
+  static void forget(NodeId node) {
+    FSYNCS.remove(node.hex());
+  }
+
   private record Registry(MetricRegistryInfo info) implements RatisMetricRegistry {
     @Override
     public Timekeeper timer(String name) {
-      return TIMER;
+      Durations fsyncs =
+          name.equals(SegmentedRaftLogMetrics.RAFT_LOG_SYNC_TIME)
+              ? FSYNCS.get(info.getPrefix().split("@", 2)[0]) // node@group
+              : null;
+      if (fsyncs == null) {
+        return TIMER;
+      }
+      return () -> {
+        long begunNanos = System.nanoTime();
+        return () -> {
+          long tookNanos = System.nanoTime() - begunNanos;
+          fsyncs.record(tookNanos);
+          return tookNanos;
+        };
+      };
     }
 
     @Override

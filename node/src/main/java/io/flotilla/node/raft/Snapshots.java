@@ -216,6 +216,7 @@ final class Snapshots {
   private void write(SnapshotCut cut, @Nullable SnapshotAppointment appointed) {
     LogPosition written = null;
     Throwable failure = null;
+    counters.snapshotsUnderWay.increment();
     try {
       long began = System.nanoTime();
       written = files.write(cut);
@@ -223,6 +224,8 @@ final class Snapshots {
         failure = new IOException("overtaken by a snapshot from the leader");
       } else {
         counters.snapshotsTaken.increment();
+        counters.lastSnapshotMillis = (System.nanoTime() - began) / 1_000_000;
+        counters.lastSnapshotFailed = false;
         if (appointed != null) {
           keep(appointed, written);
         }
@@ -238,6 +241,7 @@ final class Snapshots {
     } catch (IOException | RuntimeException e) {
       if (!replica.isClosing()) { // else its folder may be gone
         counters.snapshotsFailed.increment();
+        counters.lastSnapshotFailed = true;
         log.error(
             "group {}: no snapshot could be written at {}", replica.group(), cut.position(), e);
       }
@@ -246,6 +250,7 @@ final class Snapshots {
       replica.stopFor("writing a snapshot threw", e);
       failure = e;
     } finally {
+      counters.snapshotsUnderWay.decrement();
       cut.close();
     }
     LogPosition position = written;

@@ -28,8 +28,13 @@ public final class ClientDescription {
     return this;
   }
 
+  /** Whether {@link #flags} can have this letter. */
+  public static boolean isFlag(int letter) {
+    return letter == 'N' || FLAGS.indexOf(letter) >= 0;
+  }
+
   /** The flags; {@code N} if there are none. */
-  private String flags() {
+  public String flags() {
     StringBuilder letters = new StringBuilder();
     flags.forEach(place -> letters.append(FLAGS.charAt(place)));
     return letters.isEmpty() ? "N" : letters.toString();

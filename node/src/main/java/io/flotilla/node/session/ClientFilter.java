@@ -2,7 +2,10 @@ package io.flotilla.node.session;
 
 import java.util.function.Predicate;
 
-/** What CLIENT KILL can choose clients by, beside its own filters: a word and a value behind it. */
+/**
+ * What CLIENT LIST or KILL can choose clients by, beside its own filters: a word and a value behind
+ * it.
+ */
 @FunctionalInterface
 public interface ClientFilter {
   /**

@@ -71,7 +71,10 @@ public final class CommandBook {
       return this;
     }
 
-    /** Lets CLIENT KILL choose by this word, in upper case; instead of its own, if it has one. */
+    /**
+     * Lets CLIENT LIST or KILL choose by this word, in upper case; instead of its own, if it has
+     * one.
+     */
     public Bindings clientFilter(String word, ClientFilter filter) {
       clientFilters.put(word, filter);
       return this;
@@ -364,7 +367,7 @@ public final class CommandBook {
     return gauges.getOrDefault(field, () -> 0).getAsLong();
   }
 
-  /** What CLIENT KILL can choose by beside its own filters, by their words. */
+  /** What CLIENT LIST or KILL can choose by beside its own filters, by their words. */
   public Map<String, ClientFilter> clientFilters() {
     return clientFilters;
   }

@@ -667,8 +667,8 @@ class NodeCommandsTest {
     try (RespClient client = node.connect()) {
       client.expect("HELLO 3", client.call("HELLO 3")).expect("MEMORY PURGE", "OK");
       assertThat(client.call("MEMORY STATS"))
-          .contains("\"peak.allocated\": 2000, \"total.allocated\": 1000, \"keys.count\": 2")
-          .contains("\"keys.bytes-per-key\": 500")
+          .contains("\"peak.allocated\": 2000, \"total.allocated\": 1000", "\"keys.count\": 2")
+          .contains("\"keys.bytes-per-key\": 450")
           .contains("\"rss\": 3000, \"maxmemory\": 0");
       assertThat(client.call("MEMORY DOCTOR")).contains("the JVM");
       assertThat(client.call("LATENCY DOCTOR")).contains("SLOWLOG");

@@ -2,6 +2,7 @@ package io.flotilla.node.commands;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.node.TestPorts;
 import io.flotilla.node.config.DebugAccess;
@@ -293,6 +294,9 @@ class RedisOracleTest {
         "SLOWLOG GET x",
         "SLOWLOG NOSUCH",
         "LATENCY RESET",
+        "CONFIG GET latency-tracking-info-percentiles",
+        "CONFIG SET latency-tracking-info-percentiles 101",
+        "CONFIG SET latency-tracking-info-percentiles x",
         "LATENCY LATEST",
         "LATENCY HISTORY x",
         "LATENCY GRAPH x",
@@ -370,6 +374,29 @@ class RedisOracleTest {
         assertThat(ours.reply()).as(each).isEqualTo(theirs.reply());
         assertThat(ours.isClosedByServer()).as(each).isTrue();
       }
+    }
+  }
+
+  /** Tools read INFO by Redis's names, so all are there but those that docs/monitoring.md lists. */
+  @Test
+  void infoHasTheFieldsOfRedis() throws IOException {
+    String page = Files.readString(Path.of("../docs/monitoring.md"));
+    try (TestNode node = TestNode.leading(1);
+        RespClient ours = node.connect();
+        RespClient theirs = new RespClient(port)) {
+      String request = "INFO server clients memory persistence stats replication cpu cluster";
+      String expected = theirs.call(request);
+      assumeTrue(expected.contains("redis_version:7.0."), "later versions have more fields");
+      String got = ours.call(request);
+      String leftOut = page.substring(page.indexOf("Left out are"), page.indexOf("## Latency"));
+      assertThat(
+              expected
+                  .lines()
+                  .filter(line -> line.contains(":"))
+                  .map(line -> line.substring(0, line.indexOf(':')))
+                  .filter(name ->
+                      !got.contains("\n" + name + ":") && !leftOut.contains("`" + name + "`")))
+          .isEmpty();
     }
   }
 }

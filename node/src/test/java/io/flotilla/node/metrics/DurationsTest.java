@@ -58,4 +58,16 @@ final class DurationsTest {
           .contains("flotilla_test_seconds_bucket{family=\"write\",le=\"+Inf\"} 2");
     }
   }
+
+  @Test
+  void aPercentileIsNeverTooLowAndAtMostAnEighthTooHigh() {
+    Durations durations = new Durations();
+    for (long i = 1; i <= 100; i++) {
+      durations.record(i * i * i * 1024);
+    }
+    for (long i = 1; i <= 100; i++) {
+      assertThat(durations.percentileNanos((double) i))
+          .isBetween(i * i * i * 1024, i * i * i * 1152);
+    }
+  }
 }

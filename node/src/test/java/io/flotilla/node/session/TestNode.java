@@ -35,6 +35,7 @@ import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -398,6 +399,16 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   @Override
   public Memory memory() {
     return new Memory(1000, 2000, 3000, 0, 900, 9000, false);
+  }
+
+  @Override
+  public ScriptCounts scripts() {
+    return ScriptCounts.NONE;
+  }
+
+  @Override
+  public Storage storage() {
+    return Storage.NONE;
   }
 
   @Override

@@ -41,6 +41,14 @@ final class KeptScripts implements HeadPart {
     }
   }
 
+  int count() {
+    return scripts.size();
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
   /** Forgets all. */
   void clear() {
     scripts.clear();

@@ -332,6 +332,11 @@ public final class ShardMachine {
     return state.libraries.version();
   }
 
+  /** How many scripts and functions it keeps. */
+  public ScriptCounts scriptCounts() {
+    return ScriptCounts.of(state);
+  }
+
   /** The feature level in force. */
   public int featureLevel() {
     return state.featureLevel;

@@ -1,0 +1,27 @@
+package io.flotilla.node.commands;
+
+import java.util.Locale;
+
+/** How INFO writes its lines and numbers. */
+final class InfoText {
+  private InfoText() {}
+
+  static void field(StringBuilder out, String name, Object value) {
+    out.append(name).append(':').append(value).append("\r\n");
+  }
+
+  static String decimal(double value) {
+    return String.format(Locale.ROOT, "%.2f", value);
+  }
+
+  static String human(long bytes) {
+    String[] units = {"B", "K", "M", "G", "T", "P"};
+    double value = bytes;
+    int unit = 0;
+    while (value >= 1024 && unit < units.length - 1) {
+      value /= 1024;
+      unit++;
+    }
+    return unit == 0 ? bytes + "B" : String.format(Locale.ROOT, "%.2f%s", value, units[unit]);
+  }
+}
