@@ -4,6 +4,7 @@
 #     bin/             the launcher again, so that the directory can be copied anywhere and run there; nothing that only a source
 #                      tree needs, as an image puts this directory on its PATH
 #     docs/            what an operator reads
+#     deploy/          alert rules and a dashboard
 #     flotilla-node.jar  flotilla-cli.jar     their manifests name what they need of lib/
 #     lib/
 #     aot/             start-up caches for the JDK that built it (aot.sh)
@@ -80,6 +81,7 @@ assemble_distribution() {
     && cp "$root/bin/flotilla" "$place/bin/" \
     && cp "$root/bin/lib/jdk.sh" "$root/bin/lib/jvm-flags.sh" "$root/bin/lib/aot.sh" "$place/bin/lib/" \
     && cp -R "$root/docs/operations.md" "$root/docs/security.md" "$root/docs/backup.md" "$root/docs/reference" "$place/docs/" \
+    && cp "$root/docs/monitoring.md" "$place/docs/" && mkdir "$place/deploy" && cp -R "$root/deploy/monitoring" "$place/deploy/" \
     && cp "$root/LICENSE" "$place/" \
     && cp "$root"/node/target/node-*.jar "$place/flotilla-node.jar" \
     && cp "$root"/cli/target/cli-*.jar "$place/flotilla-cli.jar" \
