@@ -315,6 +315,14 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.tls.rejected.connections",
         "Connections that were closed for being plain, or for a handshake that failed.",
         () -> node.tls().rejected());
+    metrics.gauge(
+        "flotilla.secret.required",
+        "1 if other nodes must prove that they know the cluster's secret.",
+        () -> node.secret().isRequired() ? 1 : 0);
+    metrics.counter(
+        "flotilla.secret.refusals",
+        "Callers of the raft, peer and admin ports that did not know the cluster's secret.",
+        () -> node.secret().refusals());
     metrics.gauge("flotilla.disk.free.bytes", "Free space on it.", () -> node.disk().freeBytes());
     metrics.gauge(
         "flotilla.memory.live.bytes",

@@ -50,6 +50,7 @@ import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.raft.UntrustedDataException;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.Groups;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.identity.Membership;
@@ -133,6 +134,7 @@ final class RunningNode implements AutoCloseable {
   private final PeerLinks peers;
   private final Registration registration;
   private final NodeTls tls;
+  private final ClusterSecret secret;
   private final NodeUsers users;
   private final DiskGuard disk;
   private final ReplicaWatch watch;
@@ -189,7 +191,8 @@ final class RunningNode implements AutoCloseable {
       parts.probe(Keys.LISTEN_RAFT);
       parts.probe(Keys.LISTEN_PEER);
       tls = new NodeTls(config);
-      String token = config.secret(Keys.ADMIN_TOKEN_FILE);
+      secret = ClusterSecret.of(config);
+      String token = secret.exists() ? secret.tokens().getFirst() : null;
       directory =
           parts.keep(DataDirectory.open(config.of(Keys.NODE_DIRECTORY), config.of(Keys.NODE_NAME)));
       self = SettingsMapping.self(config, directory.nodeId());
@@ -228,7 +231,12 @@ final class RunningNode implements AutoCloseable {
       admin = new AdminService(served, links, calls, detector::counts);
       AdminServer server =
           new AdminServer(
-              config.of(Keys.LISTEN_ADMIN).bindAddress(), token, served, admin, calls, tls.admin());
+              config.of(Keys.LISTEN_ADMIN).bindAddress(),
+              secret,
+              served,
+              admin,
+              calls,
+              tls.admin());
       parts.onPort(
           Keys.LISTEN_ADMIN,
           () -> {
@@ -329,6 +337,8 @@ final class RunningNode implements AutoCloseable {
           "a recovery was begun in it and not ended: give \"flotilla unsafe-recover\" again");
     }
     GroupId metadataId = Groups.groupId(membership.getMetadataGroupId());
+    secret.reached(membership.getFeatureLevel());
+    views.subscribe(view -> secret.reached(view.featureLevel()));
     LocalShards shards = openShards(membership);
     peers.meetOthers(membership);
     ReplicaMachines machines =
@@ -415,6 +425,7 @@ final class RunningNode implements AutoCloseable {
                       raftSettings,
                       raftLinks)
                   .withFirstLeaders(Groups.firstLeaders(membership))
+                  .withSecret(secret)
                   .withLeaving(Groups.leaving(directory)),
               machines,
               halt));
@@ -469,7 +480,8 @@ final class RunningNode implements AutoCloseable {
                 door.loops(),
                 frameBytesMax,
                 entryBytesMax,
-                tls.peers()));
+                tls.peers(),
+                secret));
   }
 
   private static void every(
@@ -515,6 +527,7 @@ final class RunningNode implements AutoCloseable {
     m.groups().markCounted();
     MetadataState state = m.metadata().state();
     peers.remember(state);
+    directory.reached(state.getFeatureLevel());
     if (!state.getClusterId().isEmpty()) {
       registration.register(m.client(), state, draining || disk.isCritical());
       if (state.getRetiredNodesList().contains(self.getId())) {
@@ -588,6 +601,10 @@ final class RunningNode implements AutoCloseable {
 
   NodeUsers users() {
     return users;
+  }
+
+  ClusterSecret secret() {
+    return secret;
   }
 
   NodeTls tls() {

@@ -1,7 +1,9 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
+import io.grpc.Grpc;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerCall;
@@ -15,7 +17,6 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /** The gRPC listener: the operator's service and the calls of other nodes on one port. */
 public final class AdminServer implements AutoCloseable {
@@ -27,7 +28,7 @@ public final class AdminServer implements AutoCloseable {
    */
   public AdminServer(
       InetSocketAddress bind,
-      @Nullable String token,
+      ClusterSecret secret,
       LocalNode node,
       AdminService admin,
       ExecutorService executor,
@@ -38,8 +39,8 @@ public final class AdminServer implements AutoCloseable {
             .maxInboundMessageSize(GrpcLinks.MAX_MESSAGE_BYTES)
             .addService(admin)
             .addService(new NodeLinkService(node, executor));
-    if (token != null) {
-      b.intercept(new TokenCheck(("Bearer " + token).getBytes(StandardCharsets.UTF_8)));
+    if (secret.exists()) {
+      b.intercept(new TokenCheck(secret));
     }
     GrpcTls.install(tls, b);
     server = b.build();
@@ -65,13 +66,20 @@ public final class AdminServer implements AutoCloseable {
   }
 
   /** Refuses calls without the token; compares in a time that does not tell where they differ. */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record TokenCheck(byte[] wanted) implements ServerInterceptor {
+  private record TokenCheck(ClusterSecret secret) implements ServerInterceptor {
+    private boolean takes(byte[] given) {
+      return secret.tokens().stream()
+          .anyMatch(token ->
+              MessageDigest.isEqual(("Bearer " + token).getBytes(StandardCharsets.UTF_8), given));
+    }
+
     @Override
     public <Q, R> ServerCall.Listener<Q> interceptCall(
         ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
       String given = headers.get(GrpcLinks.AUTHORIZATION);
-      if (given == null || !MessageDigest.isEqual(wanted, given.getBytes(StandardCharsets.UTF_8))) {
+      if (given == null || !takes(given.getBytes(StandardCharsets.UTF_8))) {
+        secret.refused(
+            "an admin call from " + call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         call.close(
             Status.UNAUTHENTICATED.withDescription(
                 "the admin token is "

@@ -298,6 +298,7 @@ final class NodeReplacement {
                 .setMetadataGroupId(metadataGroup.toString())
                 .setNodeId(newId)
                 .addAllKnownNodes(now.getNodesList())
+                .setFeatureLevel(now.getFeatureLevel())
                 .build(),
             CALL_TIMEOUT));
   }

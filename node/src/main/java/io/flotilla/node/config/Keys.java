@@ -161,7 +161,24 @@ public final class Keys {
               "admin.token-file",
               "",
               "A file whose first line is the token that admin calls must carry; the same on all nodes. Nothing: no token.",
-              "Nodes call one another with it too, so it must be the same everywhere."));
+              "It is the cluster's secret too: nodes call one another with it, and prove at the raft and peer ports that they know it."));
+
+  public static final Key<String> ADMIN_SECOND_TOKEN_FILE =
+      key(
+          Key.text(
+              "admin.second-token-file",
+              "",
+              "A file with a further token that this node takes, but does not use itself.",
+              "With it a running cluster changes its token, node by node."));
+
+  public static final Key<PeerAuthentication> PEERS_AUTHENTICATION =
+      key(
+          Key.choice(
+              "peers.authentication",
+              PeerAuthentication.AUTO,
+              "Whether other nodes must prove at the raft and peer ports that they know the token. auto: they must where there is one,"
+                  + " from feature level 2 on.",
+              "Programs of level 1 prove nothing, and serve beside newer ones until the upgrade is finalized."));
 
   // TLS
 

@@ -284,6 +284,14 @@ public final class NodeConfig {
                   Keys.ADMIN_TOKEN_FILE)
               + ": anybody could stop the node");
     }
+    if (of(Keys.ADMIN_TOKEN_FILE).isEmpty()) {
+      if (of(Keys.PEERS_AUTHENTICATION) == PeerAuthentication.REQUIRED) {
+        problems.add(Keys.PEERS_AUTHENTICATION + " required needs " + Keys.ADMIN_TOKEN_FILE);
+      }
+      if (!of(Keys.ADMIN_SECOND_TOKEN_FILE).isEmpty()) {
+        problems.add(Keys.ADMIN_SECOND_TOKEN_FILE + " needs " + Keys.ADMIN_TOKEN_FILE);
+      }
+    }
     members(problems);
     tls(problems);
   }
@@ -445,7 +453,8 @@ public final class NodeConfig {
     if (line.isEmpty()) {
       throw new ConfigException(file, List.of(key + " names a file whose first line is empty"));
     }
-    if (key.equals(Keys.ADMIN_TOKEN_FILE) && !line.chars().allMatch(c -> c >= ' ' && c < 0x7f)) {
+    boolean token = key.equals(Keys.ADMIN_TOKEN_FILE) || key.equals(Keys.ADMIN_SECOND_TOKEN_FILE);
+    if (token && !line.chars().allMatch(c -> c >= ' ' && c < 0x7f)) {
       throw new ConfigException(
           file,
           List.of(

@@ -192,6 +192,7 @@ public final class DataDirectory implements AutoCloseable {
             .setClusterId(plan.getCluster().getClusterId())
             .setMetadataGroupId(plan.getMetadataGroupId())
             .setPlan(plan)
+            .setFeatureLevel(plan.getCluster().getFeatureLevel())
             .addAllKnownNodes(plan.getCluster().getNodesList());
     m.addGroups(creating(plan.getMetadataGroupId()));
     plan.getCluster().getShardsList().stream()
@@ -201,13 +202,15 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /** Joins a cluster that stands: the node will follow its metadata group. */
-  public synchronized void join(String clusterId, String metadataGroup, List<Node> knownNodes)
+  public synchronized void join(
+      String clusterId, String metadataGroup, List<Node> knownNodes, int featureLevel)
       throws IOException {
     become(
         Membership.newBuilder()
             .setClusterId(clusterId)
             .setMetadataGroupId(metadataGroup)
             .addAllKnownNodes(knownNodes)
+            .setFeatureLevel(featureLevel)
             .addGroups(creating(metadataGroup))
             .build());
   }
@@ -300,6 +303,16 @@ public final class DataDirectory implements AutoCloseable {
       Membership m =
           identity.getMembership().toBuilder().clearKnownNodes().addAllKnownNodes(nodes).build();
       write(identity.toBuilder().setMembership(m).build());
+    }
+  }
+
+  /** Writes down the cluster's feature level, if it has risen. */
+  public synchronized void reached(int featureLevel) throws IOException {
+    if (identity.hasMembership() && identity.getMembership().getFeatureLevel() < featureLevel) {
+      write(
+          identity.toBuilder()
+              .setMembership(identity.getMembership().toBuilder().setFeatureLevel(featureLevel))
+              .build());
     }
   }
 

@@ -478,7 +478,10 @@ public final class Joining implements AutoCloseable {
     lock.lock();
     try {
       directory.join(
-          request.getClusterId(), request.getMetadataGroupId(), request.getKnownNodesList());
+          request.getClusterId(),
+          request.getMetadataGroupId(),
+          request.getKnownNodesList(),
+          request.getFeatureLevel());
       log.info(
           "node {} ({}) is taken into cluster {}",
           self.getName(),

@@ -13,6 +13,8 @@ public record FrameKind(int number, String name) {
   static final FrameKind REFUSED = new FrameKind(3, "REFUSED");
   static final FrameKind PING = new FrameKind(4, "PING");
   static final FrameKind PONG = new FrameKind(5, "PONG");
+  static final FrameKind CHALLENGE = new FrameKind(6, "CHALLENGE");
+  static final FrameKind PROOF = new FrameKind(7, "PROOF");
 
   /** A confirmation round's question. */
   public static final FrameKind CONFIRM = new FrameKind(16, "CONFIRM");

@@ -1,6 +1,8 @@
 package io.flotilla.node.peer;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.proto.peer.Hello;
 import io.flotilla.proto.peer.Refused;
 import io.flotilla.proto.peer.Welcome;
@@ -16,8 +18,14 @@ import org.jspecify.annotations.Nullable;
  * @param clusterId the cluster that this node belongs to; empty while it belongs to none
  * @param incarnation this process of the node
  * @param longestEntryBytes the longest log entry that this node takes; 0 leaves it unsaid
+ * @param secret by which they show that they are nodes: see {@link Proofs}
  */
-record Handshake(Supplier<String> clusterId, NodeId self, long incarnation, int longestEntryBytes) {
+record Handshake(
+    Supplier<String> clusterId,
+    NodeId self,
+    long incarnation,
+    int longestEntryBytes,
+    ClusterSecret secret) {
   /** The newest notation of frames that this release speaks. */
   static final int PROTOCOL_VERSION = 1;
 
@@ -27,6 +35,9 @@ record Handshake(Supplier<String> clusterId, NodeId self, long incarnation, int 
   /** A handshake's frame is small; more is no handshake. */
   static final int MOST_BYTES = 1024;
 
+  static final String NO_PROOF =
+      "no proof of the cluster's secret: all nodes need the same admin.token-file";
+
   byte[] hello(NodeId meant) {
     return Hello.newBuilder()
         .setProtocolVersion(PROTOCOL_VERSION)
@@ -34,15 +45,21 @@ record Handshake(Supplier<String> clusterId, NodeId self, long incarnation, int 
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
         .setMeantNodeId(meant.hex())
+        .setChallenge(secret.exists() ? Proofs.drawChallenge() : ByteString.EMPTY)
         .setLongestEntryBytes(longestEntryBytes)
         .build()
         .toByteArray();
   }
 
   /** What an accepting node makes of a hello: a peer, or the words of a refusal. */
-  record Verdict(@Nullable NodeId peer, int version, int longestEntryBytes, String refusal) {
+  record Verdict(
+      @Nullable NodeId peer,
+      int version,
+      int longestEntryBytes,
+      boolean bothHaveSecrets,
+      String refusal) {
     static Verdict refuse(String why) {
-      return new Verdict(null, 0, 0, why);
+      return new Verdict(null, 0, 0, false, why);
     }
   }
 
@@ -93,12 +110,14 @@ record Handshake(Supplier<String> clusterId, NodeId self, long incarnation, int 
         peer,
         Math.min(PROTOCOL_VERSION, hello.getProtocolVersion()),
         hello.getLongestEntryBytes(),
+        secret.exists() && !hello.getChallenge().isEmpty(),
         "");
   }
 
-  byte[] welcome(int version) {
+  byte[] welcome(int version, ByteString proof) {
     return Welcome.newBuilder()
         .setProtocolVersion(version)
+        .setProof(proof)
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
         .setLongestEntryBytes(longestEntryBytes)
@@ -115,9 +134,9 @@ record Handshake(Supplier<String> clusterId, NodeId self, long incarnation, int 
    *
    * @param trouble null if it is welcome, else why not
    */
-  record Answer(@Nullable String trouble, int longestEntryBytes) {
+  record Answer(@Nullable String trouble, int longestEntryBytes, ByteString proof) {
     static Answer no(String trouble) {
-      return new Answer(trouble, 0);
+      return new Answer(trouble, 0, ByteString.EMPTY);
     }
   }
 
@@ -136,7 +155,7 @@ record Handshake(Supplier<String> clusterId, NodeId self, long incarnation, int 
       int version = welcome.getProtocolVersion();
       return version < OLDEST_PROTOCOL_VERSION || version > PROTOCOL_VERSION
           ? Answer.no("it wants version " + version + " of the peer protocol")
-          : new Answer(null, welcome.getLongestEntryBytes());
+          : new Answer(null, welcome.getLongestEntryBytes(), welcome.getProof());
     } catch (InvalidProtocolBufferException e) {
       return Answer.no("the answer to the greeting cannot be read");
     }

@@ -1,6 +1,8 @@
 package io.flotilla.node.peer;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.peer.LinkStatus.State;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
@@ -11,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -243,6 +246,9 @@ final class OutboundPeer {
   /** One attempt's connection. */
   private final class Link extends FrameChannel {
     private final long mine;
+    private final byte[] hello = mesh.handshake().hello(peer);
+    private @Nullable Proofs proofs;
+    private boolean proved;
     private boolean greeted;
     private String why = "the peer closed it";
 
@@ -258,7 +264,7 @@ final class OutboundPeer {
         return;
       }
       link = this;
-      write(FrameKind.HELLO, mesh().handshake().hello(peer));
+      write(FrameKind.HELLO, hello);
     }
 
     @Override
@@ -267,16 +273,7 @@ final class OutboundPeer {
         return;
       }
       if (!greeted) {
-        Handshake.Answer answer = mesh().handshake().read(peer, kind, body);
-        if (answer.trouble() != null) {
-          mesh().counters().refused();
-          down(answer.trouble());
-          return;
-        }
-        greeted = true;
-        greeted();
-        mesh().takes(peer, answer.longestEntryBytes());
-        up(this);
+        answered(kind, body);
       } else if (kind == FrameKind.PONG.number()) {
         if (body.remaining() == Long.BYTES) {
           roundTripNanos = System.nanoTime() - body.getLong();
@@ -288,10 +285,37 @@ final class OutboundPeer {
       }
     }
 
+    private void answered(int kind, ByteBuffer body) {
+      ClusterSecret secret = mesh().handshake().secret();
+      if (kind == FrameKind.CHALLENGE.number() && secret.exists() && proofs == null) {
+        proofs = new Proofs(secret, ByteString.copyFrom(hello), ByteString.copyFrom(body));
+        write(FrameKind.PROOF, proofs.of(Proofs.End.CONNECTS).toByteArray());
+        return;
+      }
+      Handshake.Answer answer = mesh().handshake().read(peer, kind, body);
+      proved = proofs != null && proofs.isOf(Proofs.End.ACCEPTS, answer.proof());
+      if (answer.trouble() != null || lacksProof()) {
+        mesh().counters().refused();
+        down(Objects.requireNonNullElse(answer.trouble(), Handshake.NO_PROOF));
+        return;
+      }
+      greeted = true;
+      greeted();
+      mesh().takes(peer, answer.longestEntryBytes());
+      up(this);
+    }
+
+    private boolean lacksProof() {
+      return !proved && mesh().handshake().secret().isRequired();
+    }
+
     @Override
     void tick(long nowNanos) {
       if (silenceNanos(nowNanos) > PeerMesh.SILENCE_NANOS) {
         trouble("nothing was heard for too long");
+        closeChannel();
+      } else if (greeted && lacksProof()) {
+        trouble(Handshake.NO_PROOF);
         closeChannel();
       } else if (greeted) {
         write(FrameKind.PING, ByteBuffer.allocate(Long.BYTES).putLong(nowNanos).array());

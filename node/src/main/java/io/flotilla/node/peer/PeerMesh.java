@@ -1,6 +1,7 @@
 package io.flotilla.node.peer;
 
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.netty.bootstrap.Bootstrap;
@@ -47,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * is mostly waiting for the kernel, and every hand-over between threads would cost as much as the
  * round's own work. Frames written in one pass are flushed once.
  *
- * <p>Unless TLS is required, the port trusts its network: the handshake tells clusters and nodes
- * apart, so that a mistake in an address is refused in clear words, but keeps no attacker out.
+ * <p>The {@link Handshake} tells clusters and nodes apart, so that a mistake in an address is
+ * refused in clear words; {@link Proofs} keep strangers out. What follows them only TLS protects.
  */
 public final class PeerMesh implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PeerMesh.class);
@@ -169,11 +170,12 @@ public final class PeerMesh implements AutoCloseable {
       EventLoops loops,
       int frameBytesMax,
       int longestEntryBytes,
-      PortTls tls)
+      PortTls tls,
+      ClusterSecret secret)
       throws IOException {
     PeerMesh mesh =
         new PeerMesh(
-            new Handshake(clusterId, self, incarnation, longestEntryBytes),
+            new Handshake(clusterId, self, incarnation, longestEntryBytes, secret),
             loops,
             tls,
             frameBytesMax,

@@ -27,7 +27,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -134,7 +133,9 @@ public final class RaftHost implements AutoCloseable {
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
             .setParameters(
-                links == null ? new Parameters() : LinkedTransport.parameters(links, address))
+                links == null
+                    ? GrpcProof.install(options.secret())
+                    : LinkedTransport.parameters(links, address))
             .setProperties(
                 new FirstElections(
                     RatisSettings.properties(

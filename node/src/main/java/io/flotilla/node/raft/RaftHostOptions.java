@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.file.Path;
 import java.util.Map;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  *     the group wait longer for it. Groups that are not there draw lots
  * @param leaving groups that count this node no more, and whose replicas it had begun to remove:
  *     what is left of them is removed unread
+ * @param secret for Ratis' own gRPC; links see to it themselves
  */
 public record RaftHostOptions(
     NodeId self,
@@ -28,7 +30,8 @@ public record RaftHostOptions(
     RaftSettings settings,
     @Nullable RaftLinks links,
     Map<GroupId, NodeId> firstLeaders,
-    Set<GroupId> leaving) {
+    Set<GroupId> leaving,
+    ClusterSecret secret) {
   public RaftHostOptions {
     if (port == 0) {
       throw new IllegalArgumentException("a Raft server needs a port that others know");
@@ -48,16 +51,24 @@ public record RaftHostOptions(
       Path dir,
       RaftSettings settings,
       @Nullable RaftLinks links) {
-    return new RaftHostOptions(self, host, port, dir, settings, links, Map.of(), Set.of());
+    return new RaftHostOptions(
+        self, host, port, dir, settings, links, Map.of(), Set.of(), ClusterSecret.NONE);
   }
 
   /** These options, where it is known who should lead which group at first. */
   public RaftHostOptions withFirstLeaders(Map<GroupId, NodeId> leaders) {
-    return new RaftHostOptions(self, host, port, dir, settings, links, leaders, leaving);
+    return new RaftHostOptions(self, host, port, dir, settings, links, leaders, leaving, secret);
   }
 
   /** These options, where it is known which replicas were being removed. */
   public RaftHostOptions withLeaving(Set<GroupId> groups) {
-    return new RaftHostOptions(self, host, port, dir, settings, links, firstLeaders, groups);
+    return new RaftHostOptions(
+        self, host, port, dir, settings, links, firstLeaders, groups, secret);
+  }
+
+  /** These options, in a cluster with this secret. */
+  public RaftHostOptions withSecret(ClusterSecret shared) {
+    return new RaftHostOptions(
+        self, host, port, dir, settings, links, firstLeaders, leaving, shared);
   }
 }

@@ -7,6 +7,7 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
@@ -262,7 +263,7 @@ final class ModelCluster implements AutoCloseable {
       this.server =
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-              null,
+              ClusterSecret.NONE,
               this,
               service,
               executor,

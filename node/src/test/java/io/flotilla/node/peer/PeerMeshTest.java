@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
+import io.flotilla.node.config.PeerAuthentication;
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
@@ -51,6 +54,16 @@ final class PeerMeshTest {
   }
 
   private PeerMesh mesh(int number, String cluster, int port, int longestEntry) throws IOException {
+    return mesh(number, cluster, port, longestEntry, ClusterSecret.NONE);
+  }
+
+  private PeerMesh mesh(int number, PeerAuthentication mode, String... tokens) throws IOException {
+    return mesh(number, CLUSTER, 0, 0, new ClusterSecret(List.of(tokens), mode));
+  }
+
+  private PeerMesh mesh(
+      int number, String cluster, int port, int longestEntry, ClusterSecret secret)
+      throws IOException {
     PeerMesh mesh =
         PeerMesh.start(
             () -> cluster,
@@ -60,7 +73,8 @@ final class PeerMeshTest {
             loops,
             PeerMesh.FRAME_BYTES_MAX,
             longestEntry,
-            PortTls.PLAIN);
+            PortTls.PLAIN,
+            secret);
     meshes.add(mesh);
     return mesh;
   }
@@ -400,5 +414,68 @@ final class PeerMeshTest {
     assertThat(heard.get(20, TimeUnit.SECONDS)).isEqualTo(node(1));
     b.close();
     assertThatThrownBy(() -> answer.get(20, TimeUnit.SECONDS)).hasMessageContaining("was lost");
+  }
+
+  /** Both strangers know the ids, which INFO shows. */
+  @Test
+  void withoutTheSecretNobodyIsLetInOrBelieved() throws IOException {
+    PeerMesh a = mesh(1, PeerAuthentication.REQUIRED, "ours");
+    for (int number : List.of(2, 3)) {
+      PeerMesh stranger = number == 2 ? mesh(2) : mesh(3, PeerAuthentication.ACCEPTED, "theirs");
+      introduce(stranger, node(1), a);
+      awaitTrouble(stranger, 1, "refused: no proof");
+      introduce(a, node(number), stranger);
+      awaitTrouble(a, number, "no proof");
+      assertThat(stranger.counters().connects() + a.counters().connects()).isZero();
+    }
+    assertThat(a.handshake().secret().refusals()).isGreaterThanOrEqualTo(2);
+  }
+
+  @Test
+  void neighbouringStepsOfAChangeOfTokensSpeak() throws IOException {
+    PeerMesh before = mesh(1, PeerAuthentication.REQUIRED, "old");
+    int number = 1;
+    for (String tokens : List.of("old new", "new old", "new")) {
+      PeerMesh next = mesh(number + 1, PeerAuthentication.REQUIRED, tokens.split(" ", -1));
+      meet(before, number, next, number + 1);
+      before = next;
+      number++;
+    }
+  }
+
+  private static void meet(PeerMesh a, int numberOfA, PeerMesh b, int numberOfB) {
+    introduce(a, node(numberOfB), b);
+    introduce(b, node(numberOfA), a);
+    awaitUp(a, numberOfB);
+    awaitUp(b, numberOfA);
+  }
+
+  @Test
+  void linksWithoutAProofEndWithTheUpgrade() throws IOException {
+    PeerMesh a = mesh(1, PeerAuthentication.AUTO, "ours");
+    PeerMesh older = mesh(2);
+    a.handshake().secret().reached(1);
+    meet(a, 1, older, 2);
+    a.handshake().secret().reached(2);
+    awaitTrouble(a, 2, "no proof");
+    awaitTrouble(older, 1, "refused: no proof");
+  }
+
+  @Test
+  void aProofIsGoodForOneEndOfOneConnection() {
+    ClusterSecret secret = new ClusterSecret(List.of("ours"), PeerAuthentication.REQUIRED);
+    Handshake handshake = new Handshake(() -> CLUSTER, node(1), 1, 0, secret);
+    ByteString hello = ByteString.copyFrom(handshake.hello(node(2)));
+    ByteString nextHello = ByteString.copyFrom(handshake.hello(node(2)));
+    ByteString challenge = Proofs.drawChallenge();
+    Proofs proofs = new Proofs(secret, hello, challenge);
+    ByteString proof = proofs.of(Proofs.End.CONNECTS);
+    assertThat(proofs.isOf(Proofs.End.CONNECTS, proof)).isTrue();
+    assertThat(proofs.isOf(Proofs.End.ACCEPTS, proof)).isFalse();
+    assertThat(
+            List.of(
+                new Proofs(secret, hello, Proofs.drawChallenge()),
+                new Proofs(secret, nextHello, challenge)))
+        .noneMatch(other -> other.isOf(Proofs.End.CONNECTS, proof));
   }
 }

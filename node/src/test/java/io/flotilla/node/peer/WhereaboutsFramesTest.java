@@ -7,6 +7,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.Whereabouts;
 import io.flotilla.node.metadata.Whereabouts.Place;
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.Node;
@@ -91,7 +92,8 @@ final class WhereaboutsFramesTest {
         loops,
         PeerMesh.FRAME_BYTES_MAX,
         0,
-        PortTls.PLAIN);
+        PortTls.PLAIN,
+        ClusterSecret.NONE);
   }
 
   private static List<InetSocketAddress> sockets(Stream<ClusterView.Endpoint> places) {

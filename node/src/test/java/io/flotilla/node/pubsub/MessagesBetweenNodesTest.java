@@ -8,6 +8,7 @@ import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -53,7 +54,8 @@ final class MessagesBetweenNodesTest {
               loops,
               PeerMesh.FRAME_BYTES_MAX,
               0,
-              PortTls.PLAIN);
+              PortTls.PLAIN,
+              ClusterSecret.NONE);
       meshes.add(mesh);
       return mesh;
     } catch (IOException e) {

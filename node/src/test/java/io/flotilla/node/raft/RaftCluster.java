@@ -11,6 +11,7 @@ import io.flotilla.node.proposal.Proposal;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.raft.RaftLinks.Subject;
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -147,7 +148,8 @@ public final class RaftCluster implements AutoCloseable {
             loops,
             RaftHost.messageBytesMax(settings),
             0,
-            PortTls.PLAIN);
+            PortTls.PLAIN,
+            ClusterSecret.NONE);
     meshes.put(peer.node(), mesh);
     return new GatedLinks(peer.node(), new RaftFrames(mesh));
   }
