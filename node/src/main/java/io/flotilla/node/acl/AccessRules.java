@@ -125,6 +125,11 @@ public final class AccessRules implements NodeFeature, Logins, Gate {
   }
 
   @Override
+  public void deniedInScripts(Session session, List<Denial> denied) {
+    denied.forEach(denial -> note(session, denial, "lua"));
+  }
+
+  @Override
   public Station station() {
     return Station.RIGHTS;
   }
@@ -160,10 +165,14 @@ public final class AccessRules implements NodeFeature, Logins, Gate {
   }
 
   private void note(Session session, Denial denial, boolean inTransaction) {
+    note(session, denial, inTransaction ? "multi" : "toplevel");
+  }
+
+  private void note(Session session, Denial denial, String context) {
     Front front = session.front();
     denials.add(
         denial,
-        inTransaction ? "multi" : "toplevel",
+        context,
         clientLine.apply(session),
         front.wallMillis(),
         front.settings().denialLogLength());

@@ -1,10 +1,12 @@
 package io.flotilla.node.proposal;
 
+import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -170,6 +172,9 @@ public abstract class Request {
    * loop.
    */
   protected void begun() {}
+
+  /** Its scripts have called what its client may not. On the shard's loop, before the answer. */
+  protected void denied(List<Denial> denials) {}
 
   /** Whether it stands in the log: a read that rides in a batch does not. */
   final boolean isLogged() {

@@ -2,6 +2,7 @@ package io.flotilla.node.proposal;
 
 import io.flotilla.node.proposal.ClientCaches.KeyUse;
 import io.flotilla.node.proposal.ClientCaches.Use;
+import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.apply.MachineObserver;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -30,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  * <p>While nobody listens, a command costs a few tests of a flag. Threads: the shard's loop.
  */
 final class ShardNews implements MachineObserver {
+  /** Of one request: a script may catch them in a loop. As many as ACL LOG keeps by default. */
+  private static final int MOST_DENIALS = 128;
+
   private final GroupId shard;
   private final ShardMachine machine;
   private final Subscribers subscribers;
@@ -46,6 +50,7 @@ final class ShardNews implements MachineObserver {
   // Of the command, transaction or script.
   private final List<Runnable> messages = new ArrayList<>();
   private final List<KeyUse> uses = new ArrayList<>();
+  private final List<Denial> denials = new ArrayList<>();
   private boolean cleared;
   private boolean reading;
   private byte @Nullable [] lastMissed;
@@ -197,6 +202,13 @@ final class ShardNews implements MachineObserver {
   }
 
   @Override
+  public void denied(Denial denial) {
+    if (own && denials.size() < MOST_DENIALS) {
+      denials.add(denial);
+    }
+  }
+
+  @Override
   public void itemEnded(int place, Reply reply) {
     settleCallError(reply);
     if (hasNews()) {
@@ -228,12 +240,15 @@ final class ShardNews implements MachineObserver {
   // ------------------------------------------------------------------ telling
 
   private boolean hasNews() {
-    return cleared || !messages.isEmpty() || !uses.isEmpty();
+    return cleared || !messages.isEmpty() || !uses.isEmpty() || !denials.isEmpty();
   }
 
   private void tell(@Nullable Request author, boolean hasReply) {
     if (author != null && hasReply) {
       author.begun();
+    }
+    if (author != null && !denials.isEmpty()) {
+      author.denied(List.copyOf(denials));
     }
     messages.forEach(Runnable::run);
     if (author == null || !author.isCached()) {
@@ -251,6 +266,7 @@ final class ShardNews implements MachineObserver {
   private void forget() {
     messages.clear();
     uses.clear();
+    denials.clear();
     cleared = false;
   }
 }

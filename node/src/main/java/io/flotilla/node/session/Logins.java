@@ -1,6 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
+import java.util.List;
 
 /**
  * Who may come in, and what he may do: what sessions need of the access rules. On the connection's
@@ -24,4 +26,7 @@ public interface Logins {
 
   /** What the session's user may do now. */
   Rights rights(Session session);
+
+  /** Notes what a shard has denied the session's scripts. */
+  void deniedInScripts(Session session, List<Denial> denials);
 }

@@ -1,12 +1,15 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.Request;
+import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +25,9 @@ abstract class ShardRequest extends Request {
 
   /** The slot of its keys, or {@link #NO_SLOT}. */
   final int slot;
+
+  /** What its scripts were denied; handed over with the reply. */
+  private @Nullable List<Denial> denials;
 
   ShardRequest(Session session, Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
     super(kind, command, argv, command.runsScript() ? session.rights() : Rights.ALL);
@@ -65,7 +71,15 @@ abstract class ShardRequest extends Request {
   }
 
   @Override
+  protected final void denied(List<Denial> inScripts) {
+    denials = inScripts;
+  }
+
+  @Override
   protected final void answered(Reply reply) {
+    if (denials != null) {
+      session.front().book().logins().deniedInScripts(session, denials);
+    }
     if (reply instanceof Reply.Elsewhere elsewhere) {
       failed(new Failure.NotOwned(elsewhere.slot()));
     } else {

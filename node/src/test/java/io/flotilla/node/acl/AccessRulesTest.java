@@ -107,6 +107,22 @@ final class AccessRulesTest {
   }
 
   @Test
+  void whatAScriptIsDeniedIsLoggedOnceThoughItIsCaught() {
+    adaWith("+@all ~mine").expect("EVAL redis.acl_check_cmd('get','theirs') 0", "nil");
+    admin.expect("ACL LOG", "[]");
+    for (String command : List.of("EVAL", "EVAL_RO")) {
+      String line = command + " redis.pcall('get','theirs') 1 mine";
+      ada.expect(line, "nil").expect("MULTI", "OK").expect(line, "QUEUED").expect("EXEC", "[nil]");
+    }
+    assertThat(admin.call("ACL LOG"))
+        .contains(
+            "\"count\", 4, \"reason\", \"key\", \"context\", \"lua\", \"object\", \"theirs\"",
+            "user=ada");
+    ada.expect("EVAL " + "redis.pcall('get','theirs');".repeat(200) + " 0", "nil");
+    assertThat(admin.call("INFO stats")).contains("acl_access_denied_key:132");
+  }
+
+  @Test
   void aQueuedCommandIsCheckedAgainAtExec() {
     adaWith("+@all ~*").expect("MULTI", "OK").expect("SET k 1", "QUEUED");
     admin.expect("ACL SETUSER ada -set", "OK");

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.KeyEvents;
@@ -26,6 +27,9 @@ public interface MachineObserver extends KeyEvents {
 
   /** A script has called PUBLISH, or SPUBLISH. */
   default void published(byte[] channel, byte[] text, boolean inShard) {}
+
+  /** A script has called what its caller may not. */
+  default void denied(Denial denial) {}
 
   /** The item at this place of the batch has run. */
   default void itemEnded(int place, Reply reply) {}

@@ -58,6 +58,7 @@ final class ScriptCalls implements Host {
     Denial denial =
         command != null && command.acceptsCount(argv.length) ? denial(command, argv) : null;
     if (denial != null) {
+      execution.observer().denied(denial);
       return new Reply.Error("ERR ACL failure in script: " + denial.words());
     }
     if (command == null || command.body() instanceof Body.Node) {
