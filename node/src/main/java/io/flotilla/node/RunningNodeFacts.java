@@ -365,7 +365,7 @@ final class RunningNodeFacts implements NodeFacts {
   }
 
   @Override
-  public void shutDown(boolean drain) {
-    node.requestStop(drain ? "a client asked for it" : "a client asked for it, at once");
+  public void shutDown(String client, boolean drain) {
+    node.requestStop("the client at " + client + " asked for it" + (drain ? "" : ", at once"));
   }
 }

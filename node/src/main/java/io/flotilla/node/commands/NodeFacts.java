@@ -81,9 +81,10 @@ public interface NodeFacts {
   /**
    * Stops the node's process, soon.
    *
+   * @param client the address of who has asked, for the log
    * @param drain whether leaderships are handed over and replies awaited first
    */
-  void shutDown(boolean drain);
+  void shutDown(String client, boolean drain);
 
   /** How a node looks, by the words of CLUSTER SHARDS. */
   enum Health {

@@ -180,7 +180,7 @@ final class ServerCommands {
         }
       }
     }
-    facts.shutDown(!now);
+    facts.shutDown(session.connection().remote(), !now);
     session.leave();
     return Reply.OK;
   }

@@ -425,7 +425,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   }
 
   @Override
-  public void shutDown(boolean drain) {
+  public void shutDown(String client, boolean drain) {
     shutDown = true;
   }
 }
