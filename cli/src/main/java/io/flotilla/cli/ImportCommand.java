@@ -562,6 +562,8 @@ class ImportCommand extends ClusterCommand {
         .setOtherNames(one.getOtherNames() + other.getOtherNames())
         .setSettings(one.getSettings() + other.getSettings())
         .setUsers(one.getUsers() + other.getUsers())
+        .addAllUsersUnconfirmedBy(one.getUsersUnconfirmedByList())
+        .addAllUsersUnconfirmedBy(other.getUsersUnconfirmedByList())
         .setLibraries(one.getLibraries() + other.getLibraries())
         .build();
   }
@@ -632,6 +634,12 @@ class ImportCommand extends ClusterCommand {
               counts.getSettings(),
               counts.getUsers(),
               counts.getLibraries()));
+    }
+    for (String node : counts.getUsersUnconfirmedByList()) {
+      page.append("Node ")
+          .append(node)
+          .append(
+              " has not confirmed the users: it goes by the old ones until it hears of them.\n");
     }
     if (report.getWrittenMillis() > 0) {
       page.append("The file was written at ")

@@ -23,7 +23,6 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 
 /**
  * The cluster's users, changed from this node: read behind a barrier, edit, compare-and-set, and
@@ -178,19 +177,31 @@ public final class ClusterUsers {
     throw new CommandException("TIMEOUT outcome unknown: others keep changing the metadata");
   }
 
-  private void awaitAllNodes() {
-    MetadataState state = cluster.metadata();
+  /**
+   * Waits until all nodes obey the users that the cluster has now; the names of those that have not
+   * confirmed it in time.
+   */
+  public static List<String> awaitObeyed(ClusterReach cluster) {
+    return silentNodes(cluster, new MetadataEdits(cluster).newest(new Patience(TIMEOUT)), TIMEOUT);
+  }
+
+  private static List<String> silentNodes(
+      ClusterReach cluster, MetadataState state, Duration timeout) {
     List<Node> open = new ArrayList<>(state.getNodesList());
-    boolean all =
-        new Patience(timeout)
-            .until(() -> {
-              open.removeIf(node -> cluster.usersVersion(node.getId()) >= state.getVersion());
-              return open.isEmpty();
-            });
-    if (!all) {
+    new Patience(timeout)
+        .until(() -> {
+          open.removeIf(node -> cluster.usersVersion(node.getId()) >= state.getVersion());
+          return open.isEmpty();
+        });
+    return open.stream().map(Node::getName).sorted().toList();
+  }
+
+  private void awaitAllNodes() {
+    List<String> silent = silentNodes(cluster, cluster.metadata(), timeout);
+    if (!silent.isEmpty()) {
       throw new CommandException(
           "UNCONFIRMED The rule is stored, but not confirmed by node "
-              + open.stream().map(Node::getName).sorted().collect(Collectors.joining(", "))
+              + String.join(", ", silent)
               + ", which goes by the old one until it hears of it");
     }
   }

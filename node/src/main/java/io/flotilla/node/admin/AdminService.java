@@ -484,17 +484,29 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   /** What becomes of the settings and users in a backup. */
   private SharedState shared(ClusterContext cluster, ImportBegin begin) {
-    return new SharedFields(entry -> {
-      if (begin.getSharedState() && !begin.getCheckOnly()) {
-        if (entry.hasPutUser() && cluster.state().get().getFeatureLevel() < ClusterUsers.LEVEL) {
-          throw new AdminException(
-              Kind.FORBIDDEN_NOW,
-              "old-level",
-              "the backup has users, which come with `flotilla upgrade finalize`");
-        }
-        Verdict unused = cluster.change(entry);
-      }
-    });
+    boolean taken = begin.getSharedState() && !begin.getCheckOnly();
+    return new SharedFields(
+        entry -> {
+          if (taken) {
+            if (entry.hasPutUser()
+                && cluster.state().get().getFeatureLevel() < ClusterUsers.LEVEL) {
+              throw new AdminException(
+                  Kind.FORBIDDEN_NOW,
+                  "old-level",
+                  "the backup has users, which come with `flotilla upgrade finalize`");
+            }
+            Verdict unused = cluster.change(entry);
+          }
+        },
+        () -> taken ? awaitUsers() : List.of());
+  }
+
+  private List<String> awaitUsers() {
+    try {
+      return ClusterUsers.awaitObeyed(shardLeaders);
+    } catch (CommandException e) {
+      throw new AdminException(Kind.UNAVAILABLE, "metadata-unavailable", e.reply().text());
+    }
   }
 
   @Override

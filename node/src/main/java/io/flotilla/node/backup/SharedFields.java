@@ -1,24 +1,30 @@
 package io.flotilla.node.backup;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.loading.SharedState;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** The fields of a backup that hold what a cluster shares, as changes of the metadata. */
 public final class SharedFields implements SharedState {
   private final Consumer<MetadataEntry> change;
+  private final Supplier<List<String>> obeyed;
 
   /**
    * The fields.
    *
    * @param change makes a change, or throws; the same once more changes nothing
+   * @param obeyed does {@link #awaitUsers}
    */
-  public SharedFields(Consumer<MetadataEntry> change) {
+  public SharedFields(Consumer<MetadataEntry> change, Supplier<List<String>> obeyed) {
+    this.obeyed = obeyed;
     this.change = change;
   }
 
@@ -43,6 +49,11 @@ public final class SharedFields implements SharedState {
     }
     change.accept(entry.build());
     return kind;
+  }
+
+  @Override
+  public List<String> awaitUsers() {
+    return obeyed.get();
   }
 
   /** A field's name has one char a byte; what stands in it is UTF-8. */

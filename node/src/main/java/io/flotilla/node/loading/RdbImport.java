@@ -183,6 +183,7 @@ public final class RdbImport {
   private final Tally acknowledged = new Tally();
   private Window window = new Window();
   private SharedState shared = (name, value) -> SharedState.Kind.NONE;
+  private boolean newUsers;
   private LibraryLoader libraries = text -> "nothing takes them";
   private @Nullable Window underWay;
   private @Nullable Future<?> result;
@@ -252,9 +253,21 @@ public final class RdbImport {
       settle();
       throw new LoadException(LoadException.Kind.DAMAGED, String.valueOf(e.getMessage()));
     }
+    awaitUsers();
     send(reader.place());
     settle();
     tell(reader.place(), true);
+  }
+
+  /**
+   * Before the keys that their rules guard. A node that is down must not keep a cluster from its
+   * data, so it is only named.
+   */
+  private void awaitUsers() {
+    if (newUsers) {
+      newUsers = false;
+      window.tally.unconfirmedBy(shared.awaitUsers());
+    }
   }
 
   private final class Reading implements RdbFile.Listener {
@@ -267,7 +280,9 @@ public final class RdbImport {
     @Override
     public void about(String name, byte[] value) {
       wishes.about(name, value);
-      window.tally.shared(shared.take(name, value));
+      SharedState.Kind kind = shared.take(name, value);
+      window.tally.shared(kind);
+      newUsers |= kind == SharedState.Kind.USER;
       if (name.equals("redis-ver")) {
         redisVersion = Ascii.text(value);
       } else if (name.equals("valkey-ver")) {
@@ -282,6 +297,7 @@ public final class RdbImport {
 
     @Override
     public void key(long database, byte[] key, Value value, long written) {
+      awaitUsers();
       long deadline = wishes.deadline(written);
       wishes.fields(value);
       if (!begin.getAllDatabases() && !wanted(database)) {

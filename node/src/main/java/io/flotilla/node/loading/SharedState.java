@@ -1,5 +1,7 @@
 package io.flotilla.node.loading;
 
+import java.util.List;
+
 /** Hears what a file says about itself, and takes over what the whole cluster shares. */
 @FunctionalInterface
 public interface SharedState {
@@ -14,4 +16,9 @@ public interface SharedState {
 
   /** Takes a field; done when this returns. */
   Kind take(String name, byte[] value);
+
+  /** Waits until all nodes obey the users that were taken; the names of those that stay silent. */
+  default List<String> awaitUsers() {
+    return List.of();
+  }
 }

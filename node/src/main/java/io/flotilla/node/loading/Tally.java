@@ -8,8 +8,11 @@ import io.flotilla.proto.admin.ImportLeftOut;
 import io.flotilla.proto.admin.ImportLeftOutReason;
 import io.flotilla.proto.admin.ImportTypeCount;
 import io.flotilla.statemachine.bytes.Printable;
+import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** What became of keys; any thread. */
@@ -28,6 +31,7 @@ final class Tally {
   private long otherNames;
   private long settings;
   private long users;
+  private final Set<String> unconfirmedBy = new TreeSet<>();
   private long libraries;
 
   synchronized void loaded(String type, long elements) {
@@ -121,6 +125,7 @@ final class Tally {
     otherNames += other.getOtherNames();
     settings += other.getSettings();
     users += other.getUsers();
+    unconfirmedBy(other.getUsersUnconfirmedByList());
     libraries += other.getLibraries();
     other.getLeftOutList().forEach(this::leftOut);
   }
@@ -137,11 +142,17 @@ final class Tally {
             .setOtherNames(otherNames)
             .setSettings(settings)
             .setUsers(users)
+            .addAllUsersUnconfirmedBy(unconfirmedBy)
             .setLibraries(libraries)
             .addAllLeftOut(leftOut.values());
     types.forEach((type, counts) ->
         b.addTypes(
             ImportTypeCount.newBuilder().setType(type).setKeys(counts[0]).setElements(counts[1])));
     return b.build();
+  }
+
+  /** These nodes have not said that they obey the users. */
+  void unconfirmedBy(List<String> nodes) {
+    unconfirmedBy.addAll(nodes);
   }
 }

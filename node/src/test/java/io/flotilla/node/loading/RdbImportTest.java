@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.flotilla.node.backup.SharedFields;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.GroupId;
@@ -430,6 +431,37 @@ final class RdbImportTest {
           .flatExtracting(ImportLeftOut::getKeysList)
           .contains("\"long\"", "\"e\"", "\"d10\"", "\"d19\"")
           .doesNotContain("\"d20\"");
+    }
+  }
+
+  /** Else a node that lags would serve restored keys to anybody. */
+  @Test
+  void usersAreAwaitedOnceBeforeAnyKeyAndASilentNodeIsNamed() throws IOException {
+    String users = "\u00fa\u000fflotilla-user:a\u0002on\u00fa\u000fflotilla-user:b\u0002on";
+    for (String key : List.of("", "\u0000\u0001k\u0001v")) {
+      FaultyShard shard = new FaultyShard(0);
+      List<Integer> keysAtEachWait = new ArrayList<>();
+      List<ImportProgress> told = new ArrayList<>();
+      SharedFields shared =
+          new SharedFields(
+              entry -> {},
+              () -> {
+                keysAtEachWait.add(shard.content().size());
+                return List.of("n3");
+              });
+      new RdbImport(
+              ImportBegin.getDefaultInstance(),
+              shard,
+              () -> VIEW,
+              COMMAND_BYTES,
+              () -> NOW,
+              executor,
+              told::add)
+          .sharing(shared, library -> null)
+          .run(new ByteArrayInputStream(file(shard, users, key)));
+      assertThat(keysAtEachWait).containsExactly(0);
+      assertThat(told.getLast().getCounts().getUsersUnconfirmedByList()).containsExactly("n3");
+      assertThat(shard.content()).hasSize(key.isEmpty() ? 0 : 1);
     }
   }
 }
