@@ -86,6 +86,14 @@ final class FlotillaTarget implements Target {
     return target;
   }
 
+  /** The same, with variables that set its nodes' settings. */
+  static FlotillaTarget startWith(
+      Workspace workspace, int shards, String name, Map<String, String> variables) {
+    FlotillaTarget target = prepare(workspace, name, launcher(), 3, shards, variables);
+    target.up();
+    return target;
+  }
+
   /** A cluster of three nodes with nothing started yet. */
   static FlotillaTarget prepare(Workspace workspace, int shards) {
     return prepare(workspace, name(shards), launcher(), 3, shards, Map.of());

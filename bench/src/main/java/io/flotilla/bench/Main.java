@@ -24,6 +24,7 @@ import picocli.CommandLine.Mixin;
       LuaBenchmark.class,
       ScriptsBenchmark.class,
       BackupBenchmark.class,
+      TlsBenchmark.class,
       JmhBenchmark.class
     })
 public final class Main implements Callable<Integer> {

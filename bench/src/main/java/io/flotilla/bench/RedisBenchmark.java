@@ -18,8 +18,6 @@ final class RedisBenchmark {
         new ArrayList<>(
             List.of(
                 "redis-benchmark",
-                "-p",
-                Integer.toString(target.port()),
                 "-t",
                 test,
                 "-c",
@@ -33,6 +31,7 @@ final class RedisBenchmark {
                 "-n",
                 Long.toString(requests),
                 "--csv"));
+    command.addAll(target.connectionOptions());
     if (target.clustered()) {
       command.add("--cluster");
     }

@@ -57,7 +57,8 @@ final class RedisTarget implements Target {
     return replica;
   }
 
-  private static RedisTarget alone(Workspace workspace, String name, String options) {
+  /** One server with these options. */
+  static RedisTarget alone(Workspace workspace, String name, String options) {
     RedisTarget target = new RedisTarget(name, "redis-server " + options, 1, Workspace.ports(1, 0));
     target.launch(workspace.directory(name), target.port, options);
     return target;

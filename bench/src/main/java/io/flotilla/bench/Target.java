@@ -21,6 +21,11 @@ interface Target extends AutoCloseable {
     return leaders() > 1;
   }
 
+  /** How redis-benchmark gets there. */
+  default List<String> connectionOptions() {
+    return List.of("-p", Integer.toString(port()));
+  }
+
   /** The processes that make it up. */
   List<ProcessHandle> processes();
 
