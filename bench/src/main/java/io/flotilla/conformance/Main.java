@@ -259,6 +259,7 @@ public final class Main implements Callable<Integer> {
       System.out.println(unit + ": something that passed before did not; once more");
       suite.again(verdict, servers, skips.namesOf(unit));
     }
+    verdict.leaveOut(name -> !skips.reasons(unit, List.of(name)).isEmpty());
     return verdict;
   }
 

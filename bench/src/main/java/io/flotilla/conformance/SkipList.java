@@ -14,14 +14,15 @@ import java.util.regex.Pattern;
  * The tests that are left out, each with its reason: lines of {@code unit | reason | name}.
  *
  * <p>The name is a test's own, or a regular expression behind a slash, or {@code *} for the whole
- * file. Lines that begin with # and empty ones say nothing. The list's length is a public score:
- * what is here cannot be judged, which is no better than a failure.
+ * file; behind {@code run:} the test is run all the same, and left out if it fails. Lines that
+ * begin with # and empty ones say nothing. The list's length is a public score: what is here cannot
+ * be judged, which is no better than a failure.
  */
 record SkipList(List<Line> lines) {
-  private static final Pattern FORM = Pattern.compile("^(\\S+) \\| ([^|]+) \\| (.+)$");
+  private static final Pattern FORM = Pattern.compile("^(\\S+) \\| ([^|]+) \\| (run: )?(.+)$");
 
-  /** One line. */
-  record Line(String unit, String reason, String name) {
+  /** One line; {@code runs} if later tests need what its tests leave behind. */
+  record Line(String unit, String reason, String name, boolean runs) {
     boolean wholeUnit() {
       return name.equals("*");
     }
@@ -59,7 +60,11 @@ record SkipList(List<Line> lines) {
             source + ":" + (i + 1) + ": not of the form `unit | reason | name`: " + line);
       }
       lines.add(
-          new Line(matcher.group(1).strip(), matcher.group(2).strip(), matcher.group(3).strip()));
+          new Line(
+              matcher.group(1).strip(),
+              matcher.group(2).strip(),
+              matcher.group(4).strip(),
+              matcher.group(3) != null));
     }
     return new SkipList(lines);
   }
@@ -71,7 +76,7 @@ record SkipList(List<Line> lines) {
   /** What the suite is told to leave out of a file. */
   List<String> namesOf(String unit) {
     return lines.stream()
-        .filter(line -> line.unit().equals(unit) && !line.wholeUnit())
+        .filter(line -> line.unit().equals(unit) && !line.wholeUnit() && !line.runs())
         .map(Line::name)
         .toList();
   }

@@ -7,6 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -82,6 +83,13 @@ final class Verdict {
     culprits.addAll(left);
     skipped = Math.max(skipped, skips);
     seconds += took;
+  }
+
+  /** Counts the failures whose reason is known as left out. */
+  void leaveOut(Predicate<String> isKnown) {
+    int before = failedCount();
+    failed.keySet().removeIf(isKnown);
+    skipped += before - failedCount();
   }
 
   /** Says of a test that it never came to an end. */

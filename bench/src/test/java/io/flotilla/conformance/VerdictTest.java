@@ -112,4 +112,16 @@ final class VerdictTest {
     assertThatThrownBy(() -> SkipList.parse("skips.txt", List.of("unit/x | BLPOP")))
         .hasMessageContaining("skips.txt:1");
   }
+
+  /** Later tests need the user that it makes, so the suite must not skip it. */
+  @Test
+  void aListedTestThatIsRunAllTheSameCountsAsLeftOut() {
+    SkipList skips = SkipList.parse("skips", List.of("unit/x | other words | run: a"));
+    Verdict verdict = new Verdict("unit/x");
+    verdict.add(run("[err]: a in tests/unit/x.tcl\n[err]: b in tests/unit/x.tcl\n"), Set.of(), 1);
+    verdict.leaveOut(skips.lines().getFirst()::covers);
+    assertThat(skips.namesOf("unit/x")).isEmpty();
+    assertThat(verdict.failures()).containsOnlyKeys("b");
+    assertThat(verdict.skippedCount()).isOne();
+  }
 }
