@@ -2,6 +2,7 @@ package io.flotilla.node.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import java.io.IOException;
@@ -133,6 +134,14 @@ final class NodeConfigTest {
         .asString()
         .contains("cluster.members")
         .contains("listen.admin 127.0.0.1:36379");
+  }
+
+  @Test
+  void whatRestsOnTheTokenNeedsOne() {
+    for (String setting : List.of("peers.authentication: required", "admin.second-token-file: f")) {
+      assertThatThrownBy(() -> parse(LEAST + setting))
+          .hasMessageContaining("needs admin.token-file");
+    }
   }
 
   @Test
