@@ -229,7 +229,7 @@ final class ClientServer implements AutoCloseable {
     @Override
     public @Nullable Reply refusal(Command command) {
       // A script that hears OOM here still goes into the log, so for it the disk comes first.
-      if (node.memory().isFull() && !(command.runsScript() && node.disk().isFull())) {
+      if (node.isShortOfMemory() && !(command.runsScript() && node.disk().isFull())) {
         return OUT_OF_MEMORY;
       }
       return node.disk().isFull() ? DISK_FULL : null;

@@ -163,6 +163,8 @@ final class NodeMeters implements AutoCloseable {
             "fsync",
             List.of(member.raft().counters().fsyncs)));
     metrics.counter("flotilla.keys.swept", "Expired keys removed by sweeps.", p::sweptKeys);
+    metrics.counter(
+        "flotilla.keys.evicted", "Keys evicted from shards that this node led.", p::evictedKeys);
 
     RaftCounters r = member.raft().counters();
     metrics.counter("flotilla.raft.entries.applied", "Entries applied.", r.entriesApplied::sum);
@@ -329,13 +331,21 @@ final class NodeMeters implements AutoCloseable {
         "What the last collection has left of the heap.",
         () -> node.memory().liveBytes());
     metrics.gauge(
+        "flotilla.memory.data.bytes",
+        "What the keys of this node's replicas take: used_memory.",
+        () -> node.dataLimit().usedBytes());
+    metrics.gauge(
+        "flotilla.memory.max.bytes",
+        "The cluster's maxmemory; 0 if there is none.",
+        () -> node.dataLimit().maxBytes());
+    metrics.gauge(
         "flotilla.memory.refuse.writes.bytes",
         "What must not be live before writes are refused.",
         () -> node.memory().markBytes());
     metrics.gauge(
         "flotilla.memory.writes.refused",
         "1 while writes are refused because too much is live.",
-        () -> node.memory().isFull() ? 1 : 0);
+        () -> node.isShortOfMemory() ? 1 : 0);
   }
 
   String scrape() {

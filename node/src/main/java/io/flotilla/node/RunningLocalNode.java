@@ -239,7 +239,7 @@ final class RunningLocalNode implements LocalNode {
     } catch (IOException e) {
       node.setDiskFreeBytes(0);
     }
-    if (running.memory().isFull()) {
+    if (running.isShortOfMemory()) {
       node.addShortOf("memory");
     }
     if (running.disk().isFull()) {
@@ -366,7 +366,7 @@ final class RunningLocalNode implements LocalNode {
           "disk-full",
           "the disk of node " + self.getName() + " is nearly full");
     }
-    if (running.memory().isFull() && !request.getBounded()) {
+    if (running.isShortOfMemory() && !request.getBounded()) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "memory-full",

@@ -16,6 +16,7 @@ import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.Key;
 import io.flotilla.node.config.Keys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.guards.DataLimit;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LiveHeap;
 import io.flotilla.node.guards.MemoryGuard;
@@ -40,6 +41,8 @@ import io.flotilla.node.proposal.Clocks;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.proposal.ProposalSettings;
+import io.flotilla.node.proposal.ShardReplica;
+import io.flotilla.node.proposal.ShardSize;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.raft.LeaderBalancer;
 import io.flotilla.node.raft.MachineFactory;
@@ -140,6 +143,7 @@ final class RunningNode implements AutoCloseable {
   private final ReplicaWatch watch;
   private final LocalCuts cuts = new LocalCuts();
   private final MemoryGuard memory;
+  private final DataLimit dataLimit;
   private final NodeMeters meters;
   private final ClientServer door;
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
@@ -202,13 +206,13 @@ final class RunningNode implements AutoCloseable {
               config.of(Keys.DISK_REFUSE_WRITES_PERCENT),
               config.of(Keys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
       NodeEnding.refuseDistrusted(directory);
+      long heapBytes = Runtime.getRuntime().maxMemory();
+      int markPercent = config.of(Keys.MEMORY_REFUSE_WRITES_PERCENT);
+      dataLimit =
+          new DataLimit(directory.nodeId(), views, this::sizeOf, heapBytes / 100 * markPercent);
       memory =
           new MemoryGuard(
-              Runtime.getRuntime().maxMemory(),
-              config.of(Keys.MEMORY_REFUSE_WRITES_PERCENT),
-              () -> maxMemory(views.get().settings()),
-              this::collect,
-              System::nanoTime);
+              heapBytes, markPercent, dataLimit::maxLiveHeapBytes, this::collect, System::nanoTime);
       parts.keep(new LiveHeap(memory::left));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       parts.<AutoCloseable>keep(calls::shutdownNow);
@@ -271,14 +275,10 @@ final class RunningNode implements AutoCloseable {
     }
   }
 
-  /** Redis's maxmemory as the cluster has it, bytes; 0 if there is none. */
-  private static long maxMemory(ClusterView.Settings settings) {
-    String value = settings.values().get("maxmemory");
-    try {
-      return value == null ? 0 : Long.parseLong(value);
-    } catch (NumberFormatException e) {
-      return 0;
-    }
+  private @Nullable ShardSize sizeOf(GroupId shard) {
+    ClusterMember joined = member();
+    ShardReplica replica = joined == null ? null : joined.shards().shard(shard);
+    return replica == null ? null : replica.size();
   }
 
   /** Collects the whole heap on a thread of its own: the call lasts as long as the collection. */
@@ -397,6 +397,7 @@ final class RunningNode implements AutoCloseable {
     frames.serve(shards);
     ProgressFrames.serve(met, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     door.listenTo(shards);
+    shards.divideMemory(dataLimit);
     met.onLongestEntry(shards::longestEntryOfPeers);
     hints.subscribe(new LeaderFrames(met, directory.nodeId(), hints::confirmed)::leaderChanged);
     PeerMesh messageLinks = parts.keep(met.beside("link for messages"));
@@ -617,6 +618,15 @@ final class RunningNode implements AutoCloseable {
 
   MemoryGuard memory() {
     return memory;
+  }
+
+  DataLimit dataLimit() {
+    return dataLimit;
+  }
+
+  /** Whether what may add data is refused. */
+  boolean isShortOfMemory() {
+    return memory.isFull() || dataLimit.isFull();
   }
 
   ClusterViews views() {

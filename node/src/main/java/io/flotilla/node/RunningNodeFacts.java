@@ -16,7 +16,6 @@ import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.Verdict;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,6 +38,12 @@ final class RunningNodeFacts implements NodeFacts {
   /** How long CONFIG SET waits for the metadata group: several elections. */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(10);
 
+  /**
+   * How long it waits for keys to go that a lower maxmemory has no room for; the rest goes behind
+   * the reply.
+   */
+  private static final Duration EVICTION_PATIENCE = Duration.ofMillis(500);
+
   /** Between two looks whether a change is in force: well within a shard's own commit. */
   private static final Executor SOON = CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS);
 
@@ -55,6 +60,7 @@ final class RunningNodeFacts implements NodeFacts {
       long keysWithDeadline,
       long changesSinceSnapshot,
       long expiredKeys,
+      long evictedKeys,
       long keyspaceHits,
       long keyspaceMisses,
       long machineTimeMillis,
@@ -66,6 +72,7 @@ final class RunningNodeFacts implements NodeFacts {
           machine.keysWithDeadline(),
           machine.changesSinceSnapshot(),
           machine.expiredKeys(),
+          machine.evictedKeys(),
           machine.keyspaceHits(),
           machine.keyspaceMisses(),
           machine.machineTimeMillis(),
@@ -73,7 +80,7 @@ final class RunningNodeFacts implements NodeFacts {
     }
   }
 
-  private static final Counts NOTHING = new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, 0, 0);
+  private static final Counts NOTHING = new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
   RunningNodeFacts(RunningNode node) {
     this.node = node;
@@ -186,6 +193,7 @@ final class RunningNodeFacts implements NodeFacts {
               c.keysWithDeadline(),
               c.changesSinceSnapshot(),
               c.expiredKeys(),
+              c.evictedKeys(),
               c.keyspaceHits(),
               c.keyspaceMisses(),
               c.machineTimeMillis(),
@@ -237,17 +245,17 @@ final class RunningNodeFacts implements NodeFacts {
 
   @Override
   public Memory memory() {
-    long used = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+    long used = node.dataLimit().usedBytes();
     long peak = peakBytes.accumulateAndGet(used, Math::max);
     MemoryGuard guard = node.memory();
     return new Memory(
         used,
         peak,
         residentBytes(),
-        guard.maxMemoryBytes(),
+        node.dataLimit().maxBytes(),
         guard.liveBytes(),
         guard.markBytes(),
-        guard.isFull());
+        node.isShortOfMemory());
   }
 
   /** What Linux counts; elsewhere what the JVM has taken. */
@@ -328,7 +336,7 @@ final class RunningNodeFacts implements NodeFacts {
     CompletableFuture<?> unused =
         isInForce(member, version)
             .handle((yes, e) -> {
-              if (e == null && yes) {
+              if (e == null && yes && !isMakingRoom(member, sinceNanos)) {
                 done.accept(null);
               } else if (System.nanoTime() - sinceNanos > CHANGE_TIMEOUT.toNanos()) {
                 done.accept("it is committed, but not yet in force on every shard of this node");
@@ -337,6 +345,11 @@ final class RunningNodeFacts implements NodeFacts {
               }
               return null;
             });
+  }
+
+  private static boolean isMakingRoom(ClusterMember member, long sinceNanos) {
+    return System.nanoTime() - sinceNanos < EVICTION_PATIENCE.toNanos()
+        && member.shards().shards().stream().anyMatch(ShardReplica::isEvicting);
   }
 
   private CompletableFuture<Boolean> isInForce(ClusterMember member, long version) {

@@ -301,8 +301,7 @@ final class InfoCommand {
         out, "client_output_buffer_limit_disconnections", counters.outputLimitDisconnections.sum());
     field(out, "total_error_replies", counters.errorReplies.sum());
     field(out, "expired_keys", sumOfReplicas(NodeFacts.Replica::expiredKeys));
-    field(out, "evicted_keys", 0); // a write that would need it is refused
-    field(out, "evicted_clients", 0);
+    field(out, "evicted_keys", sumOfReplicas(NodeFacts.Replica::evictedKeys));
     field(out, "keyspace_hits", sumOfAll(NodeFacts.Replica::keyspaceHits));
     field(out, "keyspace_misses", sumOfAll(NodeFacts.Replica::keyspaceMisses));
     for (String each :

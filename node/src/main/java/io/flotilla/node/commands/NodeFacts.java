@@ -140,6 +140,7 @@ public interface NodeFacts {
    * @param keysWithDeadline how many of them expire
    * @param changesSinceSnapshot how many changes of keys its last snapshot does not have
    * @param expiredKeys how many keys have expired since the process began, or {@link #resetCounts}
+   * @param evictedKeys how many were evicted since then
    * @param keyspaceHits how many keys the reads that it answered have found since then
    * @param keyspaceMisses how many they have not found
    * @param machineTimeMillis its machine time
@@ -156,6 +157,7 @@ public interface NodeFacts {
       long keysWithDeadline,
       long changesSinceSnapshot,
       long expiredKeys,
+      long evictedKeys,
       long keyspaceHits,
       long keyspaceMisses,
       long machineTimeMillis,
@@ -164,7 +166,7 @@ public interface NodeFacts {
   /**
    * Memory in bytes.
    *
-   * @param used what the data and all else take of the heap now
+   * @param used what the keys of its replicas take, as their machines count
    * @param peak the most that was taken
    * @param resident what the operating system counts
    * @param max the cluster's maxmemory; 0 if there is none

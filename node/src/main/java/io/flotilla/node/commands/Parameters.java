@@ -7,6 +7,7 @@ import io.flotilla.node.session.SessionSettings;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.keyspace.EvictionPolicy;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import java.math.BigDecimal;
 import java.util.List;
@@ -116,19 +117,14 @@ public final class Parameters {
     shared("hll-sparse-max-bytes", null, memory(0), "3000");
     shared(KeyEventChoice.SETTING, null, Parameters::keyEvents, "");
     shared("maxmemory", null, memory(0), "0");
+    shared("maxmemory-samples", null, integer(1, INT_MAX), "5");
+    shared("lfu-log-factor", null, integer(0, INT_MAX), "10");
+    shared("lfu-decay-time", null, integer(0, INT_MAX), "1");
     shared("protected-mode", null, YES_NO, "no"); // new clusters have it set
     shared(
         "maxmemory-policy",
         null,
-        choice(
-            "volatile-lru",
-            "volatile-lfu",
-            "volatile-random",
-            "volatile-ttl",
-            "allkeys-lru",
-            "allkeys-lfu",
-            "allkeys-random",
-            "noeviction"),
+        choice(Stream.of(EvictionPolicy.values()).map(EvictionPolicy::word).toArray(String[]::new)),
         "noeviction");
 
     local("requirepass", value -> value, SessionSettings::password, SessionSettings::withPassword);
@@ -201,10 +197,7 @@ public final class Parameters {
     kept("maxmemory-clients", Parameters::memoryOrPercent, "0");
     kept("key-load-delay", integer(Integer.MIN_VALUE, INT_MAX), "0");
     kept("tcp-keepalive", integer(0, INT_MAX), "300");
-    kept("maxmemory-samples", integer(1, INT_MAX), "5");
     kept("maxmemory-eviction-tenacity", integer(0, 100), "10");
-    kept("lfu-log-factor", integer(0, INT_MAX), "10");
-    kept("lfu-decay-time", integer(0, INT_MAX), "1");
     kept("hz", integer(1, 500), "10");
     kept("dynamic-hz", YES_NO, "yes");
     kept("latency-monitor-threshold", integer(0, Long.MAX_VALUE), "0");

@@ -437,7 +437,7 @@ public final class Keys {
               10,
               95,
               "How much of the heap (-Xmx) may be live after a collection before commands that may add data are refused with -OOM."
-                  + " The cluster's maxmemory counts if it is lower. The same heap and value on all nodes.",
+                  + " The cluster's maxmemory counts if it is lower and no policy evicts. The same heap and value on all nodes.",
               "What is left must bear what collections find late, requests and entries under way, snapshots and replays;"
                   + " a heap that is full ends the process, on every replica at once."));
 

@@ -70,7 +70,7 @@ public final class MemoryGuard {
    * A guard that takes writes.
    *
    * @param heapBytes what the heap grows to
-   * @param maxMemory the cluster's setting of this name, bytes; 0 if there is no such bound
+   * @param maxMemory see {@link DataLimit#maxLiveHeapBytes}
    * @param collector begins a collection of the whole heap, and runs what it is given at its end
    */
   public MemoryGuard(
@@ -170,13 +170,8 @@ public final class MemoryGuard {
   /** Above this writes are refused. */
   public long markBytes() {
     long ofHeap = percentOfHeap(refusePercent);
-    long max = maxMemoryBytes();
+    long max = maxMemory.getAsLong();
     return max == 0 ? ofHeap : Math.min(max, ofHeap);
-  }
-
-  /** The cluster's maxmemory; 0 if there is none. */
-  public long maxMemoryBytes() {
-    return maxMemory.getAsLong();
   }
 
   private long percentOfHeap(int percent) {

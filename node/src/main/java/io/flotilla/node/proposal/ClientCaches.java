@@ -13,7 +13,7 @@ public interface ClientCaches {
     READ,
     /** The client has changed it. */
     WRITTEN,
-    /** Its time was over, which is no client's doing. */
+    /** Its time was over or its room was needed, which is no client's doing. */
     EXPIRED
   }
 

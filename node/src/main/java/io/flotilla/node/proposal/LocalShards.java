@@ -47,6 +47,7 @@ public final class LocalShards implements AutoCloseable {
   volatile ClientCaches caches = NoListeners.INSTANCE;
   volatile @Nullable ScriptWatch scriptWatch;
   volatile boolean sweepsHeld;
+  volatile MemoryShares memoryShares = MemoryShares.UNDIVIDED;
 
   private final ReadRounds rounds;
   private final ReplicaProgress progress;
@@ -118,6 +119,11 @@ public final class LocalShards implements AutoCloseable {
   /** While held, leaders here propose no removal of expired keys; for DEBUG. */
   public void holdSweeps(boolean held) {
     sweepsHeld = held;
+  }
+
+  /** Who says from now on how much memory each shard may take. */
+  public void divideMemory(MemoryShares shares) {
+    memoryShares = shares;
   }
 
   /** A group that is no shard takes part in rounds: this node answers for its term, and may ask. */

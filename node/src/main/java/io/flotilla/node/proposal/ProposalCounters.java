@@ -20,6 +20,7 @@ public final class ProposalCounters {
   private final LongAdder readsUnconfirmed = new LongAdder();
   private final LongAdder readsBehindTime = new LongAdder();
   private final LongAdder sweptKeys = new LongAdder();
+  private final LongAdder evictedKeys = new LongAdder();
 
   private final Durations gathered = new Durations();
   private final Durations replicated = new Durations();
@@ -84,6 +85,10 @@ public final class ProposalCounters {
     readsBehindTime.add(reads);
   }
 
+  void evicted(long keys) {
+    evictedKeys.add(keys);
+  }
+
   void swept(int keys) {
     sweptKeys.add(keys);
   }
@@ -141,6 +146,11 @@ public final class ProposalCounters {
   /** Reads that had to wait for a time entry. */
   public long readsBehindTime() {
     return readsBehindTime.sum();
+  }
+
+  /** Keys that were evicted from shards while this node led them. */
+  public long evictedKeys() {
+    return evictedKeys.sum();
   }
 
   /** Keys named in sweeps. */

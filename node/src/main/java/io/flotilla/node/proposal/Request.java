@@ -162,6 +162,11 @@ public abstract class Request {
     return ClientCaches.NOBODY;
   }
 
+  /** Whether it counts as a use of its keys. On the shard's loop. */
+  protected boolean usesKeys() {
+    return true;
+  }
+
   /** Whether its client keeps what it reads, until it is told of a change. On the shard's loop. */
   protected boolean isCached() {
     return false;

@@ -127,8 +127,11 @@ final class ShardNews implements MachineObserver {
   public void happened(EventClass eventClass, String event, byte[] key) {
     announce(eventClass, event, key);
     if (anyCache && eventClass != EventClass.NEW) {
-      boolean byTime = eventClass == EventClass.EXPIRED || event.equals("hexpired");
-      uses.add(new KeyUse(byTime ? Use.EXPIRED : Use.WRITTEN, key));
+      boolean byNobody =
+          eventClass == EventClass.EXPIRED
+              || eventClass == EventClass.EVICTED
+              || event.equals("hexpired");
+      uses.add(new KeyUse(byNobody ? Use.EXPIRED : Use.WRITTEN, key));
     }
   }
 
@@ -145,6 +148,12 @@ final class ShardNews implements MachineObserver {
       lastMissed = key;
       announce(EventClass.MISSED, "keymiss", key);
     }
+  }
+
+  @Override
+  public boolean usesKeys(int place) {
+    Request author = authors.apply(place);
+    return author == null || author.usesKeys();
   }
 
   @Override

@@ -249,7 +249,7 @@ final class ShardProposer {
 
   /** The batch that is due, named and counted in flight; null if none is. Under the lock. */
   private @Nullable WriteBatch nextBatch() {
-    if (inFlight >= settings.entriesInFlight() || isHeld()) {
+    if (inFlight >= settings.entriesInFlight() || isHeld() || shard.evictor.holdsWrites()) {
       return null;
     }
     WriteBatch batch = full.poll();

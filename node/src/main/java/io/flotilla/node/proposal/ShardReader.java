@@ -107,6 +107,7 @@ final class ShardReader {
         Request request = share.requests[i];
         ShardStrand strand = request.strand;
         if (strand == null || strand.waitingForTime == 0) {
+          machine.countUses(request.usesKeys());
           replies[i] =
               machine.read(
                   request.command(), request.argv(), request.caller, nowMillis, dice.nextLong());

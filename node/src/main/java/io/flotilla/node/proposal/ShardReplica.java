@@ -40,6 +40,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   final ConnectionLoop home;
   final LeaderClock clock;
   final ShardNews news;
+  final ShardEvictor evictor;
 
   private final LocalShards node;
   private final ShardLog log;
@@ -103,6 +104,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
                     ahead));
     this.proposer =
         new ShardProposer(this, log, settings, node::entryBytesMax, node.clocks, counters);
+    this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.waiting = new WaitingRequests(proposer::propose);
     machine.effects().tell(waiting::happened);
     this.news = new ShardNews(log.group(), machine, node.subscribers, node.caches, waiting::find);
@@ -146,6 +148,21 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   @Override
   public boolean isLeading() {
     return log.isLeaderReady();
+  }
+
+  /** Whether it leads, and has applied what the leaders before it have left. On the loop. */
+  boolean leadsWithAllApplied() {
+    return leading && machine.appliedTerm() == log.currentTerm();
+  }
+
+  /** What it takes of the node's memory. */
+  public ShardSize size() {
+    return evictor;
+  }
+
+  /** Whether it has proposed to evict keys, and waits for that. */
+  public boolean isEvicting() {
+    return evictor.isEvicting();
   }
 
   /** Whether a digest is being made here. */
@@ -438,6 +455,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     news.begin(batch::request);
     Reply[] replies = machine.apply(term, index, batch.batch(), laps);
     batch.index = index;
+    evictor.look(); // before the replies and the next batch leave
     boolean heard = proposer.applied(batch, replies);
     if (machine.newWaiters() > 0) {
       waiting.add(batch, replies, !heard);
@@ -449,9 +467,15 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
       long begunNanos = node.clocks.nanoTime().getAsLong();
       machine.apply(term, index, entry);
       counters.sweeps().record(node.clocks.nanoTime().getAsLong() - begunNanos);
+      evictor.look();
       return;
     }
+    long evictedBefore = machine.evictedKeys();
     machine.apply(term, index, entry);
+    if (leading) {
+      counters.evicted(machine.evictedKeys() - evictedBefore);
+    }
+    evictor.look();
     if (entry instanceof Entry.Check check) {
       lastCheck = check.checkId();
       if (!checking) {
@@ -536,6 +560,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
           "the snapshot of " + position + " says that it is of index " + machine.appliedIndex());
     }
     checking = false;
+    evictor.look();
     waiting.restored(machine);
     news.lostTrack(false);
     reader.applied();
@@ -573,6 +598,9 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     if (nowNanos - sweptNanos >= settings.sweepEveryNanos() && log.isLeader()) {
       sweptNanos = nowNanos;
       again(this::maybeSweep);
+    }
+    if (evictor.canEvict() && log.isLeader()) {
+      again(evictor::look); // other shards may want back what this one has borrowed
     }
     if (waiting.hasLostWithdrawals()) {
       again(waiting::tryAgain);

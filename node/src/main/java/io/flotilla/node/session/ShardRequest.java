@@ -26,6 +26,8 @@ abstract class ShardRequest extends Request {
   /** The slot of its keys, or {@link #NO_SLOT}. */
   final int slot;
 
+  private final boolean usesKeys;
+
   /** What its scripts were denied; handed over with the reply. */
   private @Nullable List<Denial> denials;
 
@@ -34,6 +36,7 @@ abstract class ShardRequest extends Request {
     this.session = session;
     this.shard = shard;
     this.slot = slot;
+    this.usesKeys = !session.client().isNoTouch();
   }
 
   ShardRequest(Session session, Shard shard, int slot, Item.Transaction transaction) {
@@ -41,6 +44,7 @@ abstract class ShardRequest extends Request {
     this.session = session;
     this.shard = shard;
     this.slot = slot;
+    this.usesKeys = !session.client().isNoTouch();
   }
 
   /** Takes the reply, once. */
@@ -58,6 +62,11 @@ abstract class ShardRequest extends Request {
   @Override
   protected final long clientId() {
     return session.id();
+  }
+
+  @Override
+  protected final boolean usesKeys() {
+    return usesKeys;
   }
 
   @Override

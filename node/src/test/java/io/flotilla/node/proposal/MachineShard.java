@@ -241,6 +241,7 @@ public final class MachineShard implements LocalShard {
     Item item = request.item();
     news.begin(place -> request);
     if (item instanceof Item.LocalRead read) {
+      machine.countUses(request.usesKeys());
       Reply reply = machine.read(read.command(), read.argv(), read.caller(), nowMillis, index);
       news.answered(request, reply);
       return reply == null ? Reply.error("ERR a deadline lies ahead") : reply;

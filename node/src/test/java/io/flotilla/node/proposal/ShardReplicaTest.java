@@ -27,6 +27,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -228,6 +229,51 @@ final class ShardReplicaTest {
 
   private static List<Item> items(Entry entry) {
     return ((Entry.Batch) entry).items();
+  }
+
+  // ------------------------------------------------------------------------------ eviction
+
+  /** Leads a cache with room for one value of 6000 bytes, and writes two. */
+  private Client overfill() {
+    lead();
+    long max = shard.size().bytes() + 10_000;
+    var unused = shard.propose(stamp -> new Entry.Raise(stamp, 2));
+    apply();
+    unused =
+        shard.propose(stamp ->
+            new Entry.Settle(
+                stamp, 1, Map.of("maxmemory", "" + max, "maxmemory-policy", "allkeys-lru")));
+    apply();
+    Client writer = client();
+    for (String key : List.of("old", "new")) {
+      writer.set(key, "x".repeat(6000));
+      home.pass();
+      apply();
+      home.pass();
+    }
+    return writer;
+  }
+
+  @Test
+  void writesDoNotOutrunEviction() {
+    overfill().set("further", "x");
+    home.pass();
+    assertThat(log.proposed).hasSize(1);
+    assertThat(((Entry.Evict) apply()).keys())
+        .extracting(each -> Ascii.text(each.key()))
+        .containsExactly("old");
+    assertThat(items(apply())).hasSize(1);
+    assertThat(log.proposed).isEmpty();
+    assertThat(shards.counters().evictedKeys()).isOne();
+  }
+
+  @Test
+  void anEvictionThatIsLostHoldsNobodyAndIsProposedAgain() {
+    overfill().set("further", "x");
+    home.pass();
+    loop.runNow(() -> log.proposed.removeFirst().unknown("lost"));
+    assertThat(apply()).isInstanceOf(Entry.Batch.class);
+    assertThat(apply()).isInstanceOf(Entry.Evict.class);
   }
 
   // ------------------------------------------------------------------------------ time per command

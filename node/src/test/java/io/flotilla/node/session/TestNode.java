@@ -376,6 +376,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
               1,
               looks.get(),
               3,
+              4,
               shards.get(i).keyspaceHits(),
               shards.get(i).keyspaceMisses(),
               1_000_000,

@@ -91,9 +91,9 @@ final class CommandPrices {
     if (target == null) {
       return run.get();
     }
-    long before = context.readAny(target) instanceof StringValue text ? text.length() : 0;
+    long before = context.inspect(target) instanceof StringValue text ? text.length() : 0;
     Reply reply = run.get();
-    Value made = context.readAny(target);
+    Value made = context.inspect(target);
     long grown = made == null ? 0 : Math.max(0, bytes(made) - before);
     budget.stepsForBytes(grown);
     store(grown);
@@ -191,7 +191,7 @@ final class CommandPrices {
     List<Value> values =
         Arrays.stream(places)
             .filter(place -> place >= firstSource)
-            .mapToObj(place -> context.readAny(argv[place]))
+            .mapToObj(place -> context.inspect(argv[place]))
             .filter(Objects::nonNull)
             .toList();
     long elements =

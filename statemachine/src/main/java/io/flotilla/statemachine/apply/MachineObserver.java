@@ -9,8 +9,8 @@ import io.flotilla.statemachine.reply.Reply;
 /**
  * Looks on while a machine runs commands: for those who tell subscribers and clients' caches.
  *
- * <p>Nothing comes back from it, so replicas may have different ones, or none. What it is told
- * belongs to the item or the waiter whose end comes next. On the shard's loop.
+ * <p>Nothing of the state depends on it, so replicas may have different ones, or none. What it is
+ * told belongs to the item or the waiter whose end comes next. On the shard's loop.
  */
 public interface MachineObserver extends KeyEvents {
   /** Sees nothing. */
@@ -36,4 +36,9 @@ public interface MachineObserver extends KeyEvents {
 
   /** The command of a client that waits has run once more. */
   default void waiterEnded(Waiter.Name waiter, Reply reply) {}
+
+  /** Whether the item at this place of its batch counts as a use of its keys. */
+  default boolean usesKeys(int place) {
+    return true;
+  }
 }

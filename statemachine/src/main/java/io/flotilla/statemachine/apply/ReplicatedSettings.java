@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
+import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,10 @@ final class ReplicatedSettings implements HeadPart {
       limitsLevel = featureLevel;
     }
     return limits;
+  }
+
+  MemorySettings memory(int featureLevel) {
+    return MemorySettings.of(values, featureLevel);
   }
 
   KeyEventChoice keyEvents() {

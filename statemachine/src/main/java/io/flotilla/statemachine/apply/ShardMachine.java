@@ -10,6 +10,8 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.keyspace.MemorySettings;
+import io.flotilla.statemachine.keyspace.Victims;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
@@ -106,6 +108,7 @@ public final class ShardMachine {
       }
       case Entry.Advance advance -> {}
       case Entry.Sweep sweep -> sweep.keys().forEach(keyspace::expire);
+      case Entry.Evict evict -> evict(evict.keys());
       case Entry.Genesis genesis -> {
         if (!state.hasBegun()) {
           state.begin(genesis.hash());
@@ -138,6 +141,14 @@ public final class ShardMachine {
     state.index = entryIndex;
   }
 
+  private void evict(List<Item.Watched> keys) {
+    keys.forEach(each -> keyspace.evict(each.key(), each.version()));
+    if (state.waiting.waiters
+        .hasReady()) { // who reads a stream as one of a group hears that it is gone
+      waiting.serve();
+    }
+  }
+
   private void raise(int level) {
     if (level > FeatureLevel.NEWEST) {
       throw new IllegalStateException(
@@ -155,6 +166,7 @@ public final class ShardMachine {
     keyspace = state.databases().at(Databases.FIRST);
     keyspace.beginWrite(state.machineTimeMillis, state.index);
     keyspace.events(execution.observer());
+    keyspace.usage().settings(state.settings.memory(state.featureLevel));
     execution.renew(state);
     waiting.renew(state);
   }
@@ -172,6 +184,7 @@ public final class ShardMachine {
         lookAhead();
       }
       execution.caller(items.get(i).caller());
+      countUses(execution.observer().usesKeys(i));
       switch (items.get(i)) {
         case Item.Single single -> {
           execution.begin(false, Dice.seed(seed, state.index, logged++));
@@ -379,7 +392,7 @@ public final class ShardMachine {
     return keyspace.misses();
   }
 
-  /** Counts expired keys, hits and misses from zero. */
+  /** Counts expired and evicted keys, hits and misses from zero. */
   public void resetCounts() {
     keyspace.resetCounts();
   }
@@ -405,6 +418,45 @@ public final class ShardMachine {
     List<byte[]> keys = new ArrayList<>();
     keyspace.due(nowMillis, limit, keys::add);
     return keys;
+  }
+
+  // ---------------------------------------------------------------- memory
+
+  /** See {@link Keyspace#bytes}. */
+  public long bytes() {
+    return keyspace.bytes();
+  }
+
+  /** The settings on memory, as of the last entry. */
+  public MemorySettings memorySettings() {
+    return keyspace.usage().settings();
+  }
+
+  /** Whether those let any of the keys go. */
+  public boolean canEvict() {
+    return keyspace.canEvict();
+  }
+
+  /**
+   * Keys for the leader's {@link Entry.Evict} that take about so many bytes, the least valued
+   * first; see {@link Victims}.
+   */
+  public List<Item.Watched> victims(long bytes, long nowMillis) {
+    List<Item.Watched> keys = new ArrayList<>();
+    Dice dice = new Dice(Dice.seed(seed, state.index, nowMillis));
+    new Victims(keyspace, nowMillis, dice::next)
+        .choose(bytes, (key, version) -> keys.add(new Item.Watched(key, version)));
+    return keys;
+  }
+
+  /** How many keys were evicted since this replica began, or {@link #resetCounts}. */
+  public long evictedKeys() {
+    return keyspace.evicted();
+  }
+
+  /** Whether the next read counts as a use of its keys. */
+  public void countUses(boolean on) {
+    keyspace.usage().counting(on);
   }
 
   // ---------------------------------------------------------------- cuts

@@ -105,6 +105,8 @@ final class ShardState {
     parts.forEach(part -> part.restore(head));
     Keyspace keyspace = databases.at(Databases.FIRST);
     keyspace.beginWrite(0, index); // before all deadlines
+    keyspace.usage().settings(settings.memory(featureLevel));
+    keyspace.usage().at(machineTimeMillis);
     for (LastDeletion deletion : head.getLastDeletionsList()) {
       if (deletion.getSlot() >= HashSlot.COUNT) {
         throw new CorruptException("the head of the snapshot names slot " + deletion.getSlot());

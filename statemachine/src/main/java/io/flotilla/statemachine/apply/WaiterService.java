@@ -101,7 +101,7 @@ final class WaiterService {
   private void serve(byte[] key) {
     Name last = null;
     while (true) {
-      Value value = keyspace().readAny(key);
+      Value value = keyspace().inspect(key);
       Waiter waiter = waiters().next(key, last, value == null);
       if (waiter == null) {
         return;

@@ -46,6 +46,11 @@ public sealed class ReadContext permits WriteContext {
     return keyspace.readAny(key);
   }
 
+  /** The same for a look that does not count as a use of the key. */
+  public final @Nullable Value inspect(byte[] key) {
+    return keyspace.inspect(key);
+  }
+
   /** Whether the key exists. */
   public final boolean exists(byte[] key) {
     return keyspace.exists(key);
@@ -90,6 +95,11 @@ public sealed class ReadContext permits WriteContext {
   /** What runs scripts. */
   public final Scripts scripts() {
     return scripts;
+  }
+
+  /** Whether every replica runs the command, so that it must not tell what only this one knows. */
+  public final boolean isLogged() {
+    return this instanceof WriteContext;
   }
 
   /** The command runs others from now on, or has ended that. */

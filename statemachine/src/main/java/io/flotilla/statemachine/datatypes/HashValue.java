@@ -374,6 +374,13 @@ public final class HashValue implements Value {
   }
 
   @Override
+  public long footprint() {
+    Leaf small = small();
+    long bytes = small != null ? small.footprint() : large().footprint();
+    return deadlines == null ? bytes : bytes + deadlines.footprint();
+  }
+
+  @Override
   public long bytesUpTo(long limit) {
     Leaf small = small();
     long bytes = small != null ? small.length() : large().bytesUpTo(limit);

@@ -177,6 +177,7 @@ final class HashedRecords {
     int at = leaf.start + offset;
     int gap = leaf.gap(at, payloadLength(leaf.array, at), payload.length);
     System.arraycopy(payload, 0, leaf.array, gap, payload.length);
+    leaves.resized(leaf);
     maybeSplit(place, 0);
     maybeJoin(place, leaf);
   }
@@ -313,6 +314,10 @@ final class HashedRecords {
   /** The bytes of the records, counted up to this limit. */
   long bytesUpTo(long limit) {
     return leaves.bytesUpTo(limit);
+  }
+
+  long footprint() {
+    return leaves.footprint();
   }
 
   /** Shows the members in order, each with its payload where that is an element. */

@@ -25,12 +25,18 @@ final class Leaf {
   /** Below this an array is never shrunk: the new one would cost more than the bytes given back. */
   private static final int MIN_SHRUNK = 64;
 
+  /** What a leaf and the value around it take beside the array. */
+  static final long AROUND_BYTES = 56;
+
   byte[] array;
   int start;
   int end;
 
   /** The number of records. */
   int count;
+
+  /** Its length as its {@link LeafSequence} has last counted it. */
+  int countedBytes;
 
   /**
    * Who may change this leaf in place; anyone else must copy it first ({@link
@@ -61,6 +67,11 @@ final class Leaf {
     return end - start;
   }
 
+  /** See {@link Value#footprint}: of a value that is this one leaf. */
+  long footprint() {
+    return AROUND_BYTES + length() + length() / 32;
+  }
+
   /** The bytes that the array takes. */
   int capacity() {
     return array.length;
@@ -68,7 +79,9 @@ final class Leaf {
 
   /** The same records in an array of their own. */
   Leaf copy(@Nullable Object newOwner) {
-    return new Leaf(Arrays.copyOfRange(array, start, end), 0, length(), count, newOwner);
+    Leaf copy = new Leaf(Arrays.copyOfRange(array, start, end), 0, length(), count, newOwner);
+    copy.countedBytes = countedBytes;
+    return copy;
   }
 
   /**

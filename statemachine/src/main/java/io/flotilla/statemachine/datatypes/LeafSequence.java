@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * leaves are added or removed.
  *
  * <p>Invariants: no branch is empty, no leaf is empty, counts and keys agree with their leaves,
- * keys ascend (equal ones may stand in a row), {@code records} is the sum of all counts.
+ * keys ascend (equal ones may stand in a row), {@code records} is the sum of all counts and {@code
+ * recordBytes} that of all lengths.
  */
 final class LeafSequence {
   /** No place. */
@@ -46,6 +47,9 @@ final class LeafSequence {
   /** A branch with fewer joins its neighbour if both fit in half of one. */
   private static final int SPARSE_BRANCH = BRANCH_LEAVES / 8;
 
+  /** What the root and a first branch take. */
+  private static final int AROUND_BYTES = 256;
+
   private static final int LEAF_BITS = 10;
   private static final int LEAF_MASK = (1 << LEAF_BITS) - 1;
 
@@ -54,6 +58,7 @@ final class LeafSequence {
   private long[] branchRecords;
   private int size;
   private long records;
+  private long recordBytes;
   private Object owner = new Object();
 
   /** A sequence without leaves. */
@@ -72,6 +77,7 @@ final class LeafSequence {
     branchRecords = Arrays.copyOf(other.branchRecords, other.size);
     size = other.size;
     records = other.records;
+    recordBytes = other.recordBytes;
   }
 
   private static final class Branch {
@@ -191,6 +197,11 @@ final class LeafSequence {
       bytes += leaf(place).length();
     }
     return bytes;
+  }
+
+  /** See {@link Value#footprint}. An eighth stands for the leaves' room, headers and places. */
+  long footprint() {
+    return AROUND_BYTES + recordBytes + recordBytes / 8;
   }
 
   /** Shows the elements of all leaves in their order. */
@@ -341,6 +352,13 @@ final class LeafSequence {
     branch.records += growth;
     records += growth;
     note(place >>> LEAF_BITS);
+    resized(branch.at(leaf));
+  }
+
+  /** Notes the length of a changed leaf whose count and first record are what they were. */
+  void resized(Leaf leaf) {
+    recordBytes += leaf.length() - leaf.countedBytes;
+    leaf.countedBytes = leaf.length();
   }
 
   /** Copies to the root what it keeps of a branch. */
@@ -357,6 +375,8 @@ final class LeafSequence {
 
   private void link(int place, Leaf leaf, long key) {
     records += leaf.count;
+    leaf.countedBytes = leaf.length();
+    recordBytes += leaf.length();
     if (size == 0) {
       insertBranch(0, new Branch());
     }
@@ -393,6 +413,7 @@ final class LeafSequence {
     int inBranch = place >>> LEAF_BITS;
     Branch branch = branches[inBranch];
     records -= branch.counts[place & LEAF_MASK];
+    recordBytes -= branch.at(place & LEAF_MASK).countedBytes;
     branch.remove(place & LEAF_MASK);
     if (branch.size == 0) {
       removeBranch(inBranch);
@@ -456,6 +477,7 @@ final class LeafSequence {
     int oldSize = size;
     size = 0;
     records = 0;
+    recordBytes = 0;
     resizeRoot(0);
     for (int i = 0; i < oldSize; i++) {
       for (int j = 0; j < old[i].size; j++) {
@@ -520,6 +542,7 @@ final class LeafSequence {
       sum += inBranch;
     }
     check(sum == records, "the number of records is wrong");
+    check(recordBytes == bytesUpTo(Long.MAX_VALUE), "the number of bytes is wrong");
   }
 
   static void check(boolean holds, String otherwise) {

@@ -308,6 +308,7 @@ public final class ListValue implements Value {
     int place = (int) (located >>> 32);
     Leaf leaf = leaves.writable(place);
     replace(leaf, PackedList.seek(leaf, (int) located), entry);
+    leaves.resized(leaf);
     maybeSplit(leaves, place);
   }
 
@@ -515,6 +516,11 @@ public final class ListValue implements Value {
     for (int at = leaf.start; at < leaf.end; at = PackedList.next(leaf.array, at)) {
       PackedElement.show(leaf.array, at, visitor);
     }
+  }
+
+  @Override
+  public long footprint() {
+    return small != null ? small.footprint() : large().footprint();
   }
 
   @Override

@@ -236,6 +236,10 @@ final class ScoredRecords {
     return leaves.bytesUpTo(limit);
   }
 
+  long footprint() {
+    return leaves.footprint();
+  }
+
   /** Shows the members in order, each with its score. */
   void show(ElementVisitor visitor) {
     leaves.show(ScoredRecords::show, visitor);

@@ -301,6 +301,14 @@ public final class SetValue implements Value {
   }
 
   @Override
+  public long footprint() {
+    if (integers != null) {
+      return Leaf.AROUND_BYTES + integers.bytes();
+    }
+    return small != null ? small.footprint() : large().footprint();
+  }
+
+  @Override
   public long bytesUpTo(long limit) {
     if (integers != null) {
       return integers.bytes();

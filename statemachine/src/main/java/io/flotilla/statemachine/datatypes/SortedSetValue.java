@@ -431,6 +431,11 @@ public final class SortedSetValue implements Value {
   }
 
   @Override
+  public long footprint() {
+    return small != null ? small.footprint() : order().footprint() + scores().footprint();
+  }
+
+  @Override
   public long bytesUpTo(long limit) {
     return small != null ? small.length() : order().bytesUpTo(limit);
   }

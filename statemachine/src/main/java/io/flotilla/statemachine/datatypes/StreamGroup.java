@@ -36,6 +36,10 @@ public final class StreamGroup {
   static final int PAYLOAD_BYTES = 20;
 
   private static final byte[] NO_PAYLOAD = {};
+
+  /** What a consumer with a usual name takes beside its pending entries. */
+  private static final long CONSUMER_BYTES = 320;
+
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
   private static final VarHandle INT =
@@ -91,6 +95,11 @@ public final class StreamGroup {
   /** The consumers in the order of their names. */
   public Collection<StreamConsumer> consumers() {
     return consumers.values();
+  }
+
+  /** See {@link Value#footprint}. A pending entry's id stands once more with its consumer. */
+  long footprint() {
+    return pending.leaves().footprint() * 3 / 2 + CONSUMER_BYTES * consumers.size();
   }
 
   /** The consumer of this name, or null. */

@@ -432,6 +432,15 @@ public final class StreamValue implements Value {
   }
 
   @Override
+  public long footprint() {
+    long bytes = blocks.footprint();
+    for (StreamGroup group : groups.values()) {
+      bytes += group.footprint();
+    }
+    return bytes;
+  }
+
+  @Override
   public long bytesUpTo(long limit) {
     long bytes = blocks.bytesUpTo(limit);
     for (StreamGroup group : groups.values()) {

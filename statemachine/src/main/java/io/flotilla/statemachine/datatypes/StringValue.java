@@ -158,6 +158,11 @@ public final class StringValue implements Value {
   }
 
   @Override
+  public long footprint() {
+    return length;
+  }
+
+  @Override
   public long bytesUpTo(long limit) {
     return length;
   }

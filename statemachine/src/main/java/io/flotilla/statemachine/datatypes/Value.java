@@ -34,6 +34,13 @@ public sealed interface Value
    */
   long bytesUpTo(long limit);
 
+  /**
+   * About the bytes that it takes in the heap, which is what maxmemory bounds. Asked at every
+   * change, so it looks at no element. Worked out of the content, not of the room that arrays
+   * happen to have: all replicas count the same.
+   */
+  long footprint();
+
   /** Shows all elements in their order; a string as one element. */
   void show(ElementVisitor visitor);
 

@@ -37,6 +37,12 @@ public final class DeadlineHeap<T extends Expirable> {
     }
   }
 
+  /** The thing at a place from 0 to {@link #size} − 1, for who draws a sample. */
+  @SuppressWarnings("unchecked") // only T goes in
+  public T thingAt(int place) {
+    return (T) at(place);
+  }
+
   /** Puts a thing in, or moves it if it is here already. */
   public void schedule(T thing, long deadlineMillis) {
     thing.deadlineMillis(deadlineMillis);

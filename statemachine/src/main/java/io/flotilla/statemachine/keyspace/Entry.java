@@ -19,11 +19,29 @@ sealed class Entry {
   /** The longest short string: to copy it costs no more than the rest of a command. */
   private static final int SHORT = 256;
 
+  /**
+   * The entry, its place and hash in a range, and the headers of two arrays; with compact object
+   * headers.
+   */
+  private static final int AROUND_BYTES = 72;
+
+  /** The heap gives out memory in words of so many bytes. */
+  private static final int WORD_BYTES = 8;
+
   final byte[] key;
   private Object stored;
 
   /** The log index of the last modification, for WATCH. */
   long version;
+
+  /** When and how often it was used, as {@link Usage} writes it. Not state. */
+  int use;
+
+  /**
+   * What it took when it was last weighed; a value that changes in place cannot tell that
+   * afterwards.
+   */
+  private int words;
 
   Entry(byte[] key, Value value, long version) {
     this.key = key;
@@ -36,6 +54,25 @@ sealed class Entry {
     this.key = other.key;
     this.stored = other.stored;
     this.version = other.version;
+    this.use = other.use;
+    this.words = other.words;
+  }
+
+  /** The bytes that it counts for. */
+  final long bytes() {
+    return (long) words * WORD_BYTES;
+  }
+
+  /** Counts its bytes anew, up to 16 GiB; by how many they have grown. */
+  final long weigh() {
+    long before = bytes();
+    long ofValue = stored instanceof byte[] bytes ? bytes.length : ((Value) stored).footprint();
+    words =
+        (int)
+            Math.min(
+                Integer.MAX_VALUE,
+                (AROUND_BYTES + key.length + ofValue + WORD_BYTES - 1) / WORD_BYTES);
+    return bytes() - before;
   }
 
   /** The value: the entry's own, but for a short string, which is a copy. */

@@ -32,9 +32,10 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Walks.</b> A walk visits every range as it was when the walk began: before a range is
  * changed, walks that have not passed it visit it ({@link #beforeWrite}).
  *
- * <p>Invariants: {@code keys} is the sum of the tables' sizes; a table is never empty; {@code
- * onlyRanges} has the range of each table that never split; an entry is in the heap exactly if it
- * is {@link Entry.Expiring}; in a slot that has a table, every key hashes to that slot.
+ * <p>Invariants: {@code keys} is the sum of the tables' sizes, {@code entryBytes} that of the
+ * entries' bytes; a table is never empty; {@code onlyRanges} has the range of each table that never
+ * split; an entry is in the heap exactly if it is {@link Entry.Expiring}; in a slot that has a
+ * table, every key hashes to that slot.
  *
  * <p>One thread: the shard's loop.
  */
@@ -45,7 +46,14 @@ public final class Keyspace {
   /** The fields of one hash that a sweep removes at once: some milliseconds; then the next one. */
   private static final int MAX_SWEPT_FIELDS = 10_000;
 
+  /** What the arrays by slot take, keys or none. */
+  private static final long EMPTY_BYTES = 16L * HashSlot.COUNT;
+
+  /** What a deadline adds to an entry, with its place in the heap. */
+  private static final long DEADLINE_BYTES = 24;
+
   private final SipHash hash;
+  private final Usage usage = new Usage();
   private final @Nullable SlotTable[] tables = new SlotTable[HashSlot.COUNT];
 
   /**
@@ -66,9 +74,11 @@ public final class Keyspace {
   private @Nullable Touches touches;
   private long changes;
   private long expired;
+  private long evicted;
   private long hits;
   private long misses;
   private long keys;
+  private long entryBytes;
   private int keysWithDeadline;
 
   private boolean writing;
@@ -104,6 +114,7 @@ public final class Keyspace {
   public void beginWrite(long machineTimeMillis, long logIndex) {
     writing = true;
     now = machineTimeMillis;
+    usage.at(now);
     machineTime = machineTimeMillis;
     version = logIndex;
   }
@@ -112,6 +123,7 @@ public final class Keyspace {
   public void beginRead(long nowMillis, long machineTimeMillis) {
     writing = false;
     now = nowMillis;
+    usage.at(now);
     machineTime = machineTimeMillis;
     metDeadlineAhead = false;
     counted = null;
@@ -142,6 +154,7 @@ public final class Keyspace {
   public void happened(EventClass eventClass, String event, byte[] key) {
     switch (eventClass) {
       case EXPIRED -> expired++;
+      case EVICTED -> evicted++;
       case NEW -> {} // what follows is the change
       default -> changes++;
     }
@@ -178,9 +191,15 @@ public final class Keyspace {
     return misses;
   }
 
-  /** Counts expired keys, hits and misses from zero, as CONFIG RESETSTAT asks. */
+  /** How many keys this replica has evicted in the same time. */
+  public long evicted() {
+    return evicted;
+  }
+
+  /** Counts expired and evicted keys, hits and misses from zero, as CONFIG RESETSTAT asks. */
   public void resetCounts() {
     expired = 0;
+    evicted = 0;
     hits = 0;
     misses = 0;
   }
@@ -224,12 +243,18 @@ public final class Keyspace {
    * @throws WrongTypeException if it is of another type
    */
   public <T extends Value> @Nullable T read(byte[] key, DataType<T> type) {
-    Entry entry = lookUp(key);
+    Entry entry = use(key);
     return entry == null ? null : typed(entry, type);
   }
 
   /** The value of a key whatever its type, not to be changed, or null where there is none. */
   public @Nullable Value readAny(byte[] key) {
+    Entry entry = use(key);
+    return entry == null ? null : visible(entry);
+  }
+
+  /** The same for a look that does not count as a use of the key. */
+  public @Nullable Value inspect(byte[] key) {
     Entry entry = lookUp(key);
     return entry == null ? null : visible(entry);
   }
@@ -366,6 +391,7 @@ public final class Keyspace {
       return null;
     }
     T value = typed(entry, type);
+    usage.maybeUsed(entry, key);
     beforeWrite(key);
     return value;
   }
@@ -402,13 +428,19 @@ public final class Keyspace {
       insert(key, value);
     } else {
       beforeWrite(key);
-      entry.value(value);
-      entry.version = version;
+      overwrite(key, entry, value);
     }
     if (entry instanceof Entry.ExpiringFields || hasDeadlines(value)) {
       Entry stored = existing(key);
       schedule(key, stored, stored.keyDeadlineMillis());
     }
+  }
+
+  private void overwrite(byte[] key, Entry entry, Value value) {
+    entry.value(value);
+    entry.version = version;
+    entryBytes += entry.weigh();
+    usage.maybeUsed(entry, key);
   }
 
   private static boolean hasDeadlines(Value value) {
@@ -431,8 +463,7 @@ public final class Keyspace {
       insert(key, value);
     } else {
       beforeWrite(key);
-      entry.value(value);
-      entry.version = version;
+      overwrite(key, entry, value);
       touched(key);
     }
     if (deadlineMillis != Expirable.NEVER
@@ -478,6 +509,7 @@ public final class Keyspace {
       return false;
     }
     beforeWrite(key);
+    usage.maybeUsed(entry, key);
     schedule(key, entry, deadlineMillis).version = version;
     happened(EventClass.GENERIC, event, key);
     return true;
@@ -497,7 +529,7 @@ public final class Keyspace {
     SlotTable table = table(slot);
     for (KeyRange range = table.first(); range != null; range = table.after(range)) {
       for (int i = 0; i < range.size; i++) {
-        forgetDeadline(range.at(i));
+        forget(range.at(i));
       }
     }
     keys -= table.size;
@@ -537,6 +569,77 @@ public final class Keyspace {
   public long firstDeadlineMillis() {
     Entry.Expiring first = deadlines.first();
     return first == null ? Expirable.NEVER : first.deadlineMillis();
+  }
+
+  // ---------------------------------------------------------------- memory
+
+  /** About the bytes that keys and values take in the heap; the same on all replicas. */
+  public long bytes() {
+    return EMPTY_BYTES + bytesOfEntries();
+  }
+
+  long bytesOfEntries() {
+    return entryBytes + DEADLINE_BYTES * deadlines.size();
+  }
+
+  static long bytesOf(Entry entry) {
+    return entry.bytes() + (entry instanceof Entry.Expiring ? DEADLINE_BYTES : 0);
+  }
+
+  DeadlineHeap<Entry.Expiring> deadlines() {
+    return deadlines;
+  }
+
+  /** Whether the settings let any of the keys go. */
+  public boolean canEvict() {
+    MemorySettings settings = usage.settings();
+    return settings.evicts() && (settings.policy().takesAnyKey() ? keys : keysWithDeadline) > 0;
+  }
+
+  /**
+   * Removes a key to make room, unless it has changed since it was chosen, or the settings have and
+   * do not let it go.
+   */
+  public void evict(byte[] key, long chosenVersion) {
+    Entry entry = live(key);
+    MemorySettings settings = usage.settings();
+    if (entry != null
+        && entry.version == chosenVersion
+        && settings.evicts()
+        && (settings.policy().takesAnyKey() || entry.keyDeadlineMillis() != Expirable.NEVER)) {
+      delete(key, entry, EventClass.EVICTED, "evicted");
+    }
+  }
+
+  /** What notes the uses of keys. */
+  public Usage usage() {
+    return usage;
+  }
+
+  /** Uses a key, whoever asks; whether it exists. */
+  public boolean touch(byte[] key) {
+    Entry entry = lookUp(key);
+    if (entry != null) {
+      usage.used(entry, key);
+    }
+    return entry != null;
+  }
+
+  /** For how long a key that exists was not used. Differs between replicas: see {@link Usage}. */
+  public int idleSeconds(byte[] key) {
+    return usage.idleSeconds(existing(key));
+  }
+
+  /** The counter of its uses, 0 to 255, likewise. */
+  public int frequency(byte[] key) {
+    return usage.frequency(existing(key));
+  }
+
+  /**
+   * Takes over what another server has seen of a key that exists; what is not known is negative.
+   */
+  public void assumeUse(byte[] key, long idleSeconds, int frequency) {
+    usage.assume(existing(key), idleSeconds, frequency);
   }
 
   // ---------------------------------------------------------------- walks, snapshots
@@ -652,6 +755,14 @@ public final class Keyspace {
     return entry;
   }
 
+  private @Nullable Entry use(byte[] key) {
+    Entry entry = lookUp(key);
+    if (entry != null) {
+      usage.maybeUsed(entry, key);
+    }
+    return entry;
+  }
+
   private @Nullable Entry live(byte[] key) {
     Entry entry = find(key);
     if (entry == null || !isDue(entry)) {
@@ -699,6 +810,7 @@ public final class Keyspace {
     if (hash.isEmpty()) {
       delete(key, entry, EventClass.GENERIC, "del");
     } else {
+      entryBytes += entry.weigh();
       schedule(key, entry, entry.keyDeadlineMillis()).version = version;
     }
   }
@@ -718,7 +830,10 @@ public final class Keyspace {
     if (place >= 0) {
       throw new AssertionError("a key is inserted that is there already, in slot " + placedSlot);
     }
-    range.insert(-1 - place, placedHash, new Entry(key, value, version));
+    Entry entry = new Entry(key, value, version);
+    entryBytes += entry.weigh();
+    usage.created(entry);
+    range.insert(-1 - place, placedHash, entry);
     table.size++;
     keys++;
     if (table.maybeSplit(range)) {
@@ -739,7 +854,7 @@ public final class Keyspace {
     SlotTable table = table(placedSlot);
     KeyRange range = table.rangeOf(placedHash);
     range.delete(range.find(placedHash, key));
-    forgetDeadline(entry);
+    forget(entry);
     touched(key);
     keys--;
     lastDeletions[placedSlot] = version;
@@ -795,7 +910,8 @@ public final class Keyspace {
     }
   }
 
-  private void forgetDeadline(Entry entry) {
+  private void forget(Entry entry) {
+    entryBytes -= entry.bytes();
     if (entry instanceof Entry.Expiring expiring) {
       deadlines.cancel(expiring);
       keysWithDeadline -= entry.keyDeadlineMillis() == Expirable.NEVER ? 0 : 1;
@@ -845,7 +961,7 @@ public final class Keyspace {
     occupied[slot >>> 6] &= ~(1L << slot);
   }
 
-  private SlotTable table(int slot) {
+  SlotTable table(int slot) {
     SlotTable table = tables[slot];
     if (table == null) {
       throw new AssertionError("slot " + slot + " has no keys");

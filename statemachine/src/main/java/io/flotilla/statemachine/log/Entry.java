@@ -29,6 +29,12 @@ public sealed interface Entry {
   /** Keys to remove if their deadline has passed by this entry's machine time. */
   record Sweep(long stampMillis, List<byte[]> keys) implements Entry {}
 
+  /**
+   * Keys to remove to make room, unless they have changed since they were chosen. From feature
+   * level 2 on.
+   */
+  record Evict(long stampMillis, List<Item.Watched> keys) implements Entry {}
+
   /** The shard's beginning: the cluster's hash. The first one counts, later ones are no-ops. */
   record Genesis(long stampMillis, SipHash hash) implements Entry {}
 

@@ -6,6 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.log.Advance;
 import io.flotilla.proto.log.Check;
 import io.flotilla.proto.log.ControlEntry;
+import io.flotilla.proto.log.Evict;
 import io.flotilla.proto.log.Genesis;
 import io.flotilla.proto.log.ItemFacts;
 import io.flotilla.proto.log.Libraries;
@@ -225,6 +226,13 @@ public final class EntryCodec {
         sweep.keys().forEach(key -> keys.addKeys(UnsafeByteOperations.unsafeWrap(key)));
         control.setSweep(keys);
       }
+      case Entry.Evict evict -> {
+        Evict.Builder keys = Evict.newBuilder();
+        for (Item.Watched each : evict.keys()) {
+          keys.addKeys(UnsafeByteOperations.unsafeWrap(each.key())).addVersions(each.version());
+        }
+        control.setEvict(keys);
+      }
       case Entry.Genesis genesis ->
           control.setGenesis(
               Genesis.newBuilder()
@@ -267,6 +275,7 @@ public final class EntryCodec {
           new Entry.Sweep(
               stamp,
               control.getSweep().getKeysList().stream().map(ByteString::toByteArray).toList());
+      case EVICT -> new Entry.Evict(stamp, victims(control.getEvict()));
       case GENESIS ->
           new Entry.Genesis(
               stamp,
@@ -291,6 +300,22 @@ public final class EntryCodec {
       case KIND_NOT_SET ->
           throw new CorruptException("a control entry of a kind that this release does not know");
     };
+  }
+
+  private static List<Item.Watched> victims(Evict evict) {
+    if (evict.getKeysCount() != evict.getVersionsCount()) {
+      throw new CorruptException(
+          "an eviction of "
+              + evict.getKeysCount()
+              + " keys by "
+              + evict.getVersionsCount()
+              + " versions");
+    }
+    List<Item.Watched> keys = new ArrayList<>(evict.getKeysCount());
+    for (int i = 0; i < evict.getKeysCount(); i++) {
+      keys.add(new Item.Watched(evict.getKeys(i).toByteArray(), evict.getVersions(i)));
+    }
+    return keys;
   }
 
   /** A range of slots as protobuf. */

@@ -45,7 +45,7 @@ public sealed interface Item {
   }
 
   /**
-   * A key that the transaction depends on.
+   * A key that a transaction, or an eviction, wants unchanged.
    *
    * @param key the key
    * @param version what {@code Keyspace.versionOf} answered when it was watched

@@ -81,6 +81,9 @@ class EntryCodecTest {
     golden(
         new Entry.Own(5, List.of(new Entry.SlotRange(0, 5460, 9))),
         "0208052a07" + "0a05" + "10d42a" + "1809");
+    golden(
+        new Entry.Evict(5, List.of(new Item.Watched(Ascii.bytes("ab"), 7))),
+        "0208055207" + "0a026162" + "120107");
     golden(new Entry.Check(5, 3), "02080532020803");
     golden(
         new Entry.Settle(5, 2, new TreeMap<>(Map.of("hash-max-listpack-entries", "64", "a", "b"))),

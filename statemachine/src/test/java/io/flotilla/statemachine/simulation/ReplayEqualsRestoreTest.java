@@ -85,6 +85,7 @@ class ReplayEqualsRestoreTest {
           .isEqualTo(replies.get(i));
     }
     assertThat(restored.digest()).isEqualTo(replayed.digest());
+    assertThat(restored.machine.bytes()).isEqualTo(replayed.machine.bytes());
 
     Replica again = new Replica();
     log.forEach(again::apply);
@@ -130,6 +131,7 @@ class ReplayEqualsRestoreTest {
     restored.machine.restore(new ByteArrayInputStream(snapshot.toByteArray()));
     restored.index = checked;
     assertThat(restored.digest()).isEqualTo(whole.last.get().digest());
+    assertThat(restored.machine.bytes()).isEqualTo(whole.machine.bytes());
   }
 
   /** A damaged snapshot is refused, and the state before it stays: validate before touching. */

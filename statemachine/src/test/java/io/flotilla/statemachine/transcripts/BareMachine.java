@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,6 +81,11 @@ public final class BareMachine implements Subject {
   /** The settings that every machine from the next {@link #fresh} on is given, by their names. */
   public void settings(Map<String, String> values) {
     settings = new TreeMap<>(values);
+  }
+
+  /** Applies an entry that no client asks for, made under the clock's time. */
+  public void control(LongFunction<Entry> maker) {
+    machine.apply(1, ++index, maker.apply(nowMillis));
   }
 
   /** Sets the clock; machine time does not go back with it. */

@@ -85,25 +85,24 @@ final class Dumps {
   private static Reply restore(WriteContext context, Arguments arguments) {
     boolean replace = false;
     boolean absolute = false;
-    boolean idle = false;
-    boolean frequency = false;
+    long idle = -1;
+    long frequency = -1;
     for (int i = 4; i < arguments.count(); i++) {
       boolean more = i + 1 < arguments.count();
       if (arguments.is(i, "REPLACE")) {
         replace = true;
       } else if (arguments.is(i, "ABSTTL")) {
         absolute = true;
-      } else if (more && !frequency && arguments.is(i, "IDLETIME")) {
-        if (arguments.integer(++i) < 0) {
+      } else if (more && frequency < 0 && arguments.is(i, "IDLETIME")) {
+        idle = arguments.integer(++i);
+        if (idle < 0) {
           throw new CommandException(IDLETIME);
         }
-        idle = true;
-      } else if (more && !idle && arguments.is(i, "FREQ")) {
-        long given = arguments.integer(++i);
-        if (given < 0 || given > 255) {
+      } else if (more && idle < 0 && arguments.is(i, "FREQ")) {
+        frequency = arguments.integer(++i);
+        if (frequency < 0 || frequency > 255) {
           throw new CommandException(FREQ);
         }
-        frequency = true;
       } else {
         throw arguments.syntaxError();
       }
@@ -126,6 +125,7 @@ final class Dumps {
       }
     }
     context.put(key, value, deadline, EventClass.GENERIC, "restore");
+    context.keyspace().assumeUse(key, idle, (int) frequency);
     return Reply.OK;
   }
 

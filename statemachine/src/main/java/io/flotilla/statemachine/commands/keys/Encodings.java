@@ -16,6 +16,8 @@ import io.flotilla.statemachine.command.ReadFunction;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.MemorySettings;
+import io.flotilla.statemachine.keyspace.Usage;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +29,9 @@ final class Encodings {
 
   private static final Reply.Int SHARED = new Reply.Int(Integer.MAX_VALUE);
 
+  private static final String SWITCHING =
+      " Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.";
+
   static List<Row> rows() {
     return List.of(
         container("OBJECT")
@@ -37,10 +42,10 @@ final class Encodings {
             .summary("Tells the encoding of a value.")
             .since("2.2.3"),
         inspection("OBJECT FREQ key", Encodings::freq)
-            .summary("Refused: how often keys are used is not kept.")
+            .summary("Tells the logarithmic counter of the uses of a key.")
             .since("4.0.0"),
         inspection("OBJECT IDLETIME key", Encodings::idletime)
-            .summary("Tells 0: when keys are used is not kept.")
+            .summary("Tells the seconds since a key was last used.")
             .since("2.2.3"),
         inspection("OBJECT REFCOUNT key", Encodings::refcount)
             .summary("Tells how often a value is referred to, as Redis would.")
@@ -79,7 +84,7 @@ final class Encodings {
   private Encodings() {}
 
   private static @Nullable Value value(ReadContext context, Arguments arguments) {
-    return context.readAny(arguments.at(2));
+    return context.inspect(arguments.at(2));
   }
 
   private static Reply encoding(ReadContext context, Arguments arguments) {
@@ -91,20 +96,37 @@ final class Encodings {
     if (value(context, arguments) == null) {
       return Reply.NIL;
     }
-    throw new CommandException(
-        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note"
-            + " that when switching between policies at runtime LRU and LFU data will take some"
-            + " time to adjust.");
+    if (!settings(context).policy().isByFrequency()) {
+      throw new CommandException(
+          "ERR An LFU maxmemory policy is not selected, access frequency not tracked." + SWITCHING);
+    }
+    return Reply.integer(
+        context.isLogged() ? Usage.FIRST_FREQUENCY : context.keyspace().frequency(arguments.at(2)));
   }
 
   private static Reply idletime(ReadContext context, Arguments arguments) {
-    return value(context, arguments) == null ? Reply.NIL : Reply.ZERO;
+    if (value(context, arguments) == null) {
+      return Reply.NIL;
+    }
+    if (settings(context).policy().isByFrequency()) {
+      throw new CommandException(
+          "ERR An LFU maxmemory policy is selected, idle time not tracked." + SWITCHING);
+    }
+    return Reply.integer(context.isLogged() ? 0 : context.keyspace().idleSeconds(arguments.at(2)));
+  }
+
+  private static MemorySettings settings(ReadContext context) {
+    return context.keyspace().usage().settings();
   }
 
   private static Reply refcount(ReadContext context, Arguments arguments) {
     Value value = value(context, arguments);
     if (value == null) {
       return Reply.NIL;
+    }
+    MemorySettings memory = settings(context);
+    if (memory.evicts() && (memory.policy().isByRecency() || memory.policy().isByFrequency())) {
+      return Reply.ONE; // Redis notes uses in the value, so it shares none then
     }
     return value instanceof StringValue string && isSharedInteger(string) ? SHARED : Reply.ONE;
   }

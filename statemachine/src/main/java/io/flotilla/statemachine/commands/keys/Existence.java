@@ -14,6 +14,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** DEL, EXISTS, TYPE and their kin: whether a key is there, and that it no longer is. */
 final class Existence {
@@ -41,8 +42,8 @@ final class Existence {
             .flags(FAST)
             .keyFlags(RO)
             .tips("request_policy:multi_shard", "response_policy:agg_sum"),
-        read("TOUCH key [key ...]", Existence::exists)
-            .summary("Tells how many of the keys exist.")
+        read("TOUCH key [key ...]", Existence::touch)
+            .summary("Counts as a use of the keys, and tells how many of them exist.")
             .since("3.2.1")
             .complexity("O(N) for N keys")
             .flags(FAST)
@@ -66,15 +67,23 @@ final class Existence {
   }
 
   private static Reply exists(ReadContext context, Arguments arguments) {
+    return count(arguments, context::exists);
+  }
+
+  private static Reply touch(ReadContext context, Arguments arguments) {
+    return count(arguments, context.keyspace()::touch);
+  }
+
+  private static Reply count(Arguments arguments, Predicate<byte[]> isThere) {
     int present = 0;
     for (int i = 1; i < arguments.count(); i++) {
-      present += context.exists(arguments.at(i)) ? 1 : 0;
+      present += isThere.test(arguments.at(i)) ? 1 : 0;
     }
     return Reply.integer(present);
   }
 
   private static Reply type(ReadContext context, Arguments arguments) {
-    Value value = context.readAny(arguments.at(1));
+    Value value = context.inspect(arguments.at(1));
     return value == null ? NONE : new Reply.Simple(value.type().toString());
   }
 }

@@ -50,7 +50,7 @@ final class MemoryUsage {
       }
     }
     byte[] key = arguments.at(2);
-    Value value = context.readAny(key);
+    Value value = context.inspect(key);
     return value == null
         ? Reply.NIL
         : Reply.integer(

@@ -1,0 +1,124 @@
+package io.flotilla.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.session.RespClient;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Eviction on the whole road: three shards share each node's limit, a leader goes, and listeners
+ * hear.
+ */
+@Tag("cluster")
+final class CacheOnAClusterTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final long MAX_BYTES = 2 << 20;
+  private static final String VALUE = "x".repeat(4000);
+  private static final int PIPELINE = 60;
+
+  private int keys;
+
+  @Test
+  void aCacheStaysWithinItsLimitAndServesOn(@TempDir Path directory) throws Exception {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 3)) {
+      nodes.startAll();
+      configure(
+          nodes, "maxmemory-policy allkeys-lru notify-keyspace-events Ee maxmemory " + MAX_BYTES);
+      overfill(nodes);
+      nodes.stop("n3");
+      overfill(nodes);
+      await().atMost(PATIENCE).until(() -> used(nodes, "n1") == used(nodes, "n2"));
+
+      configure(nodes, "maxmemory-policy volatile-lru");
+      await()
+          .atMost(PATIENCE)
+          .until(() ->
+              write(nodes).stream()
+                  .allMatch(reply -> reply.contains("OOM") || reply.contains("MOVED")));
+
+      // Leaders may move meanwhile, and a cache then hears that all is void: so until it has heard
+      // of the key.
+      await()
+          .atMost(PATIENCE.multipliedBy(2))
+          .ignoreExceptions()
+          .untilAsserted(() -> listenToAnEviction(nodes));
+      assertThat(nodes.halted()).isNull();
+    }
+  }
+
+  private static void configure(NodesInProcess nodes, String settings) {
+    try (RespClient admin = new RespClient(nodes.port("n1", "client"))) {
+      await().atMost(PATIENCE).until(() -> admin.call("CONFIG SET " + settings).equals("OK"));
+    }
+  }
+
+  private static long used(NodesInProcess nodes, String name) {
+    return nodes.node(name).dataLimit().usedBytes();
+  }
+
+  private static List<String> running(NodesInProcess nodes) {
+    return nodes.names().stream().filter(nodes::runs).toList();
+  }
+
+  /** Writes twice what fits. */
+  private void overfill(NodesInProcess nodes) {
+    List<String> replies = new ArrayList<>();
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofMillis(1))
+        .until(() -> {
+          replies.addAll(write(nodes));
+          return replies.stream().filter("OK"::equals).count() * VALUE.length() > 2 * MAX_BYTES;
+        });
+    assertThat(replies).noneMatch(reply -> reply.contains("OOM"));
+    for (String name : running(nodes)) {
+      await()
+          .atMost(PATIENCE)
+          .untilAsserted(
+              () -> assertThat(used(nodes, name)).isBetween(MAX_BYTES * 3 / 4, MAX_BYTES));
+    }
+  }
+
+  /** Offers some new keys to every node; what they say. */
+  private List<String> write(NodesInProcess nodes) {
+    String[] lines =
+        IntStream.range(keys, keys + PIPELINE)
+            .mapToObj(i -> "SET k" + i + " " + VALUE)
+            .toArray(String[]::new);
+    keys += PIPELINE;
+    List<String> replies = new ArrayList<>();
+    for (String name : running(nodes)) {
+      try (RespClient client = new RespClient(nodes.port(name, "client"))) {
+        client.pipeline(lines);
+        for (int i = 0; i < PIPELINE; i++) {
+          replies.add(client.reply());
+        }
+      }
+    }
+    return replies;
+  }
+
+  private void listenToAnEviction(NodesInProcess nodes) {
+    configure(nodes, "maxmemory 0");
+    String key = "k" + keys++;
+    int port = nodes.port(running(nodes).get(keys % 2), "client");
+    try (RespClient reader = new RespClient(port);
+        RespClient subscriber = new RespClient(port)) {
+      reader.expect("SET " + key + " v EX 1000", "OK").call("HELLO 3");
+      reader.expect("CLIENT TRACKING ON NOLOOP", "OK").expect("GET " + key, "\"v\"");
+      subscriber.call("SUBSCRIBE __keyevent@0__:evicted");
+      configure(nodes, "maxmemory 1");
+      assertThat(reader.reply()).contains("invalidate", key);
+      assertThat(subscriber.reply()).contains("message", key);
+      assertThat(reader.call("INFO stats")).containsPattern("evicted_keys:[1-9]");
+    }
+  }
+}
