@@ -105,7 +105,7 @@ public final class ClientList {
             .set("obl", 0)
             .set("oll", output > 0 ? 1 : 0)
             .set("omem", output)
-            .set("tot-mem", input + output)
+            .set("tot-mem", session.heldBytes() + running)
             .set("events", "r")
             .set("cmd", client.lastCommand())
             .set("user", "default")

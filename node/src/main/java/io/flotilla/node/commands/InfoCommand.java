@@ -302,6 +302,7 @@ final class InfoCommand {
     field(out, "total_error_replies", counters.errorReplies.sum());
     field(out, "expired_keys", sumOfReplicas(NodeFacts.Replica::expiredKeys));
     field(out, "evicted_keys", sumOfReplicas(NodeFacts.Replica::evictedKeys));
+    field(out, "evicted_clients", counters.evictedClients.sum());
     field(out, "keyspace_hits", sumOfAll(NodeFacts.Replica::keyspaceHits));
     field(out, "keyspace_misses", sumOfAll(NodeFacts.Replica::keyspaceMisses));
     for (String each :

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Front;
 import io.flotilla.node.session.OutputLimit;
@@ -159,6 +160,11 @@ public final class Parameters {
         Parameters::showOutputLimits,
         Parameters::setOutputLimits);
     local(
+        "maxmemory-clients",
+        Parameters::memoryOrPercent,
+        s -> s.clientMemoryLimit().toString(),
+        (s, v) -> s.withClientMemoryLimit(ClientMemoryLimit.parse(v)));
+    local(
         "flotilla-replica-reads",
         choice("stale", "linearizable"),
         s -> s.linearizableReplicaReads() ? "linearizable" : "stale",
@@ -194,7 +200,6 @@ public final class Parameters {
     kept("save", Parameters::savePoints, "");
     kept("stop-writes-on-bgsave-error", YES_NO, "yes");
     kept("repl-backlog-size", memory(1), "1048576");
-    kept("maxmemory-clients", Parameters::memoryOrPercent, "0");
     kept("key-load-delay", integer(Integer.MIN_VALUE, INT_MAX), "0");
     kept("tcp-keepalive", integer(0, INT_MAX), "300");
     kept("maxmemory-eviction-tenacity", integer(0, 100), "10");

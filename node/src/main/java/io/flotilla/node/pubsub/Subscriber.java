@@ -1,6 +1,7 @@
 package io.flotilla.node.pubsub;
 
 import io.flotilla.node.session.ClientDescription;
+import io.flotilla.node.session.ClientMemory;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
@@ -27,6 +28,8 @@ final class Subscriber implements SessionFeature {
   /** Whether it was told something that has not been flushed. */
   private boolean unflushed;
 
+  private long heldBytes;
+
   private volatile int channels;
   private volatile int patterns;
   private volatile int shardChannels;
@@ -49,6 +52,7 @@ final class Subscriber implements SessionFeature {
     String name = Ascii.text(argument);
     if (names.computeIfAbsent(topic, any -> new LinkedHashSet<>()).add(name)) {
       exchange.add(topic, name, this);
+      heldBytes += name.length() + ClientMemory.AROUND_A_NAME_BYTES;
       count();
     }
     return told(topic.subscribed(), Reply.bulk(argument), topic);
@@ -60,6 +64,7 @@ final class Subscriber implements SessionFeature {
     Set<String> all = names.get(topic);
     if (all != null && all.remove(name)) {
       exchange.remove(topic, name, this);
+      heldBytes -= name.length() + ClientMemory.AROUND_A_NAME_BYTES;
       count();
     }
     return told(topic.unsubscribed(), Reply.bulk(argument), topic);
@@ -123,7 +128,13 @@ final class Subscriber implements SessionFeature {
   public void reset() {
     names.forEach((topic, all) -> all.forEach(name -> exchange.remove(topic, name, this)));
     names.clear();
+    heldBytes = 0;
     count();
+  }
+
+  @Override
+  public long heldBytes() {
+    return heldBytes;
   }
 
   @Override

@@ -68,6 +68,9 @@ public interface Connection {
    */
   long inputBytes();
 
+  /** Bytes of requests that it holds now: in part, unanswered, or retained. */
+  long requestBytes();
+
   /** Bytes received since the connection was opened. Any thread; about. */
   long bytesIn();
 

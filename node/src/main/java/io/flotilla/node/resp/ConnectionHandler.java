@@ -37,6 +37,17 @@ public interface ConnectionHandler {
    */
   void tick();
 
+  /**
+   * Replies are about to leave, and with them so many bytes wait; false if that has closed the
+   * connection.
+   */
+  default boolean maySend(long outputBytes) {
+    return true;
+  }
+
+  /** The socket has taken what it can for now. Follows each read and each tick too. */
+  default void flushed() {}
+
   /** The connection is gone, for whatever reason. Called once; nothing is called behind it. */
   void closed();
 

@@ -306,8 +306,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       return;
     }
     encoder.finish();
+    if (state == State.OPEN && handler != null && !handler.maySend(pendingOutput())) {
+      return;
+    }
     socket().flush();
     outputBytes = pendingOutput();
+    if (state == State.OPEN && handler != null) {
+      handler.flushed();
+    }
   }
 
   @Override
@@ -419,6 +425,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   @Override
   public long inputBytes() {
     return inputBytes;
+  }
+
+  @Override
+  public long requestBytes() {
+    return inFlight + retained + decoder.unread() + decoder.gathered();
   }
 
   @Override

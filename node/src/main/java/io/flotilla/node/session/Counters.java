@@ -18,6 +18,7 @@ public final class Counters {
   public final LongAdder bytesIn = new LongAdder();
   public final LongAdder bytesOut = new LongAdder();
   public final LongAdder outputLimitDisconnections = new LongAdder();
+  public final LongAdder evictedClients = new LongAdder();
 
   /** Commands that came back undone and waited for their shard's leader. */
   public final LongAdder parked = new LongAdder();
@@ -75,6 +76,7 @@ public final class Counters {
           bytesIn,
           bytesOut,
           outputLimitDisconnections,
+          evictedClients,
           parked,
           parkedInVain
         }) {

@@ -30,6 +30,14 @@ final class FeatureStates {
     return state;
   }
 
+  long heldBytes() {
+    long bytes = 0;
+    for (SessionFeature each : states) {
+      bytes += each.heldBytes();
+    }
+    return bytes;
+  }
+
   void forEach(Consumer<SessionFeature> action) {
     for (SessionFeature each : states) {
       action.accept(each);

@@ -45,6 +45,7 @@ public final class Front implements RespServer.Sessions {
   private final LongSupplier nanoTime;
   private final LongSupplier wallMillis;
   private final Clients clients = new Clients();
+  private final ClientMemory clientMemory = new ClientMemory(this);
   private final Counters counters = new Counters();
   private final SlowLog slowLog = new SlowLog();
   private final LatencyEvents latency;
@@ -154,6 +155,7 @@ public final class Front implements RespServer.Sessions {
   /** Changes the settings. */
   public synchronized void settings(UnaryOperator<SessionSettings> change) {
     settings = change.apply(settings);
+    clientMemory.enforce();
   }
 
   /** Monotonic time. */
@@ -177,6 +179,10 @@ public final class Front implements RespServer.Sessions {
 
   Shards shards() {
     return shards;
+  }
+
+  ClientMemory clientMemory() {
+    return clientMemory;
   }
 
   Admission admission() {

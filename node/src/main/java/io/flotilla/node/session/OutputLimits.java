@@ -32,11 +32,22 @@ final class OutputLimits {
     this.client = client;
   }
 
-  /** Looks at once if much has come since the last look, or more than may ever wait. */
-  void checkAfterMuch() {
-    long output = connection.outputBytes();
+  /**
+   * Closes the client if so many bytes are more than may ever wait; as in Redis, it then gets no
+   * part of them.
+   */
+  boolean maySend(long output) {
     long hard = front.settings().outputLimit(client.type()).hardBytes();
-    if (output - reportedBytes > MUCH_BYTES || (hard > 0 && output > hard)) {
+    if (hard > 0 && output > hard) {
+      disconnect(output, false);
+      return false;
+    }
+    return true;
+  }
+
+  /** Looks at once if much has come since the last look. */
+  void checkAfterMuch() {
+    if (connection.outputBytes() - reportedBytes > MUCH_BYTES) {
       check(front.nanoTime());
     }
   }
@@ -50,14 +61,18 @@ final class OutputLimits {
         all > Front.MAX_OUTPUT_BYTES && output > all / Math.max(1, front.clients().count());
     boolean monitor = client.isMonitoring() && output > MAX_MONITOR_BYTES;
     if (isOver(front.settings().outputLimit(client.type()), output, nowNanos) || share || monitor) {
-      front.counters().outputLimitDisconnections.increment();
-      log.warn(
-          "client {} is closed: it has left {} bytes of replies unread{}",
-          connection.remote(),
-          output,
-          share ? ", and all clients together a quarter of the heap" : "");
-      connection.abort();
+      disconnect(output, share);
     }
+  }
+
+  private void disconnect(long output, boolean share) {
+    front.counters().outputLimitDisconnections.increment();
+    log.warn(
+        "client {} is closed: it has left {} bytes of replies unread{}",
+        connection.remote(),
+        output,
+        share ? ", and all clients together a quarter of the heap" : "");
+    connection.abort();
   }
 
   private boolean isOver(OutputLimit limit, long output, long nowNanos) {

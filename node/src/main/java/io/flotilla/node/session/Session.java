@@ -37,6 +37,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final ReplyLine line;
   private final WaitReasons waits;
   private final OutputLimits outputLimits;
+  private final ClientMemory.Account memory;
   private final Transactions transactions;
   private final ShardRequests shards;
   private final CommandPath path;
@@ -64,6 +65,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.line = new ReplyLine(front, connection, client);
     this.waits = new WaitReasons(connection);
     this.outputLimits = new OutputLimits(front, connection, client);
+    this.memory = front.clientMemory().new Account(this);
     this.transactions = new Transactions(this);
     this.shards = new ShardRequests(this);
     this.path = new CommandPath(this);
@@ -74,6 +76,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Override
   public void request(byte[][] argv, long cost) {
+    if (cost > ClientMemory.LITTLE_BYTES) {
+      countMemory();
+    }
     if (waits.has(Reason.LEAVING)) {
       connection.settled(cost);
       return;
@@ -120,6 +125,26 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   @Override
+  public boolean maySend(long outputBytes) {
+    return outputLimits.maySend(outputBytes);
+  }
+
+  @Override
+  public void flushed() {
+    countMemory();
+  }
+
+  private void countMemory() {
+    if (!memory.holds(
+        connection.requestBytes()
+            + connection.outputBytes()
+            + transactions.watchedBytes()
+            + features.heldBytes())) {
+      waits.begin(Reason.LEAVING);
+    }
+  }
+
+  @Override
   public void inputEnded() {
     inputEnded = true;
     endIfBlocked();
@@ -161,6 +186,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     closed = true;
     reportTraffic();
     outputLimits.close();
+    memory.end();
     waits.begin(Reason.LEAVING);
     path.close();
     line.clear();
@@ -242,6 +268,15 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   ShardRequests shards() {
     return shards;
+  }
+
+  ClientMemory.Account memory() {
+    return memory;
+  }
+
+  /** The bytes that the node holds for this client, as of its last read or reply. Any thread. */
+  public long heldBytes() {
+    return memory.bytes();
   }
 
   CommandPath path() {

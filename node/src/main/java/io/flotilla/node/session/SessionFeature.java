@@ -21,6 +21,11 @@ public interface SessionFeature {
   /** The rights of the session's user are these from now on. */
   default void recheck(Rights rights) {}
 
+  /** About the bytes that are kept for this client, for {@link ClientMemory}. Asked often. */
+  default long heldBytes() {
+    return 0;
+  }
+
   /** Adds what CLIENT LIST shows of it. Any thread. */
   default void describe(ClientDescription client) {}
 }

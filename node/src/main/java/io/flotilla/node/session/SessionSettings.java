@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
  * @param password the default user's; empty: none is asked for
  * @param maxClients Redis's maxclients
  * @param timeoutSeconds Redis's timeout: closes a connection that has been idle for longer; 0 never
+ * @param clientMemoryLimit Redis's maxmemory-clients
  * @param outputLimits Redis's client-output-buffer-limit, for each class that it knows
  * @param slowLogMicros Redis's slowlog-log-slower-than; negative: nothing is logged
  * @param slowLogLength Redis's slowlog-max-len
@@ -31,6 +32,7 @@ public record SessionSettings(
     String password,
     int maxClients,
     long timeoutSeconds,
+    ClientMemoryLimit clientMemoryLimit,
     Map<ClientType, OutputLimit> outputLimits,
     long slowLogMicros,
     int slowLogLength,
@@ -46,6 +48,7 @@ public record SessionSettings(
           "",
           10_000,
           0,
+          ClientMemoryLimit.NONE,
           OutputLimit.DEFAULTS,
           10_000,
           128,

@@ -38,6 +38,7 @@ final class Transactions {
   private boolean broken;
 
   private final List<Item.Watched> watched = new ArrayList<>();
+  private long watchedBytes;
   private int watchesUnderWay;
   private boolean assembling;
 
@@ -84,7 +85,7 @@ final class Transactions {
     UNWATCH(Target.NODE, Turn.BEHIND_WATCHES) {
       @Override
       public void run(Session session, ClientRequest request) {
-        session.transactions().watched.clear();
+        session.transactions().unwatch();
         request.answer(Reply.OK);
       }
 
@@ -203,13 +204,13 @@ final class Transactions {
     queuedBytes = 0;
     broken = false;
     session.client().queuedCommands(-1);
-    watched.clear();
+    unwatch();
   }
 
   /** The connection is gone. */
   void forget() {
     queue = null;
-    watched.clear();
+    unwatch();
   }
 
   /** Whether EXEC would change something. */
@@ -246,7 +247,17 @@ final class Transactions {
   private void remember(byte[] key, long version) {
     if (watched.stream().noneMatch(each -> Arrays.equals(each.key(), key))) {
       watched.add(new Item.Watched(key, version));
+      watchedBytes += key.length + ClientMemory.AROUND_A_NAME_BYTES;
     }
+  }
+
+  private void unwatch() {
+    watched.clear();
+    watchedBytes = 0;
+  }
+
+  long watchedBytes() {
+    return watchedBytes;
   }
 
   // ------------------------------------------------------------------ EXEC

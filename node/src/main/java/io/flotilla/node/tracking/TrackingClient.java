@@ -1,6 +1,7 @@
 package io.flotilla.node.tracking;
 
 import io.flotilla.node.session.ClientDescription;
+import io.flotilla.node.session.ClientMemory;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
@@ -33,6 +34,7 @@ final class TrackingClient implements SessionFeature {
   private long lastRequest;
 
   private boolean wasInMulti;
+  private long prefixBytes;
 
   TrackingClient(Session session, TrackingTable table) {
     this.session = session;
@@ -58,6 +60,10 @@ final class TrackingClient implements SessionFeature {
       way.ofAll(); // the transaction's reads have run before this, unnoted
     }
     options = next;
+    prefixBytes =
+        next.prefixes().stream()
+            .mapToLong(prefix -> prefix.length() + ClientMemory.AROUND_A_NAME_BYTES)
+            .sum();
     invalidations = way;
     return Reply.OK;
   }
@@ -152,7 +158,13 @@ final class TrackingClient implements SessionFeature {
   public void reset() {
     table.leave(session);
     options = null;
+    prefixBytes = 0;
     excepted = false;
+  }
+
+  @Override
+  public long heldBytes() {
+    return prefixBytes;
   }
 
   @Override

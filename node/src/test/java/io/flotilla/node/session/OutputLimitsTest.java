@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import org.junit.jupiter.api.Test;
 
 /** Redis has a limit for each class of clients, and CONFIG SET changes those that it names. */
@@ -11,6 +13,18 @@ class OutputLimitsTest {
             + "\r\n"
             + limits
             + "\r\n");
+  }
+
+  /** The socket's buffer would take it all, and no later look would find anything. */
+  @Test
+  void noPartOfAReplyAboveTheHardLimitIsSent() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      set(client, "normal 10000 0 0");
+      client.expectNext("OK").call("SETRANGE k 20000 x");
+      client.pipeline("GET k");
+      assertThat(client.readToEnd()).isEmpty();
+    }
   }
 
   @Test

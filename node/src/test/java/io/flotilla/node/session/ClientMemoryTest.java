@@ -1,0 +1,67 @@
+package io.flotilla.node.session;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** maxmemory-clients closes those who hold most, whatever they hold it by, and nobody else. */
+final class ClientMemoryTest {
+  /** Leaves a request unfinished, and waits until the node holds it. */
+  private static void hold(TestNode node, RespClient client, int bytes) {
+    client.raw("*2\r\n$6\r\nEXISTS\r\n$" + bytes + "\r\n" + "x".repeat(bytes));
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .until(() ->
+            node.front.clients().all().stream()
+                .anyMatch(each ->
+                    each.connection().remote().endsWith(":" + client.localPort())
+                        && each.heldBytes() >= bytes));
+  }
+
+  @Test
+  void theLargestGoFirstAndOnlyAsManyAsMust() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient admin = node.connect();
+        RespClient small = node.connect();
+        RespClient large = node.connect();
+        RespClient spared = node.connect()) {
+      spared.expect("CLIENT NO-EVICT ON", "OK");
+      hold(node, small, 100_000);
+      hold(node, large, 400_000);
+      hold(node, spared, 500_000);
+      admin.expect("CONFIG SET maxmemory 8m maxmemory-clients 10%", "OK");
+      assertThat(large.isClosedByServer()).isTrue();
+      for (RespClient each : List.of(small, spared)) {
+        each.raw("\r\n");
+        each.expectNext("(integer) 0");
+      }
+      assertThat(admin.call("INFO stats")).contains("evicted_clients:1\r");
+    }
+  }
+
+  @Test
+  void namesThatAreRememberedCount() {
+    for (List<String> words :
+        List.of(
+            List.of("WATCH", " {a}"),
+            List.of("SUBSCRIBE", " "),
+            List.of("CLIENT TRACKING ON BCAST", " PREFIX "))) {
+      try (TestNode node = TestNode.leading(1);
+          RespClient client = node.connect()) {
+        client.expect("CONFIG SET maxmemory-clients 1", "OK");
+        client.pipeline(
+            words.get(0)
+                + IntStream.range(1000, 2050)
+                    .mapToObj(i -> words.get(1) + i)
+                    .collect(Collectors.joining()));
+        assertThat(client.readToEnd()).as("the request itself was within the limit").isNotEmpty();
+        assertThat(node.front.counters().evictedClients.sum()).isOne();
+      }
+    }
+  }
+}
