@@ -24,12 +24,13 @@ record Lookups(long hits, long misses) {
     return new Lookups(number(info, "keyspace_hits:"), number(info, "keyspace_misses:"));
   }
 
-  private static long number(String info, String name) {
+  /** The number behind a name, which ends with its colon, in a reply to INFO. */
+  static long number(String info, String name) {
     return info.lines()
         .filter(line -> line.startsWith(name))
         .mapToLong(line -> Long.parseLong(line.substring(name.length()).strip()))
         .findFirst()
-        .orElseThrow(() -> new BenchException("INFO stats has no " + name + " " + info));
+        .orElseThrow(() -> new BenchException("INFO has no " + name + " " + info));
   }
 
   /** Whether between this look and a later one hardly a key was missing. */

@@ -25,6 +25,7 @@ import picocli.CommandLine.Mixin;
       ScriptsBenchmark.class,
       BackupBenchmark.class,
       TlsBenchmark.class,
+      CacheBenchmark.class,
       JmhBenchmark.class
     })
 public final class Main implements Callable<Integer> {
