@@ -46,6 +46,8 @@ final class Units {
           "unit/scripting",
           "unit/functions",
           "unit/tracking",
+          "unit/maxmemory",
+          "unit/client-eviction",
           "unit/pubsub",
           "unit/pubsubshard",
           "unit/obuf-limits");

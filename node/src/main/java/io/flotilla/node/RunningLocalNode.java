@@ -370,7 +370,7 @@ final class RunningLocalNode implements LocalNode {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "memory-full",
-          "the heap of node " + self.getName() + " is nearly full");
+          "the memory of node " + self.getName() + " is nearly full");
     }
     try {
       return LocalLoad.run(

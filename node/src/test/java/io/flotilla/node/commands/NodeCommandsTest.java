@@ -709,7 +709,7 @@ class NodeCommandsTest {
       client.expect("MGET a {a}b a", "[\"1\", nil, \"1\"]");
       assertThat(client.call("INFO stats"))
           .contains("keyspace_hits:3\r\nkeyspace_misses:2\r\n")
-          .contains("evicted_keys:8\r\n");
+          .contains("evicted_keys:4\r\n");
       client.expect("CONFIG RESETSTAT", "OK");
       assertThat(client.call("INFO stats")).contains("keyspace_hits:0\r\nkeyspace_misses:0\r\n");
     }

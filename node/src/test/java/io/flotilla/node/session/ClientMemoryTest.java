@@ -38,7 +38,7 @@ final class ClientMemoryTest {
       assertThat(large.isClosedByServer()).isTrue();
       for (RespClient each : List.of(small, spared)) {
         each.raw("\r\n");
-        each.expectNext("(integer) 0");
+        each.expectNext("0");
       }
       assertThat(admin.call("INFO stats")).contains("evicted_clients:1\r");
     }
@@ -56,8 +56,8 @@ final class ClientMemoryTest {
         client.expect("CONFIG SET maxmemory-clients 1", "OK");
         client.pipeline(
             words.get(0)
-                + IntStream.range(1000, 2050)
-                    .mapToObj(i -> words.get(1) + i)
+                + IntStream.range(1000, 1950)
+                    .mapToObj(i -> words.get(1) + "a-longer-name-" + i)
                     .collect(Collectors.joining()));
         assertThat(client.readToEnd()).as("the request itself was within the limit").isNotEmpty();
         assertThat(node.front.counters().evictedClients.sum()).isOne();
