@@ -204,6 +204,7 @@ final class NodeMeters implements AutoCloseable {
 
     LatencyEvents events = node.door().front().latency();
     events.watch(LatencyEvent.EXPIRE_CYCLE, p.sweeps());
+    events.watch(LatencyEvent.EVICTION_CYCLE, p.evictions());
     events.watch(LatencyEvent.AOF_FSYNC_ALWAYS, r.fsyncs);
     events.watch(LatencyEvent.RAFT_COMMIT, p.replicated());
     events.watch(LatencyEvent.READ_CONFIRM, p.rounded());

@@ -11,6 +11,8 @@ public enum LatencyEvent {
       "A command that does little took long: it had very many arguments, or the node had to wait for a processor."),
   EXPIRE_CYCLE(
       "Removing expired keys kept a shard busy. Spread the deadlines of keys that are written together."),
+  EVICTION_CYCLE(
+      "Evicting keys kept a shard busy: maxmemory was lowered, or large values displace many small ones."),
   AOF_FSYNC_ALWAYS(
       "The disk was slow to make a log durable. Give the node a disk that nothing else writes to."),
   RAFT_COMMIT(

@@ -26,10 +26,16 @@ public final class ProposalCounters {
   private final Durations replicated = new Durations();
   private final Durations rounded = new Durations();
   private final Durations sweeps = new Durations();
+  private final Durations evictions = new Durations();
 
   /** How long a machine was busy with an entry that removes expired keys. */
   public Durations sweeps() {
     return sweeps;
+  }
+
+  /** How long a shard was busy with choosing keys to evict, or with removing them. */
+  public Durations evictions() {
+    return evictions;
   }
 
   /** From the arrival of an entry's first command at its shard until it is handed to the log. */

@@ -93,9 +93,11 @@ final class ShardEvictor implements ShardSize {
     ceilingBytes = Math.max(allowance, Math.min(ceilingBytes, bytes));
     tooLarge = bytes > ceilingBytes;
     if (!isEvicting() && bytes > allowance - margin) {
+      long begunNanos = node.clocks.nanoTime().getAsLong();
       Eviction eviction =
           new Eviction(
               fitting(machine.victims(bytes - allowance + 2 * margin, shard.clock.nowMillis())));
+      node.counters.evictions().record(node.clocks.nanoTime().getAsLong() - begunNanos);
       underWay = eviction;
       proposer.propose(eviction);
     }

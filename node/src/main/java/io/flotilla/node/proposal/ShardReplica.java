@@ -1,5 +1,6 @@
 package io.flotilla.node.proposal;
 
+import io.flotilla.node.metrics.Durations;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.apply.Check;
 import io.flotilla.statemachine.apply.ItemListener;
@@ -463,17 +464,14 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   }
 
   private void applyControl(long term, long index, Entry entry) {
-    if (entry instanceof Entry.Sweep) {
-      long begunNanos = node.clocks.nanoTime().getAsLong();
-      machine.apply(term, index, entry);
-      counters.sweeps().record(node.clocks.nanoTime().getAsLong() - begunNanos);
-      evictor.look();
-      return;
-    }
-    long evictedBefore = machine.evictedKeys();
-    machine.apply(term, index, entry);
-    if (leading) {
-      counters.evicted(machine.evictedKeys() - evictedBefore);
+    switch (entry) {
+      case Entry.Sweep sweep -> applyTimed(term, index, sweep, counters.sweeps());
+      case Entry.Evict evict -> {
+        long before = machine.evictedKeys();
+        applyTimed(term, index, evict, counters.evictions());
+        counters.evicted(leading ? machine.evictedKeys() - before : 0);
+      }
+      default -> machine.apply(term, index, entry);
     }
     evictor.look();
     if (entry instanceof Entry.Check check) {
@@ -483,6 +481,12 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
         loop.execute(this::stepCheck);
       }
     }
+  }
+
+  private void applyTimed(long term, long index, Entry entry, Durations durations) {
+    long begunNanos = node.clocks.nanoTime().getAsLong();
+    machine.apply(term, index, entry);
+    durations.record(node.clocks.nanoTime().getAsLong() - begunNanos);
   }
 
   private @Nullable WriteBatch ownBatch(BatchId id) {

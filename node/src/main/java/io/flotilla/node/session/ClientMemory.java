@@ -28,7 +28,7 @@ public final class ClientMemory {
    * What a name that is remembered for a client takes beside its bytes: its objects, and its places
    * in tables.
    */
-  public static final long AROUND_A_NAME_BYTES = 128;
+  public static final long AROUND_A_NAME_BYTES = 300;
 
   private final Front front;
   private final AtomicLong total = new AtomicLong();

@@ -56,8 +56,8 @@ final class ClientMemoryTest {
         client.expect("CONFIG SET maxmemory-clients 1", "OK");
         client.pipeline(
             words.get(0)
-                + IntStream.range(1000, 1950)
-                    .mapToObj(i -> words.get(1) + "a-longer-name-" + i)
+                + IntStream.range(1000, 1500)
+                    .mapToObj(i -> words.get(1) + i)
                     .collect(Collectors.joining()));
         assertThat(client.readToEnd()).as("the request itself was within the limit").isNotEmpty();
         assertThat(node.front.counters().evictedClients.sum()).isOne();
