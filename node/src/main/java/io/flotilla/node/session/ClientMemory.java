@@ -30,6 +30,9 @@ public final class ClientMemory {
    */
   public static final long AROUND_A_NAME_BYTES = 300;
 
+  /** What a connection and its session take by themselves, roughly. */
+  private static final long CONNECTION_BYTES = 2 << 10;
+
   private final Front front;
   private final AtomicLong total = new AtomicLong();
 
@@ -55,7 +58,8 @@ public final class ClientMemory {
     }
 
     /** The client holds so much now; whether it may go on. On its loop. */
-    boolean holds(long now) {
+    boolean holds(long heldBytes) {
+      long now = CONNECTION_BYTES + heldBytes;
       long before = bytes;
       if (now != before) {
         bytes = now;
@@ -119,6 +123,7 @@ public final class ClientMemory {
           each.bytes());
       each.account().end();
       front.counters().evictedClients.increment();
+      front.clients().leave(session); // now, though its own loop closes it a moment later
       session.kill();
     }
   }
