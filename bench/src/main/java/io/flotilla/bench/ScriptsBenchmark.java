@@ -19,8 +19,7 @@ final class ScriptsBenchmark implements Callable<Integer> {
   /** How many a first run is, from which it is learnt how many fit. */
   private static final long FIRST_REQUESTS = 3_000;
 
-  private static final int WARM_ROUNDS = 3;
-  private static final int ROUNDS = 5;
+  private static final int ROUNDS = 9;
   private static final String KEY = "hits:__rand_int__";
   private static final String LIMITER =
       "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end return n";
@@ -69,7 +68,15 @@ final class ScriptsBenchmark implements Callable<Integer> {
     List<Contender> all =
         List.of(
             ours, theirs, set, new Contender("fcall", flotilla, "FCALL", "hit", "1", KEY, "600"));
-    for (int round = 0; round < (options.quick() ? 1 : WARM_ROUNDS + ROUNDS); round++) {
+    long warm =
+        System.nanoTime() + (pipeline == 1 ? options.warmUp() : options.warmUpOfRow()).toNanos();
+    while (System.nanoTime() < warm) {
+      all.stream()
+          .filter(each -> each.target().equals(flotilla))
+          .forEach(each -> each.run(pipeline));
+    }
+    theirs.run(pipeline);
+    for (int round = 0; round < (options.quick() ? 1 : ROUNDS); round++) {
       all.forEach(each -> each.run(pipeline));
     }
     String load = "P=" + pipeline + "_";

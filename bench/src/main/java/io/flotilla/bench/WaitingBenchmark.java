@@ -51,6 +51,7 @@ final class WaitingBenchmark implements Callable<Integer> {
           alone.name(),
           "crowd_more_resident_megabytes",
           crowd(alone.port(), alone.processes().getFirst()));
+      warmUp(this::queue, ours.port(), options.warmUp());
       compare(report, "queue_jobs_per_second", ours.port(), alone, this::queue);
       compare(
           report,
@@ -77,10 +78,7 @@ final class WaitingBenchmark implements Callable<Integer> {
 
   private void compare(Report report, String figure, int ourPort, Target peer, Round round)
       throws IOException {
-    long warm = System.nanoTime() + options.warmUpOfRow().toNanos() / 2;
-    while (System.nanoTime() < warm) {
-      double unused = round.at(ourPort);
-    }
+    warmUp(round, ourPort, options.warmUpOfRow());
     List<Double> ours = new ArrayList<>();
     List<Double> theirs = new ArrayList<>();
     for (int i = 0; i < options.rounds(); i++) {
@@ -90,6 +88,13 @@ final class WaitingBenchmark implements Callable<Integer> {
     report.figure(FlotillaTarget.name(1), figure, Report.median(ours));
     report.figure(peer.name(), figure, Report.median(theirs));
     report.figure("ratio", figure, Report.median(ours) / Report.median(theirs));
+  }
+
+  private static void warmUp(Round round, int port, Duration duration) throws IOException {
+    long warm = System.nanoTime() + duration.toNanos();
+    while (System.nanoTime() < warm) {
+      double unused = round.at(port);
+    }
   }
 
   private double queue(int port) {
