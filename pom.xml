@@ -73,6 +73,8 @@
     <tests.slow>slow | cluster | docker</tests.slow>
     <tests.excluded>docker</tests.excluded>
     <tests.jvm>-XX:+UseSerialGC --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
+    <!-- 1 or 2. Most tests have one thread, or wait for elections: two JVMs run them side by side, each with ports of its own. -->
+    <tests.forks>2</tests.forks>
   </properties>
 
   <dependencyManagement>
@@ -377,7 +379,8 @@
             <properties>
               <configurationParameters>jqwik.database=target/jqwik-database</configurationParameters>
             </properties>
-            <argLine>${tests.jvm}</argLine>
+            <forkCount>${tests.forks}</forkCount>
+            <argLine>${tests.jvm} -Dtests.fork=${surefire.forkNumber}</argLine>
           </configuration>
         </plugin>
 
@@ -393,6 +396,8 @@
             <environmentVariables>
               <!-- bin/flotilla, if a test calls it, takes the jars that this build has just packaged. -->
               <FLOTILLA_PACKAGED>true</FLOTILLA_PACKAGED>
+              <!-- A test's node processes end before the second compiler has earned its cost. Those in containers keep it. -->
+              <FLOTILLA_NODE_OPTS>-XX:TieredStopAtLevel=1</FLOTILLA_NODE_OPTS>
               <!-- Tests with containers remove what they made; the reaper of Testcontainers is an image that not everybody can get. -->
               <TESTCONTAINERS_RYUK_DISABLED>true</TESTCONTAINERS_RYUK_DISABLED>
               <!-- The engine has no other address for us; to find it out, Testcontainers would want an image too. -->
@@ -404,7 +409,8 @@
             <properties>
               <configurationParameters>jqwik.database=target/jqwik-database</configurationParameters>
             </properties>
-            <argLine>${tests.jvm}</argLine>
+            <forkCount>${tests.forks}</forkCount>
+            <argLine>${tests.jvm} -Dtests.fork=${surefire.forkNumber}</argLine>
           </configuration>
           <executions>
             <execution>

@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntPredicate;
 
 /**
  * A port for a node that lives for a moment. Not one that the system chooses: it chooses among
@@ -28,8 +29,16 @@ final class FreePort {
 
   /** Holds a port of the loopback address that was free; it is free again when this is closed. */
   static ServerSocket hold() throws IOException {
+    return hold(port -> true);
+  }
+
+  /** The same, and touches no port but those that are wanted. */
+  static ServerSocket hold(IntPredicate wanted) throws IOException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
       int port = LOWEST + next.getAndIncrement() % (HIGHEST - LOWEST);
+      if (!wanted.test(port)) {
+        continue;
+      }
       ServerSocket socket = new ServerSocket();
       try {
         socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 1);

@@ -7,7 +7,6 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.Halt;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -65,17 +64,13 @@ final class NodesInProcess implements AutoCloseable {
     dials.put(name, dial);
   }
 
-  /** Ports that were free a moment ago: all are held at once, so none comes twice. */
+  /** Ports that were free a moment ago. */
   private static Map<String, Integer> freePorts() {
-    try (ServerSocket a = FreePort.hold();
-        ServerSocket b = FreePort.hold();
-        ServerSocket c = FreePort.hold();
-        ServerSocket d = FreePort.hold();
-        ServerSocket e = FreePort.hold()) {
-      List<ServerSocket> held = List.of(a, b, c, d, e);
+    try {
+
       Map<String, Integer> free = new LinkedHashMap<>();
-      for (int i = 0; i < LISTENERS.size(); i++) {
-        free.put(LISTENERS.get(i), held.get(i).getLocalPort());
+      for (String listener : LISTENERS) {
+        free.put(listener, TestPorts.one());
       }
       return free;
     } catch (IOException e) {

@@ -1,5 +1,7 @@
 package io.flotilla.chaos.cluster;
 
+import static org.awaitility.Awaitility.await;
+
 import com.github.dockerjava.api.DockerClient;
 import com.github.dockerjava.api.async.ResultCallback;
 import com.github.dockerjava.api.command.CreateContainerCmd;
@@ -10,9 +12,11 @@ import com.github.dockerjava.api.model.ContainerNetwork;
 import com.github.dockerjava.api.model.Frame;
 import com.github.dockerjava.api.model.Network;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -68,8 +72,18 @@ final class ContainerEngine {
   static Images images() {
     String node = System.getenv("FLOTILLA_IMAGE");
     String pod = System.getenv("FLOTILLA_POD_IMAGE");
-    return new Images(
-        node != null ? node : printed("deploy/image"), pod != null ? pod : printed("deploy/base"));
+    try (FileChannel turn =
+        FileChannel.open(
+            Files.createDirectories(Launcher.root().resolve("target")).resolve("images.lock"),
+            StandardOpenOption.CREATE,
+            StandardOpenOption.WRITE)) {
+      turn.lock(); // Another JVM of the tests may be building them.
+      return new Images(
+          node != null ? node : printed("deploy/image"),
+          pod != null ? pod : printed("deploy/base"));
+    } catch (IOException e) {
+      throw new AssertionError("the images cannot be built", e);
+    }
   }
 
   private static String printed(String script) {

@@ -12,10 +12,13 @@ public final class FreePorts {
   private static final int STRIDE = 100;
   private static final int LISTENERS = 5;
 
-  /** Above what services usually hold, below what Linux takes for outgoing connections. */
-  private static final int LOWEST = 10_000;
+  /**
+   * Above what services usually hold, below what Linux takes for outgoing connections. Two JVMs
+   * that run tests side by side draw from ranges apart.
+   */
+  private static final int LOWEST = 10_000 + 5_000 * (Integer.getInteger("tests.fork", 0) % 2);
 
-  private static final int HIGHEST = 32_000;
+  private static final int HIGHEST = LOWEST + 4_400;
   private static final int ATTEMPTS = 200;
 
   private FreePorts() {}
