@@ -37,7 +37,7 @@ final class Errors {
                       ? AdminException.Kind.UNKNOWN_OUTCOME
                       : AdminException.Kind.UNAVAILABLE,
                   "metadata-unavailable",
-                  String.valueOf(m.getMessage()));
+                  m.outcomeUnknown() ? m.why() : String.valueOf(m.getMessage()));
           default -> new AdminException(AdminException.Kind.INTERNAL, "internal", e.toString());
         };
     Status status =

@@ -5,6 +5,7 @@ public final class MetadataUnavailableException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   private final boolean outcomeUnknown;
+  private final String why;
 
   public MetadataUnavailableException(boolean outcomeUnknown, String why) {
     super(
@@ -13,10 +14,16 @@ public final class MetadataUnavailableException extends RuntimeException {
                 : "the change was not made: ")
             + why);
     this.outcomeUnknown = outcomeUnknown;
+    this.why = why;
   }
 
   /** Whether the change may have been made, or may be made later. */
   public boolean outcomeUnknown() {
     return outcomeUnknown;
+  }
+
+  /** What stood in the way, without a word of the outcome. */
+  public String why() {
+    return why;
   }
 }
