@@ -11,12 +11,12 @@ import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
 import io.flotilla.statemachine.scripting.functions.ScriptFlag;
 import io.flotilla.statemachine.scripting.interpreter.Call;
+import io.flotilla.statemachine.scripting.interpreter.Globals;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaError;
-import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.Overrun;
 import java.util.Locale;
 import java.util.Set;
@@ -41,9 +41,6 @@ final class ScriptService implements Scripts {
   private static final long MOST_STEPS = 20_000_000;
 
   private static final long MOST_BYTES = 64L << 20;
-
-  private static final LuaString KEYS = LuaString.constant("KEYS");
-  private static final LuaString ARGV = LuaString.constant("ARGV");
 
   private final Execution execution;
   private KeptScripts kept;
@@ -117,8 +114,8 @@ final class ScriptService implements Scripts {
         call,
         (budget, host) -> {
           Interpreter lua = LuaEngine.OF_REDIS.start(budget, host);
-          lua.globals().put(KEYS, RedisLibrary.table(budget, call.keys()));
-          lua.globals().put(ARGV, RedisLibrary.table(budget, call.arguments()));
+          lua.globals().put(Globals.KEYS, RedisLibrary.table(budget, call.keys()));
+          lua.globals().put(Globals.ARGV, RedisLibrary.table(budget, call.arguments()));
           @Nullable Object[] results = lua.run(lua.load(code));
           return RedisLibrary.reply(lua, results.length == 0 ? null : results[0]);
         });

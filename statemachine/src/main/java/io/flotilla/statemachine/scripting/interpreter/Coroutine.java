@@ -31,7 +31,7 @@ public final class Coroutine implements Named {
   /** As deep as Lua functions may call each other. Source: seen on Redis. */
   private static final int DEEPEST = 16_382;
 
-  private static final int FIRST_REGISTERS = 128;
+  private static final int FIRST_REGISTERS = 24;
   private static final int REGISTER_BYTES = 16;
   private static final int FRAME_BYTES = 64;
 

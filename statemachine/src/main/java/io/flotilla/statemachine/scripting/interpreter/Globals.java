@@ -15,6 +15,12 @@ public final class Globals {
   /** Names of tables and functions up to here belong to what is shared. */
   private static final int SHARED_NAMES = 1 << 12;
 
+  /** The global that holds a script's keys. */
+  public static final LuaString KEYS = LuaString.constant("KEYS");
+
+  /** The global that holds its other arguments. */
+  public static final LuaString ARGV = LuaString.constant("ARGV");
+
   private static final LuaString ITSELF = LuaString.constant("_G");
 
   private final LuaTable prototype;
@@ -28,6 +34,10 @@ public final class Globals {
     ControlLibrary.globals().addTo(prototype, budget);
     ControlLibrary.coroutines().addTo(prototype, budget);
     libraries.forEach(library -> library.addTo(prototype, budget));
+    // A key that was removed keeps its place: without these, each call would lay its copy out anew.
+    List<LuaString> ofEachCall = List.of(ITSELF, KEYS, ARGV);
+    ofEachCall.forEach(name -> prototype.put(name, true));
+    ofEachCall.forEach(name -> prototype.put(name, null));
     stringMetatable = new LuaTable(budget);
     stringMetatable.put(Metafields.INDEX, prototype.get(LuaString.constant("string")));
     stringMetatable.readOnly(true);
