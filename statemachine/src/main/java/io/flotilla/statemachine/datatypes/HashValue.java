@@ -207,11 +207,15 @@ public final class HashValue implements Value {
       System.arraycopy(value, 0, leaf.array, gap, value.length);
       return false;
     }
+    append(leaf, field, value);
+    return true;
+  }
+
+  private static void append(Leaf leaf, byte[] field, byte[] value) {
     int gap = leaf.gap(leaf.end, 0, field.length + value.length);
     System.arraycopy(field, 0, leaf.array, gap, field.length);
     System.arraycopy(value, 0, leaf.array, gap + field.length, value.length);
     leaf.count++;
-    return true;
   }
 
   /** Removes a field; whether it was there. */
@@ -231,11 +235,11 @@ public final class HashValue implements Value {
     return true;
   }
 
-  /** Adds a field that a snapshot holds, in its order. */
+  /** Adds a field that a snapshot holds, in its order; it must not be there yet. */
   public void restore(byte[] field, byte[] value) {
     Leaf small = small();
     if (small != null) {
-      setSmall(small, PackedElement.of(field), PackedElement.of(value));
+      append(small, PackedElement.of(field), PackedElement.of(value));
     } else {
       large().put(field, PackedElement.of(value));
     }

@@ -8,18 +8,26 @@ final class Crc64 {
   /** The polynomial 0xad93d23594c935a9, its bits reversed. */
   private static final long POLYNOMIAL = 0x95ac9329ac4bc9b5L;
 
+  /**
+   * At 256 n + b: the checksum of the byte b with n zeros behind it, so that eight bytes are one
+   * step.
+   */
   private static final long[] TABLE = table();
 
   private Crc64() {}
 
   private static long[] table() {
-    long[] table = new long[256];
-    for (int i = 0; i < table.length; i++) {
+    long[] table = new long[Long.BYTES * 256];
+    for (int i = 0; i < 256; i++) {
       long crc = i;
       for (int bit = 0; bit < Byte.SIZE; bit++) {
         crc = (crc & 1) != 0 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
       }
       table[i] = crc;
+    }
+    for (int i = 256; i < table.length; i++) {
+      long before = table[i - 256];
+      table[i] = table[(int) before & 0xff] ^ (before >>> Byte.SIZE);
     }
     return table;
   }
@@ -27,8 +35,17 @@ final class Crc64 {
   /** The checksum of what had this one, with these bytes behind it. */
   static long update(long crc, byte[] bytes, int from, int length) {
     long next = crc;
-    for (int i = from; i < from + length; i++) {
-      next = TABLE[(int) (next ^ bytes[i]) & 0xff] ^ (next >>> Byte.SIZE);
+    int at = from;
+    for (; from + length - at >= Long.BYTES; at += Long.BYTES) {
+      long sum = 0;
+      for (int i = 0; i < Long.BYTES; i++) {
+        int one = ((int) (next >>> (i * Byte.SIZE)) ^ bytes[at + i]) & 0xff;
+        sum ^= TABLE[(Long.BYTES - 1 - i) * 256 + one];
+      }
+      next = sum;
+    }
+    for (; at < from + length; at++) {
+      next = update(next, bytes[at]);
     }
     return next;
   }

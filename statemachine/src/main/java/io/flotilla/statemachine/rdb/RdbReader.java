@@ -13,9 +13,12 @@ import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * Values out of their RDB notation: all kinds that Redis 2.6 to 8.10 and Valkey write, but modules'
@@ -306,14 +309,15 @@ final class RdbReader {
   private HashValue packedHash(List<byte[]> elements) {
     int size = inGroups(elements, 2);
     HashValue value = HashValue.restoring(hash, size / 2 > limits.hashMaxListpackEntries());
+    Set<byte[]> seen = new TreeSet<>(Arrays::compare);
     for (int i = 0; i < size; i += 2) {
-      restore(value, elements.get(i), elements.get(i + 1));
+      restore(value, seen, elements.get(i), elements.get(i + 1));
     }
     return value;
   }
 
-  private void restore(HashValue value, byte[] field, byte[] content) {
-    boolean fresh = !value.contains(field);
+  private void restore(HashValue value, Set<byte[]> seen, byte[] field, byte[] content) {
+    boolean fresh = seen.add(field); // A small hash would be searched from its beginning.
     isNew(fresh);
     if (fresh) {
       value.restore(field, content);
@@ -350,8 +354,9 @@ final class RdbReader {
     List<byte[]> elements = elements(Blob::listpack);
     int size = inGroups(elements, 3);
     HashValue value = HashValue.restoring(hash, size / 3 > limits.hashMaxListpackEntries());
+    Set<byte[]> seen = new TreeSet<>(Arrays::compare);
     for (int i = 0; i < size; i += 3) {
-      restore(value, elements.get(i), elements.get(i + 1));
+      restore(value, seen, elements.get(i), elements.get(i + 1));
       byte[] digits = elements.get(i + 2);
       boolean isNumber = Integers.isStrict(digits);
       objections.check(isNumber, "a deadline that is no number");

@@ -235,7 +235,7 @@ final class RdbWriter {
       long unused = nodes.write(this);
       return;
     }
-    ByteSink together = new ByteSink(NODE_BYTES * 2);
+    ByteSink together = new ByteSink(256);
     length(nodes.write(new RdbWriter(together)));
     sink.raw(together.array(), 0, together.size());
   }

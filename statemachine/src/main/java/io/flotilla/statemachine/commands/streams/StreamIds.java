@@ -154,9 +154,17 @@ final class StreamIds {
    */
   private static boolean isUnsigned(String text) {
     String digits = digits(text);
-    return !digits.isEmpty()
-        && digits.chars().allMatch(c -> c >= '0' && c <= '9')
-        && fits(digits.replaceFirst("^0+(?=.)", ""));
+    int leadingZeros = 0;
+    for (int i = 0; i < digits.length(); i++) {
+      char digit = digits.charAt(i);
+      if (digit < '0' || digit > '9') {
+        return false;
+      }
+      if (digit == '0' && leadingZeros == i) {
+        leadingZeros++;
+      }
+    }
+    return !digits.isEmpty() && fits(digits.substring(leadingZeros));
   }
 
   private static boolean fits(String digits) {
