@@ -39,6 +39,8 @@ final class Units {
           "unit/dump",
           "unit/slowlog",
           "unit/lazyfree",
+          "unit/info",
+          "unit/latency-monitor",
           "unit/info-command",
           "unit/quit",
           "unit/type/list-2",
@@ -85,6 +87,7 @@ final class Units {
    */
   static final List<String> UNTAGGED =
       List.of(
+          "unit/slowlog",
           "unit/pubsubshard",
           "unit/obuf-limits",
           "unit/acl",
@@ -97,7 +100,13 @@ final class Units {
 
   /** Those that leave passwords or limits behind: each run of one has a new server. */
   static final List<String> ALONE =
-      List.of("unit/acl", "unit/acl-v2", "unit/auth", "unit/maxmemory", "unit/client-eviction");
+      List.of(
+          "unit/info",
+          "unit/acl",
+          "unit/acl-v2",
+          "unit/auth",
+          "unit/maxmemory",
+          "unit/client-eviction");
 
   /** Those about keys, which say something of a cluster whose keys are on several shards. */
   static final List<String> KEYS =
