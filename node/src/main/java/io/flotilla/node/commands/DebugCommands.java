@@ -6,7 +6,6 @@ import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
 import static io.flotilla.statemachine.command.Flag.STALE;
 
 import io.flotilla.node.resp.Protocol;
-import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
@@ -129,9 +128,7 @@ final class DebugCommands {
       return;
     }
     long nanos = (long) (seconds * TimeUnit.SECONDS.toNanos(1));
-    if (later instanceof ClientRequest request) {
-      request.ran(nanos);
-    }
+    later.ran(nanos);
     session.connection().loop().schedule(() -> later.answer(Reply.OK), nanos);
   }
 

@@ -189,6 +189,7 @@ public final class ClientRequest implements Later {
   }
 
   /** A machine, or the node, was busy with it for so long, or for so long more. */
+  @Override
   public void ran(long nanos) {
     ranNanos += nanos;
   }

@@ -23,5 +23,8 @@ public sealed interface NodeCommand {
   interface Later {
     /** Gives the reply; on the session's loop, once. */
     void answer(Reply reply);
+
+    /** So much of the time until then counts as work, for SLOWLOG and LATENCY. */
+    default void ran(long nanos) {}
   }
 }

@@ -43,8 +43,27 @@ final class NodeCommandRunner implements CommandRunner {
   @Override
   public void runInExec(Session session, ClientRequest queued, Later later) {
     switch (command) {
-      case NodeCommand.Prompt prompt -> later.answer(prompt.answer(session, queued.arguments()));
-      case NodeCommand.Slow slow -> slow.begin(session, queued.arguments(), later);
+      case NodeCommand.Prompt prompt -> {
+        long begun = session.front().nanoTime();
+        Reply reply = prompt.answer(session, queued.arguments());
+        queued.ran(session.front().nanoTime() - begun);
+        later.answer(reply);
+      }
+      case NodeCommand.Slow slow ->
+          slow.begin(session, queued.arguments(), new InExec(queued, later));
+    }
+  }
+
+  /** The reply is EXEC's, the time the queued command's own. */
+  private record InExec(ClientRequest queued, Later place) implements Later {
+    @Override
+    public void answer(Reply reply) {
+      place.answer(reply);
+    }
+
+    @Override
+    public void ran(long nanos) {
+      queued.ran(nanos);
     }
   }
 }

@@ -7,7 +7,10 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Iterator;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The requests of a connection that have no reply yet, or whose reply waits for those before it.
@@ -90,28 +93,50 @@ final class ReplyLine {
       BoundCommand entry = request.entry();
       long now = runNanos != 0 ? runNanos : front.nanoTime();
       entry.ran(now - request.sinceNanos(), failed);
-      if (request.ranNanos() > 0) {
-        boolean fast = entry.command().has(Flag.FAST);
-        front
-            .latency()
-            .took(fast ? LatencyEvent.FAST_COMMAND : LatencyEvent.COMMAND, request.ranNanos());
-      }
-      long limit = front.settings().slowLogMicros();
-      if (limit >= 0
-          && request.ranNanos() >= limit * 1000
-          && !entry.command().has(Flag.SKIP_SLOWLOG)) {
-        noteSlow(request);
-      }
+      noteTime(request);
     }
   }
 
-  private void noteSlow(ClientRequest request) {
+  /** Tells SLOWLOG and LATENCY of a request that has run. */
+  void noteTime(ClientRequest request) {
+    if (request.ranNanos() > 0) {
+      boolean fast = request.entry().command().has(Flag.FAST);
+      front
+          .latency()
+          .took(fast ? LatencyEvent.FAST_COMMAND : LatencyEvent.COMMAND, request.ranNanos());
+    }
+    if (isSlow(request) && !request.entry().command().has(Flag.SKIP_SLOWLOG)) {
+      noteSlow(request, Secrets.redacted(request));
+    }
+  }
+
+  /**
+   * A shard times a transaction as a whole: it is told as EXEC, with each command's name and first
+   * argument.
+   */
+  void noteTransaction(ClientRequest exec, List<ClientRequest> commands) {
+    if (exec.ranNanos() == 0 || !isSlow(exec)) {
+      return;
+    }
+    Stream<byte[]> words =
+        commands.stream()
+            .filter(each -> each.entry().isOfShard())
+            .flatMap(each -> Arrays.stream(each.arguments()).limit(2));
+    noteSlow(exec, Stream.concat(Arrays.stream(exec.arguments()), words).toArray(byte[][]::new));
+  }
+
+  private boolean isSlow(ClientRequest request) {
+    long limit = front.settings().slowLogMicros();
+    return limit >= 0 && request.ranNanos() / 1000 >= limit;
+  }
+
+  private void noteSlow(ClientRequest request, byte[][] shown) {
     front
         .slowLog()
         .add(
             front.wallMillis() / 1000,
             request.ranNanos() / 1000,
-            Secrets.redacted(request),
+            shown,
             connection.remote(),
             Ascii.text(client.name()),
             front.settings().slowLogLength());

@@ -399,6 +399,7 @@ final class Transactions {
 
     void begin(List<? extends Reply> ofShard) {
       exec.partlyAnswered();
+      session.line().noteTransaction(exec, commands);
       int next = 0;
       for (int i = 0; i < replies.length; i++) {
         ClientRequest each = commands.get(i);
@@ -419,7 +420,11 @@ final class Transactions {
     }
 
     private void take(int at, Reply reply) {
-      commands.get(at).entry().ranWithin(reply instanceof Reply.Error);
+      ClientRequest command = commands.get(at);
+      command.entry().ranWithin(reply instanceof Reply.Error);
+      if (!command.entry().isOfShard()) {
+        session.line().noteTime(command);
+      }
       put(at, reply);
     }
 

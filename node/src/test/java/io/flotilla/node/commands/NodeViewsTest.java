@@ -171,4 +171,16 @@ final class NodeViewsTest {
         .contains("will soon be refused", "Lower maxmemory", "CLIENT LIST", "may kill the node")
         .doesNotContain("No problem");
   }
+
+  @Test
+  void aSlowTransactionIsLoggedWithItsCommandsAndWithoutPasswords() {
+    client.expect("CONFIG SET slowlog-log-slower-than 0", "OK").expect("MULTI", "OK");
+    for (String each : List.of("SET a 1", "AUTH hidden", "INCR a", "DEBUG SLEEP 0.01")) {
+      client.expect(each, "QUEUED");
+    }
+    assertThat(client.call("EXEC")).startsWith("[OK, ");
+    assertThat(client.call("SLOWLOG GET"))
+        .contains("[\"EXEC\", \"SET\", \"a\", \"INCR\", \"a\"]", "10000, [\"DEBUG\"")
+        .doesNotContain("hidden");
+  }
 }

@@ -239,6 +239,7 @@ public final class MachineShard implements LocalShard {
   private Reply answer(Request request) {
     nowMillis++;
     Item item = request.item();
+    request.ranNanos = item instanceof Item.Transaction ? 1000 : 0; // as a real shard times each
     news.begin(place -> request);
     if (item instanceof Item.LocalRead read) {
       machine.countUses(request.usesKeys());

@@ -922,6 +922,23 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void sweepsThatAreHeldWaitUntilTheyAreLetGo() {
+    lead();
+    shards.start();
+    shards.holdSweeps(true);
+    client().send(Request.Kind.WRITE, "SET", "x", "1", "PX", "100");
+    home.pass();
+    apply();
+    for (boolean held : List.of(true, false)) {
+      shards.holdSweeps(held);
+      pass(200);
+      home.pass();
+      loop.pass();
+      assertThat(log.proposed).hasSize(held ? 0 : 1);
+    }
+  }
+
+  @Test
   void theLeaderSweepsWhatHasExpired() {
     lead();
     shards.start();
