@@ -97,6 +97,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Logins fail at {{ $labels.instance }}. ACL LOG tells whose."
+      - alert: FlotillaSecretRefused
+        expr: increase(flotilla_secret_refusals_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Somebody keeps calling {{ $labels.instance }} without the cluster's secret."
       - alert: FlotillaCertificateExpires
         expr: (flotilla_tls_certificate_expiry_timestamp_seconds > 0) - time() < 604800
         labels: {severity: warning}

@@ -71,8 +71,8 @@ final class MonitoringTest {
       awaitData("count(flotilla_link_up == 1) == 6");
       awaitData("count(flotilla_stage_duration_seconds_sum{stage='fsync'} > 0) == 3");
       awaitData("flotilla_shard_log_bytes > 0 and flotilla_shard_snapshot_bytes > 0");
-      awaitData("absent(ALERTS{alertname!~'Flotilla(Disk|Heap|LeadersFlap).*'})"); // those are the
-      // machine's
+      // Disks, heaps and how the start went depend on the machine.
+      awaitData("absent(ALERTS{alertname!~'Flotilla(Disk|Heap|LeadersFlap|Secret).*'})");
 
       nodes.stop("n2");
       nodes.stop("n3");

@@ -216,8 +216,8 @@ final class InfoCommand {
         out,
         "used_memory_peak_perc",
         decimal(100.0 * memory.used() / Math.max(1, memory.peak())) + "%");
-    long dataset = Math.min(memory.live(), memory.used());
-    field(out, "used_memory_overhead", memory.used() - dataset);
+    long dataset = memory.used();
+    field(out, "used_memory_overhead", memory.needed() - dataset);
     field(out, "used_memory_dataset", dataset);
     field(out, "total_system_memory", ProcessUsage.SYSTEM_BYTES);
     field(out, "total_system_memory_human", human(ProcessUsage.SYSTEM_BYTES));
@@ -229,18 +229,12 @@ final class InfoCommand {
     field(out, "writes_refused_above", memory.mark());
     field(out, "writes_refused_above_human", human(memory.mark()));
     field(out, "writes_refused", memory.full() ? 1 : 0);
-    field(
-        out,
-        "mem_fragmentation_ratio",
-        decimal(memory.used() == 0 ? 1.0 : (double) memory.resident() / memory.used()));
-    field(out, "mem_fragmentation_bytes", memory.resident() - memory.used());
+    field(out, "mem_fragmentation_ratio", decimal((double) memory.resident() / memory.needed()));
+    field(out, "mem_fragmentation_bytes", memory.resident() - memory.needed());
     field(out, "mem_clients_normal", front.clientBytes());
     field(out, "mem_allocator", "jvm");
     field(out, "used_memory_startup", startupBytes);
-    field(
-        out,
-        "used_memory_dataset_perc",
-        decimal(100.0 * dataset / Math.max(1, memory.used())) + "%");
+    field(out, "used_memory_dataset_perc", decimal(100.0 * dataset / memory.needed()) + "%");
     allocator(Heap.now(), memory.resident(), out);
     scripts(facts.scripts(), out);
   }

@@ -71,7 +71,7 @@ final class MemoryCommands {
     NodeFacts.Memory memory = facts.memory();
     Heap heap = Heap.now();
     long keys = facts.replicas().stream().mapToLong(NodeFacts.Replica::keys).sum();
-    long dataset = Math.min(memory.live(), memory.used());
+    long dataset = memory.used();
     List<Reply> pairs = new ArrayList<>();
     add(pairs, "peak.allocated", memory.peak());
     add(pairs, "total.allocated", memory.used());
@@ -82,11 +82,11 @@ final class MemoryCommands {
     add(pairs, "aof.buffer", 0);
     add(pairs, "lua.caches", facts.scripts().scriptBytes());
     add(pairs, "functions.caches", facts.scripts().libraryBytes());
-    add(pairs, "overhead.total", memory.used() - dataset);
+    add(pairs, "overhead.total", memory.needed() - dataset);
     add(pairs, "keys.count", keys);
     add(pairs, "keys.bytes-per-key", keys == 0 ? 0 : dataset / keys);
     add(pairs, "dataset.bytes", dataset);
-    addRatio(pairs, "dataset.percentage", 100 * dataset, memory.used());
+    addRatio(pairs, "dataset.percentage", 100 * dataset, memory.needed());
     addRatio(pairs, "peak.percentage", 100 * memory.used(), memory.peak());
     add(pairs, "allocator.allocated", heap.used());
     add(pairs, "allocator.active", heap.committed());
@@ -97,8 +97,8 @@ final class MemoryCommands {
     add(pairs, "allocator-rss.bytes", 0);
     addRatio(pairs, "rss-overhead.ratio", memory.resident(), heap.committed());
     add(pairs, "rss-overhead.bytes", memory.resident() - heap.committed());
-    addRatio(pairs, "fragmentation", memory.resident(), memory.used());
-    add(pairs, "fragmentation.bytes", memory.resident() - memory.used());
+    addRatio(pairs, "fragmentation", memory.resident(), memory.needed());
+    add(pairs, "fragmentation.bytes", memory.resident() - memory.needed());
     add(pairs, "rss", memory.resident());
     add(pairs, "maxmemory", memory.max());
     return new Reply.Map(pairs);

@@ -174,6 +174,10 @@ public interface NodeFacts {
    * @param mark what must not be live before writes are refused
    * @param full whether writes are refused
    */
-  record Memory(
-      long used, long peak, long resident, long max, long live, long mark, boolean full) {}
+  record Memory(long used, long peak, long resident, long max, long live, long mark, boolean full) {
+    /** The keys and all else that is live. */
+    long needed() {
+      return Math.max(1, Math.max(used, live));
+    }
+  }
 }

@@ -535,8 +535,8 @@ class NodeCommandsTest {
               "used_cpu_user:",
               "instantaneous_input_kbps:",
               "instantaneous_output_kbps:",
-              "used_memory_dataset:900\r",
-              "used_memory_overhead:100\r",
+              "used_memory_dataset:1000\r",
+              "used_memory_overhead:0\r",
               "used_memory_peak_perc:50.00%",
               "mem_fragmentation_bytes:2000\r",
               "mem_clients_normal:",
@@ -668,7 +668,7 @@ class NodeCommandsTest {
       client.expect("HELLO 3", client.call("HELLO 3")).expect("MEMORY PURGE", "OK");
       assertThat(client.call("MEMORY STATS"))
           .contains("\"peak.allocated\": 2000, \"total.allocated\": 1000", "\"keys.count\": 2")
-          .contains("\"keys.bytes-per-key\": 450")
+          .contains("\"keys.bytes-per-key\": 500")
           .contains("\"rss\": 3000, \"maxmemory\": 0");
       assertThat(client.call("MEMORY DOCTOR")).contains("the JVM");
       assertThat(client.call("LATENCY DOCTOR")).contains("SLOWLOG");
