@@ -208,11 +208,19 @@ final class RunningNode implements AutoCloseable {
       NodeEnding.refuseDistrusted(directory);
       long heapBytes = Runtime.getRuntime().maxMemory();
       int markPercent = config.of(Keys.MEMORY_REFUSE_WRITES_PERCENT);
+      long logBytes =
+          2 * SettingsMapping.raftSettings(config).segmentBytes(); // one open, one cached
       dataLimit =
-          new DataLimit(directory.nodeId(), views, this::sizeOf, heapBytes / 100 * markPercent);
+          new DataLimit(
+              directory.nodeId(), views, this::sizeOf, heapBytes / 100 * markPercent, logBytes);
       memory =
           new MemoryGuard(
-              heapBytes, markPercent, dataLimit::maxLiveHeapBytes, this::collect, System::nanoTime);
+              heapBytes,
+              markPercent,
+              dataLimit::maxLiveHeapBytes,
+              dataLimit::isBoundedCache,
+              this::collect,
+              System::nanoTime);
       parts.keep(new LiveHeap(memory::left));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       parts.<AutoCloseable>keep(calls::shutdownNow);

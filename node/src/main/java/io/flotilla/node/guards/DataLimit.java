@@ -13,6 +13,8 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The cluster's maxmemory, held against the bytes that the machines count: how much each shard may
@@ -27,12 +29,20 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread.
  */
 public final class DataLimit implements MemoryShares {
+  private static final Logger log = LoggerFactory.getLogger(DataLimit.class);
+
   /**
-   * What a cache's keys may take of the heap up to the {@link MemoryGuard}'s mark, whatever
-   * maxmemory says. Evicted keys are old objects, which the collector finds late; without room for
-   * them the guard would refuse writes.
+   * What a cache's keys may take of the heap that is left for them, whatever maxmemory says.
+   * Evicted keys are old objects, which the collector finds late; without room for them the guard
+   * would refuse writes.
    */
-  private static final int CACHE_PERCENT_OF_MARK = 60;
+  private static final int CACHE_PERCENT = 65;
+
+  /** What is live in a node without replicas, and requests under way. */
+  private static final long NODE_BYTES = 32 << 20;
+
+  /** This part of the mark counts as left at the least: not all logs are full at once. */
+  private static final int LEAST_PART = 4;
 
   /** By this part of the limit a node may be above it while it waits for leaders that evict. */
   private static final int TOLERATED_PART = 8;
@@ -60,7 +70,9 @@ public final class DataLimit implements MemoryShares {
   private final NodeId self;
   private final Supplier<ClusterView> views;
   private final Function<GroupId, @Nullable ShardSize> sizes;
-  private final long maxCacheBytes;
+  private final long heapMarkBytes;
+  private final long logBytes;
+  private volatile long warnedOfBytes;
   private volatile Layout last = Layout.of(ClusterView.EMPTY);
 
   /**
@@ -68,16 +80,19 @@ public final class DataLimit implements MemoryShares {
    *
    * @param sizes of this node's replicas; null for a shard of which none is open
    * @param heapMarkBytes how much of the heap may be live
+   * @param logBytes how much of each replica's log may be in the heap
    */
   public DataLimit(
       NodeId self,
       Supplier<ClusterView> views,
       Function<GroupId, @Nullable ShardSize> sizes,
-      long heapMarkBytes) {
+      long heapMarkBytes,
+      long logBytes) {
     this.self = self;
     this.views = views;
     this.sizes = sizes;
-    this.maxCacheBytes = heapMarkBytes / 100 * CACHE_PERCENT_OF_MARK;
+    this.heapMarkBytes = heapMarkBytes;
+    this.logBytes = logBytes;
   }
 
   @SuppressWarnings("ReferenceEquality") // a view never changes
@@ -103,6 +118,18 @@ public final class DataLimit implements MemoryShares {
   public long maxLiveHeapBytes() {
     MemorySettings settings = layout().settings();
     return settings.evicts() ? 0 : settings.maxBytes();
+  }
+
+  private long maxCacheBytes(Layout layout) {
+    long left = heapMarkBytes - NODE_BYTES - logBytes * layout.on(self).size();
+    return Math.max(left, heapMarkBytes / LEAST_PART) / 100 * CACHE_PERCENT;
+  }
+
+  /** Whether eviction keeps the keys well within the heap. */
+  public boolean isBoundedCache() {
+    Layout layout = layout();
+    long max = maxCacheBytes(layout);
+    return layout.settings().evicts() && usedBytes() <= max + max / TOLERATED_PART;
   }
 
   /** What the keys of all replicas of this node take. */
@@ -146,7 +173,14 @@ public final class DataLimit implements MemoryShares {
   @Override
   public long allowance(GroupId shard, long maxBytes) {
     Layout layout = layout();
-    long max = Math.min(maxBytes, maxCacheBytes);
+    long max = Math.min(maxBytes, maxCacheBytes(layout));
+    if (max < maxBytes && warnedOfBytes != maxBytes) {
+      warnedOfBytes = maxBytes;
+      log.warn(
+          "maxmemory is {} MiB, but keys are evicted above {} MiB: the heap (-Xmx) has no room for more",
+          maxBytes >> 20,
+          max >> 20);
+    }
     long least = max;
     for (List<GroupId> held : layout.held().values()) {
       if (held.contains(shard)) {

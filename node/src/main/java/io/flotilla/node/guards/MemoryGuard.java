@@ -1,6 +1,7 @@
 package io.flotilla.node.guards;
 
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -34,6 +35,13 @@ public final class MemoryGuard {
   /** How far above the mark, in percent of the heap, there is no time left to ask. */
   private static final int HASTE_PERCENT = 5;
 
+  /**
+   * The least mark of a cache whose keys are known to fit. Its heap is always full of evicted ones,
+   * which G1 lets pile up to its own reserve of a tenth: below that there is no reason to stop the
+   * node for a collection, or to refuse.
+   */
+  private static final int CACHE_PERCENT = 90;
+
   /** How far below the mark, in percent of it, writes are taken again. */
   private static final int HYSTERESIS_PERCENT = 5;
 
@@ -55,6 +63,7 @@ public final class MemoryGuard {
   private final long heapBytes;
   private final int refusePercent;
   private final LongSupplier maxMemory;
+  private final BooleanSupplier isBoundedCache;
   private final Consumer<Runnable> collector;
   private final LongSupplier nanoTime;
   private volatile long liveBytes;
@@ -71,17 +80,20 @@ public final class MemoryGuard {
    *
    * @param heapBytes what the heap grows to
    * @param maxMemory see {@link DataLimit#maxLiveHeapBytes}
+   * @param isBoundedCache see {@link DataLimit#isBoundedCache}
    * @param collector begins a collection of the whole heap, and runs what it is given at its end
    */
   public MemoryGuard(
       long heapBytes,
       int refusePercent,
       LongSupplier maxMemory,
+      BooleanSupplier isBoundedCache,
       Consumer<Runnable> collector,
       LongSupplier nanoTime) {
     this.heapBytes = heapBytes;
     this.refusePercent = refusePercent;
     this.maxMemory = maxMemory;
+    this.isBoundedCache = isBoundedCache;
     this.collector = collector;
     this.nanoTime = nanoTime;
     this.collectedNanos = nanoTime.getAsLong() - ASK_EVERY_OF_BUSY.toNanos();
@@ -111,7 +123,7 @@ public final class MemoryGuard {
   }
 
   private boolean isHasty() {
-    return liveBytes >= percentOfHeap(Math.min(100, refusePercent + HASTE_PERCENT));
+    return liveBytes >= percentOfHeap(Math.min(100, markPercent() + HASTE_PERCENT));
   }
 
   private boolean isConfirmed() {
@@ -169,9 +181,13 @@ public final class MemoryGuard {
 
   /** Above this writes are refused. */
   public long markBytes() {
-    long ofHeap = percentOfHeap(refusePercent);
+    long ofHeap = percentOfHeap(markPercent());
     long max = maxMemory.getAsLong();
     return max == 0 ? ofHeap : Math.min(max, ofHeap);
+  }
+
+  private int markPercent() {
+    return isBoundedCache.getAsBoolean() ? Math.max(refusePercent, CACHE_PERCENT) : refusePercent;
   }
 
   private long percentOfHeap(int percent) {

@@ -25,7 +25,8 @@ final class DataLimitTest {
 
   private final Map<GroupId, Size> sizes = new HashMap<>();
   private ClusterView view = view(2, "allkeys-lru", "abc", "abc", "abc");
-  private final DataLimit limit = new DataLimit(node('a'), () -> view, sizes::get, 10_000);
+  private final DataLimit limit =
+      new DataLimit(node('a'), () -> view, sizes::get, 200 << 20, 32 << 20);
 
   private static NodeId node(int letter) {
     return new NodeId(Character.toString(letter).repeat(40));
@@ -101,8 +102,11 @@ final class DataLimitTest {
   }
 
   @Test
-  void aCacheFitsItsHeapWhateverMaxmemorySays() {
-    assertThat(limit.allowance(shard(0), Long.MAX_VALUE)).isLessThan(10_000);
+  void aCacheFitsItsHeapBesideTheLogsWhateverMaxmemorySays() {
+    assertThat(limit.allowance(shard(0), Long.MAX_VALUE)).isBetween(40L << 20, 50L << 20);
+    assertThat(limit.isBoundedCache()).isTrue();
+    holds(0, 100 << 20, false);
+    assertThat(limit.isBoundedCache()).isFalse();
   }
 
   @Test

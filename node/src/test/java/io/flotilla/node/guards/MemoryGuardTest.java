@@ -18,8 +18,9 @@ final class MemoryGuardTest {
   private final Deque<Runnable> asked = new ArrayDeque<>();
   private long nanos = -5; // any number may be where the clock begins
   private long maxMemory;
+  private boolean boundedCache;
   private final MemoryGuard memory =
-      new MemoryGuard(HEAP, 80, () -> maxMemory, asked::add, () -> nanos);
+      new MemoryGuard(HEAP, 80, () -> maxMemory, () -> boundedCache, asked::add, () -> nanos);
 
   private void pass(long seconds) {
     for (int i = 0; i < seconds; i++) {
@@ -46,6 +47,18 @@ final class MemoryGuardTest {
     memory.left(82_000);
     collect(81_000);
     pass(1);
+    assertThat(memory.isFull()).isTrue();
+  }
+
+  /** A cache under constant writes heard OOM for keys that it had evicted. */
+  @Test
+  void theGarbageOfACacheIsNoReasonToRefuse() {
+    boundedCache = true;
+    memory.left(88_000);
+    pass(100);
+    assertThat(memory.isFull()).isFalse();
+    assertThat(asked).isEmpty();
+    memory.left(97_000);
     assertThat(memory.isFull()).isTrue();
   }
 
