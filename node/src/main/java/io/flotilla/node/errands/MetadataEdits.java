@@ -43,10 +43,22 @@ public final class MetadataEdits {
     if (verdict instanceof Verdict.Conflict) {
       return null;
     }
+    spread(patience);
     if (!follows(verdict, patience)) {
       throw new CommandException("TIMEOUT outcome unknown: this node is behind the metadata group");
     }
     return verdict;
+  }
+
+  /**
+   * Followers hear that an entry is committed with the next one, or else a whole heartbeat later.
+   */
+  private void spread(Patience patience) {
+    try {
+      Verdict unused = cluster.change(BARRIER, patience.left());
+    } catch (MetadataUnavailableException e) {
+      // The change stands, and the next leader tells of it.
+    }
   }
 
   private Verdict propose(MetadataEntry entry, Patience patience) {
