@@ -27,7 +27,9 @@ final class NodeEnding {
 
   /** Asks the node to stop; returns at once. */
   void requestStop(String why) {
-    log.info("node {} stops: {}", self.getName(), why);
+    if (stopRequested.getCount() > 0) { // The end of the process asks once more, as if by a signal.
+      log.info("node {} stops: {}", self.getName(), why);
+    }
     stopRequested.countDown();
   }
 
