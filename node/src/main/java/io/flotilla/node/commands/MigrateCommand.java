@@ -51,7 +51,11 @@ final class MigrateCommand {
       return true;
     }
     for (int i = 6; i < argv.length; i++) {
-      if (Ascii.spells(argv[i], "KEYS")) {
+      if (Ascii.spells(argv[i], "AUTH")) {
+        i++;
+      } else if (Ascii.spells(argv[i], "AUTH2")) {
+        i += 2;
+      } else if (Ascii.spells(argv[i], "KEYS")) {
         for (int key = i + 1; key < argv.length; key++) {
           places.add(key);
         }

@@ -34,6 +34,9 @@ public record RequestLimits(long maxBulkBytes, long maxRequestBytes) {
   /** The longest argument that a client may send before it has said who it is. Redis's number. */
   public static final int MAX_UNAUTHENTICATED_BULK_BYTES = 16 << 10;
 
+  /** Replies that a client may leave unread before it has logged in: strangers hold no memory. */
+  public static final int MAX_UNAUTHENTICATED_OUTPUT_BYTES = 16 << 10;
+
   /** Redis's limits where Redis has them. */
   public static final RequestLimits DEFAULTS =
       new RequestLimits(DEFAULT_MAX_BULK_BYTES, DEFAULT_MAX_REQUEST_BYTES);

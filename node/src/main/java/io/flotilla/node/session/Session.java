@@ -6,6 +6,7 @@ import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.resp.ProtocolException;
+import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.WaitReasons.Reason;
 import io.flotilla.statemachine.access.Rights;
@@ -162,7 +163,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     long now = front.nanoTime();
     reportTraffic();
     path.tick(now);
-    if (isIdleTooLong(now)) {
+    if (isIdleTooLong(now)
+        || (!authenticated
+            && connection.outputBytes() > RequestLimits.MAX_UNAUTHENTICATED_OUTPUT_BYTES)) {
       connection.abort();
     } else {
       outputLimits.check(now);

@@ -10,6 +10,7 @@ import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.metadata.MetadataState;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -172,6 +173,26 @@ final class AccessRulesTest {
         .expect("ACL SETUSER default <own", "OK")
         .expect("AUTH own", WRONG);
     assertThat(admin.call("CONFIG SET requirepass other")).contains("use ACL SETUSER default");
+  }
+
+  @Test
+  void aStrangerWhoReadsNoRepliesIsClosed() {
+    admin.expect("CONFIG SET requirepass secret", "OK");
+    try (RespClient stranger = node.connect()) {
+      String flood = "GET k\r\n".repeat(100_000);
+      await()
+          .atMost(Duration.ofMinutes(1))
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> stranger.raw(flood))
+                  .isInstanceOf(UncheckedIOException.class));
+    }
+  }
+
+  @Test
+  void aPasswordOfMigrateIsNoKeyword() {
+    adaWith("+@all ~mine");
+    admin.raw("ACL DRYRUN ada MIGRATE h 1 \"\" 0 1 AUTH2 KEYS secret KEYS mine\r\n");
+    admin.expectNext("OK");
   }
 
   @Test
