@@ -89,6 +89,7 @@ final class Verdict {
   void leaveOut(Predicate<String> isKnown) {
     int before = failedCount();
     failed.keySet().removeIf(isKnown);
+    broken.keySet().removeIf(isKnown);
     skipped += before - failedCount();
   }
 
