@@ -61,11 +61,10 @@ import org.slf4j.LoggerFactory;
  * <p>Nothing is remembered here: each step looks whether it is done already, so the same call
  * resumes wherever the process stopped, on whichever node it is asked, and two calls at once do no
  * harm. A Raft group changes one member at a time by compare-and-set, and its new replica has
- * started empty and has caught up before it counts. Where two of three voters stay, the new one
- * takes the old one's vote in one step, so that a lost node is never one of four; where fewer do,
- * the new one is added first, and the old one leaves when that is done. Raft's configuration is
- * changed before the metadata follows it, because the first is what protects writes, and the second
- * what people see.
+ * started empty and has caught up before it counts. Where two of three voters stay, the leader is
+ * asked for the exchange, and decides who comes or goes first; where fewer do, the new one is added
+ * first, and the old one leaves when that is done. Raft's configuration is changed before the
+ * metadata follows it, because the first is what protects writes, and the second what people see.
  */
 final class NodeReplacement {
   private static final Logger log = LoggerFactory.getLogger(NodeReplacement.class);
@@ -86,7 +85,7 @@ final class NodeReplacement {
   /** The reason of a leader that is making another change of members. */
   private static final String UNDER_WAY = "change-under-way";
 
-  /** With so many voters one is exchanged in one step: a majority of the new ones is of the old. */
+  /** With so many voters one is exchanged by one call: a majority of the new ones is of the old. */
   private static final int EXCHANGED_VOTERS_LEAST = 3;
 
   /**

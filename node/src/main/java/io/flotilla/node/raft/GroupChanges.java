@@ -200,22 +200,28 @@ final class GroupChanges {
       return noReplica(group);
     }
     MemberChange change = new MemberChange(replica, expected, wanted, settings);
-    return requests.ask(
-        group,
-        () -> {
-          change.check(d);
-          if (change.addsNewMembers() && replica.newMembers().holdMembers(d.getRaftConf())) {
-            renewLeader(replica, d);
-          }
-          change.awaitPromoted(d);
-          return server.setConfigurationAsync(
-              new SetConfigurationRequest(
-                  requests.client(),
-                  requests.peerId(),
-                  RatisRequests.id(group),
-                  requests.nextCallId(),
-                  arguments(expected, wanted)));
-        });
+    Members next = change.firstStep(d);
+
+    CompletableFuture<Void> step =
+        requests.ask(
+            group,
+            () -> {
+              change.check(d);
+              if (change.addsNewMembers() && replica.newMembers().needFreshLeader(d)) {
+                renewLeader(replica, d);
+              }
+              change.awaitPromoted(d);
+              return server.setConfigurationAsync(
+                  new SetConfigurationRequest(
+                      requests.client(),
+                      requests.peerId(),
+                      RatisRequests.id(group),
+                      requests.nextCallId(),
+                      arguments(expected, next)));
+            });
+    return next.equals(wanted)
+        ? step
+        : step.thenCompose(done -> changeMembers(group, next, wanted));
   }
 
   private static SetConfigurationRequest.Arguments arguments(Members expected, Members wanted) {
@@ -229,8 +235,8 @@ final class GroupChanges {
   }
 
   /**
-   * Has another voter lead, or this one again, because this leader would cut off members if the
-   * change failed ({@link NewMembers}).
+   * Has another voter lead, or this one again, because this leader cannot add members safely
+   * ({@link NewMembers}).
    *
    * @throws MembershipException always: the next leader must be asked
    */

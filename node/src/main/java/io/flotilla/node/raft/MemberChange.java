@@ -75,6 +75,49 @@ final class MemberChange {
     }
   }
 
+  /**
+   * The members after the first step, in which at most one voter comes or goes.
+   *
+   * <p>A leader of Ratis that is elected in the middle of a step counts the new voters alone. That
+   * is safe only where each majority of them shares a node with each majority of the old ones.
+   *
+   * <p>A listener that is to vote leaves, and comes again with the log that it has: in the middle
+   * of a step that changes its part, Ratis would make two appenders for it, and nobody could lead.
+   *
+   * <p>A voter that does not keep up leaves first, if the others are a majority without it: as one
+   * of four it would make the group depend on the newcomer. One that keeps up leaves last.
+   */
+  Members firstStep(RaftServer.Division d) {
+    List<Peer> coming = without(wanted.voters(), nodes(expected.voters()));
+    List<Peer> leaving = without(expected.voters(), nodes(wanted.voters()));
+    List<Peer> unpromoted = without(expected.listeners(), nodes(coming));
+    if (unpromoted.size() < expected.listeners().size()) {
+      return new Members(expected.voters(), unpromoted);
+    }
+    if (coming.size() + leaving.size() <= 1) {
+      return wanted;
+    }
+    Set<NodeId> keepingUp = new HashSet<>(Set.of(replica.self()));
+    Replica.followers(d, d.getInfo().getRoleInfoProto()).stream()
+        .filter(f -> hasCaughtUp(f, d))
+        .forEach(f -> keepingUp.add(f.node()));
+    List<Peer> lost = without(leaving, keepingUp);
+    if (!lost.isEmpty() && Watchdog.isMajority(nodes(expected.voters()), keepingUp)) {
+      return withoutVoter(lost.getFirst());
+    }
+    return coming.isEmpty()
+        ? withoutVoter(leaving.getFirst())
+        : expected.with(List.of(coming.getFirst()), List.of());
+  }
+
+  private Members withoutVoter(Peer voter) {
+    return new Members(without(expected.voters(), Set.of(voter.node())), expected.listeners());
+  }
+
+  private static List<Peer> without(List<Peer> peers, Set<NodeId> nodes) {
+    return peers.stream().filter(peer -> !nodes.contains(peer.node())).toList();
+  }
+
   /** Whether somebody is to be added who is no member of any kind. */
   boolean addsNewMembers() {
     Set<NodeId> before = nodes(expected.voters());

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Whom a leader of Ratis counts as new, and what it forgets of them.
  *
- * <p>Ratis fills a new member before it counts it. Two things go wrong there (C: {@code
+ * <p>Ratis fills a new member before it counts it. This goes wrong there (C: {@code
  * LeaderStateImpl}):
  *
  * <ul>
@@ -28,9 +28,12 @@ import org.jspecify.annotations.Nullable;
  *       promoted, is new for as long as this leader leads, and so is a member whose appender was
  *       made again. When a later change fails, Ratis stops the appenders of all that are new: such
  *       a member hears nothing any more. A fresh leader counts all members as old, so before
- *       somebody is added, {@link #holdMembers} tells whether there should be one.
+ *       somebody is added, {@link #needFreshLeader} tells whether there should be one.
  *   <li>An appender that ends in an error while its follower leaves the group is made again, and
  *       stays: to be sent something makes nobody new.
+ *   <li>A leader that was elected in the middle of a change goes on sending to those that have
+ *       left. To add one of them again throws, and leaves a change that never ends. A fresh leader
+ *       mends that too.
  * </ul>
  *
  * <p>Any thread.
@@ -102,8 +105,14 @@ final class NewMembers {
         .collect(Collectors.toSet());
   }
 
+  /** Whether this leader must add nobody; asked while it fills nobody. */
+  boolean needFreshLeader(RaftServer.Division d) {
+    RaftConfiguration members = d.getRaftConf();
+    return holdMembers(members) || sentTo(d).stream().anyMatch(id -> !isMember(members, id));
+  }
+
   /** Whether the leader still counts some members of this configuration as new. */
-  synchronized boolean holdMembers(RaftConfiguration members) {
+  private synchronized boolean holdMembers(RaftConfiguration members) {
     LeaderState now = leader;
     return now != null
         && followers.values().stream()
@@ -116,6 +125,10 @@ final class NewMembers {
   }
 
   private static boolean isMember(RaftConfiguration members, FollowerInfo follower) {
-    return members.getPeer(follower.getId(), RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER) != null;
+    return isMember(members, follower.getId());
+  }
+
+  private static boolean isMember(RaftConfiguration members, RaftPeerId node) {
+    return members.getPeer(node, RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER) != null;
   }
 }

@@ -410,7 +410,8 @@ public final class RaftHost implements AutoCloseable {
 
   /**
    * Changes the members if they are those that the caller knows, on the leader only. One change at
-   * a time; the leader itself must stay a voter: transfer the leadership first.
+   * a time; the leader itself must stay a voter: transfer the leadership first. Voters come and go
+   * one by one, so a change that fails may be half done.
    */
   public CompletableFuture<Void> changeMembers(GroupId group, Members expected, Members wanted) {
     return changes.changeMembers(group, expected, wanted);

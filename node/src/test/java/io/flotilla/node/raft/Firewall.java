@@ -76,6 +76,12 @@ public final class Firewall implements AutoCloseable {
     mute.add(node.hex());
   }
 
+  /** Opens the links between two nodes. */
+  public void join(NodeId one, NodeId other) {
+    cut.remove(new Link(one.hex(), other.hex()));
+    cut.remove(new Link(other.hex(), one.hex()));
+  }
+
   /** Opens all links. */
   public void heal() {
     cut.clear();

@@ -15,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
@@ -35,13 +34,7 @@ class LostNewMemberTest {
 
   /** Tries at the leader of the moment, which may change under a request. */
   private static void change(RaftCluster cluster, GroupId group, Members from, Members to) {
-    await("a change of members")
-        .atMost(RaftCluster.PATIENCE)
-        .ignoreException(CompletionException.class)
-        .until(() -> {
-          cluster.host(cluster.leader(group)).changeMembers(group, from, to).join();
-          return true;
-        });
+    cluster.changing(group, host -> host.changeMembers(group, from, to).join());
   }
 
   private static Members members(RaftCluster cluster, List<NodeId> voters, NodeId... listeners) {

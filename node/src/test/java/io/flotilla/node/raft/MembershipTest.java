@@ -44,10 +44,8 @@ class MembershipTest {
       assertThat(newHost.groups()).isEmpty();
       newHost.joinEmpty(group).join();
 
-      changing(
-          cluster,
-          group,
-          host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
+      cluster.changing(
+          group, host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
       LogPosition added = cluster.write(group, "with four");
       cluster.awaitApplied(fresh, group, added.index());
       assertThat(cluster.journal(fresh, group).entries()).hasSize(11).endsWith("with four");
@@ -55,8 +53,7 @@ class MembershipTest {
       List<Peer> four = new ArrayList<>();
       cluster.nodes().forEach(n -> four.add(cluster.peer(n)));
       List<Peer> three = four.stream().filter(p -> !p.node().equals(lost)).toList();
-      changing(
-          cluster,
+      cluster.changing(
           group,
           host ->
               host.changeMembers(
@@ -80,21 +77,6 @@ class MembershipTest {
       }
       assertThat(cluster.halts()).isEmpty();
     }
-  }
-
-  private interface Change {
-    void on(RaftHost leader);
-  }
-
-  /** Tries at the leader of the moment: on a busy machine it may change under a request. */
-  private static void changing(RaftCluster cluster, GroupId group, Change change) {
-    await("a change of members")
-        .atMost(RaftCluster.PATIENCE)
-        .ignoreException(CompletionException.class)
-        .until(() -> {
-          change.on(cluster.host(cluster.leader(group)));
-          return true;
-        });
   }
 
   /**
@@ -126,12 +108,12 @@ class MembershipTest {
       Peer listener = cluster.peer(fresh);
       RaftHost.Members without = new RaftHost.Members(three, List.of());
       RaftHost.Members with = new RaftHost.Members(three, List.of(listener));
-      changing(cluster, group, host -> host.changeMembers(group, without, with).join());
+      cluster.changing(group, host -> host.changeMembers(group, without, with).join());
       LogPosition heard = cluster.write(group, "heard");
       cluster.awaitApplied(fresh, group, heard.index());
 
-      changing(cluster, group, host -> host.changeMembers(group, with, without).join());
-      changing(cluster, group, host -> host.changeMembers(group, without, with).join());
+      cluster.changing(group, host -> host.changeMembers(group, with, without).join());
+      cluster.changing(group, host -> host.changeMembers(group, without, with).join());
       LogPosition again = cluster.write(group, "again");
       cluster.awaitApplied(fresh, group, again.index());
       assertThat(cluster.host(fresh).counters().snapshotsInstalled.sum()).isEqualTo(1);
@@ -169,8 +151,8 @@ class MembershipTest {
       Peer voter = cluster.peer(cluster.addNode());
       cluster.start(listener.node()).joinEmpty(group).join();
       cluster.start(voter.node()).joinEmpty(group).join();
-      changing(cluster, group, host -> host.addMembers(group, List.of(), List.of(listener)).join());
-      changing(cluster, group, host -> host.addMembers(group, List.of(voter), List.of()).join());
+      cluster.changing(group, host -> host.addMembers(group, List.of(), List.of(listener)).join());
+      cluster.changing(group, host -> host.addMembers(group, List.of(voter), List.of()).join());
       GroupStatus now = Objects.requireNonNull(cluster.host(cluster.leader(group)).status(group));
       assertThat(now.listeners()).containsExactly(listener);
       assertThat(now.voters()).hasSize(3).contains(voter);
@@ -207,15 +189,12 @@ class MembershipTest {
                       List.of())),
           MembershipException.Reason.NOT_ALLOWED);
 
-      changing(
-          cluster,
-          group,
-          host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
+      cluster.changing(
+          group, host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
       if (cluster.leader(group).equals(old)) {
-        changing(cluster, group, host -> host.transferLeadership(group, fresh).join());
+        cluster.changing(group, host -> host.transferLeadership(group, fresh).join());
       }
-      changing(
-          cluster,
+      cluster.changing(
           group,
           host ->
               host.changeMembers(

@@ -28,9 +28,11 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -400,5 +402,16 @@ public final class RaftCluster implements AutoCloseable {
   /** Stops all nodes, at the same time: each waits for a second or two in Ratis. */
   public void stopAll() {
     List.copyOf(hosts.keySet()).parallelStream().forEach(this::stop);
+  }
+
+  /** Tries at the leader of the moment: on a busy machine it may change under a request. */
+  void changing(GroupId group, Consumer<RaftHost> change) {
+    await("a change of members")
+        .atMost(PATIENCE)
+        .ignoreException(CompletionException.class)
+        .until(() -> {
+          change.accept(host(leader(group)));
+          return true;
+        });
   }
 }
