@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.IntSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -69,7 +70,7 @@ final class TlsBenchmark implements Callable<Integer> {
         FlotillaTarget encrypted = FlotillaTarget.startWith(workspace, 1, plain.name(), settings)) {
       plain.awaitHealthy();
       encrypted.awaitHealthy();
-      Target overTls = new OverTls(encrypted, encrypted.port(), certificate);
+      Target overTls = new OverTls(encrypted, encrypted::port, certificate);
       Meter meter = new Meter();
       Meter.fill(redis, KEYS);
       for (Target jvm : List.of(plain, overTls)) {
@@ -78,7 +79,7 @@ final class TlsBenchmark implements Callable<Integer> {
       }
       compare(
           meter,
-          List.of(plain, overTls, redis, new OverTls(redis, redisPort, certificate)),
+          List.of(plain, overTls, redis, new OverTls(redis, () -> redisPort, certificate)),
           report);
     }
   }
@@ -135,10 +136,10 @@ final class TlsBenchmark implements Callable<Integer> {
   }
 
   /** A server whose load comes over TLS. */
-  private record OverTls(Target server, int tlsPort, String authority) implements Target {
+  private record OverTls(Target server, IntSupplier tlsPort, String authority) implements Target {
     @Override
     public List<String> connectionOptions() {
-      return List.of("-p", Integer.toString(tlsPort), "--tls", "--cacert", authority);
+      return List.of("-p", Integer.toString(tlsPort.getAsInt()), "--tls", "--cacert", authority);
     }
 
     @Override
