@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -29,6 +30,9 @@ public final class LogArchive implements Closeable {
   private static final System.Logger logger = System.getLogger(LogArchive.class.getName());
 
   private static final Duration LOOK = Duration.ofMillis(200);
+
+  private static final Pattern GROUP =
+      Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
   private final Cluster cluster;
   private final Path archive;
@@ -76,18 +80,18 @@ public final class LogArchive implements Closeable {
       if (known.contains(inode)) {
         return;
       }
-      // …/<group>/current/log_… : the group is part of the name.
-      String group =
-          Objects.requireNonNull(Objects.requireNonNull(file.getParent()).getParent())
-              .getFileName()
-              .toString();
-      Files.createLink(archive.resolve(group + "@" + files++), file);
+      Files.createLink(archive.resolve(groupOf(file) + "@" + files++), file);
       known.add(inode);
     } catch (NoSuchFileException e) {
       logger.log(System.Logger.Level.DEBUG, "it was renamed or removed this very moment", e);
     } catch (IOException e) {
       throw new AssertionError(file + " cannot be kept", e);
     }
+  }
+
+  /** The last id in the path: a file may first be met where it waits to be deleted. */
+  static String groupOf(Path file) {
+    return GROUP.matcher(file.toString()).results().toList().getLast().group();
   }
 
   /** The committed entries of each group in their order, once all nodes have come to rest. */
