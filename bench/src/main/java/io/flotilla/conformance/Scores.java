@@ -156,7 +156,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
         .append(".json).\n\n");
     page.append("Redis ")
         .append(version)
-        .append("'s own test suite, run at a cluster of three nodes, and held by name against what")
+        .append("'s own test suite, run at a cluster of Flotilla, and held by name against what")
         .append(" passes on a real redis-server that is run\n")
         .append("as a cluster of one node, with the tags that an external server can be judged by.")
         .append(" A name that is not reached has failed. Reasons are those of\n")
