@@ -74,7 +74,7 @@
     <tests.excluded>docker</tests.excluded>
     <tests.jvm>-XX:+UseSerialGC --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
     <!-- 1 or 2. Most tests have one thread, or wait for elections: two JVMs run them side by side, each with ports of its own. -->
-    <tests.forks>2</tests.forks>
+    <tests.forks>1</tests.forks>
   </properties>
 
   <dependencyManagement>
