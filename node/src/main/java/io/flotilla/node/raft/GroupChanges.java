@@ -289,8 +289,22 @@ final class GroupChanges {
           if (replica.isLeader() && !target.equals(host.self())) {
             checkTransfer(replica, d, to);
           }
-          return transfer(group, to, TRANSFER_TIMEOUT);
+          return transfer(group, to, TRANSFER_TIMEOUT)
+              .thenApply(reply -> {
+                if (staysPending(reply)) {
+                  replica.stepDown("the node that was to lead cannot be reached");
+                }
+                return reply;
+              });
         });
+  }
+
+  /**
+   * Where its call to the target fails at once, Ratis sets the transfer no deadline, and refuses
+   * writes until the next election. Only its words tell this failure from others.
+   */
+  private static boolean staysPending(RaftClientReply reply) {
+    return String.valueOf(reply.getException()).contains("COMPLETED_EXCEPTIONALLY");
   }
 
   /**

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import org.apache.ratis.conf.RaftProperties;
@@ -365,5 +366,27 @@ class LeadershipTest {
     assertThat(cluster.halts())
         .anyMatch(h -> h.contains(group.toString()) && h.contains("no space left"));
     assertThat(cluster.log(node, group).isLeaderReady()).isFalse();
+  }
+
+  /** Whether the call fails before Ratis looks at it is up to two threads: hence several tries. */
+  @Test
+  void writesGoOnAfterATransferWhoseCallFailsAtOnce() {
+    GroupId group = cluster.createGroup();
+    CompletableFuture<byte[]> noLink = CompletableFuture.failedFuture(new IOException("no link"));
+    cluster.road(
+        (subject, question) -> subject == RaftLinks.Subject.STAND ? noLink : question.get());
+    try {
+      for (int attempt = 0; attempt < 5; attempt++) {
+        NodeId leader = cluster.leader(group);
+        NodeId target = cluster.others(leader).getFirst();
+        cluster.awaitApplied(target, group, cluster.write(group, "before").index());
+        cluster.host(leader).transferLeadership(group, target).exceptionally(e -> null).join();
+      }
+      NodeId any = cluster.nodes().getFirst();
+      cluster.awaitApplied(any, group, cluster.write(group, "after").index());
+      assertThat(cluster.journal(any, group).entries()).endsWith("after");
+    } finally {
+      cluster.road((subject, question) -> question.get());
+    }
   }
 }

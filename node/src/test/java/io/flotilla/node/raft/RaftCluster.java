@@ -345,6 +345,7 @@ public final class RaftCluster implements AutoCloseable {
    * applied.
    */
   public LogPosition write(GroupId group, String text) {
+    long deadline = System.nanoTime() + 2 * PATIENCE.toNanos();
     while (true) {
       TestProposal p = new TestProposal(text);
       log(leader(group), group).propose(p);
@@ -356,7 +357,7 @@ public final class RaftCluster implements AutoCloseable {
       if (p.events().contains("applied")) {
         return Objects.requireNonNull(p.position());
       }
-      if (!p.events().getFirst().startsWith("refused")) {
+      if (!p.events().getFirst().startsWith("refused") || System.nanoTime() > deadline) {
         throw new AssertionError("the outcome of " + text + " is " + p.events());
       }
     }
