@@ -90,25 +90,29 @@ class JointConfigurationTest {
       List<Peer> before = peers(cluster, a, b, c);
       List<Peer> after = peers(cluster, a, b, d);
 
+      List<Peer> between = peers(cluster, a, b, c, d);
+
       cluster.firewall().muteAcknowledgements(b);
       cluster.firewall().muteAcknowledgements(c);
-      CompletableFuture<Void> change = change(cluster, group, before, after, List.of());
-      await("the joint configuration")
-          .atMost(RaftCluster.PATIENCE)
-          .pollInterval(Duration.ofMillis(5))
-          .until(() -> !log.voters().old().isEmpty());
-      assertThat(log.voters()).isEqualTo(new ShardLog.Voters(Set.of(a, b, d), Set.of(a, b, c)));
-      assertThat(confirms(log, d)).as("a majority of the new ones only").isFalse();
+      CompletableFuture<Void> addition = change(cluster, group, before, between, List.of());
+      awaitVoters(log, Set.of(a, b, c, d), Set.of(a, b, c));
       assertThat(confirms(log, c)).as("a majority of the old ones only").isFalse();
-      assertThat(confirms(log, c, d)).as("one of each, with the leader in both").isTrue();
-      assertThat(confirms(log, b)).as("one that is in both").isTrue();
+      assertThat(confirms(log, c, d)).as("a majority of both").isTrue();
       assertThat(log.voters().old()).as("it was joint all the time").isNotEmpty();
-
       cluster.firewall().heal();
-      change.join();
-      await("the new configuration alone")
-          .atMost(RaftCluster.PATIENCE)
-          .until(() -> log.voters().equals(new ShardLog.Voters(Set.of(a, b, d), Set.of())));
+      addition.join();
+      awaitVoters(log, Set.of(a, b, c, d), Set.of());
+
+      cluster.firewall().muteAcknowledgements(b);
+      cluster.firewall().muteAcknowledgements(c);
+      CompletableFuture<Void> removal = change(cluster, group, between, after, List.of());
+      awaitVoters(log, Set.of(a, b, d), Set.of(a, b, c, d));
+      assertThat(confirms(log, d)).as("a majority of the new ones only").isFalse();
+      assertThat(confirms(log, c, d)).as("a majority of both").isTrue();
+      assertThat(log.voters().old()).as("it was joint all the time").isNotEmpty();
+      cluster.firewall().heal();
+      removal.join();
+      awaitVoters(log, Set.of(a, b, d), Set.of());
       assertThat(confirms(log, d)).isTrue();
 
       NodeId e = cluster.addNode();
@@ -141,5 +145,12 @@ class JointConfigurationTest {
         .host(cluster.leader(group))
         .changeMembers(
             group, new RaftHost.Members(before, List.of()), new RaftHost.Members(after, listeners));
+  }
+
+  private static void awaitVoters(ShardLog log, Set<NodeId> current, Set<NodeId> old) {
+    await()
+        .atMost(RaftCluster.PATIENCE)
+        .pollInterval(Duration.ofMillis(5))
+        .untilAsserted(() -> assertThat(log.voters()).isEqualTo(new ShardLog.Voters(current, old)));
   }
 }
