@@ -41,7 +41,7 @@ summarise_reports() {
         sub(/^[A-Za-z0-9_.$]+: /, "", text)
         sub(/^Assumption failed: /, "", text)
       }
-      return substr(plain(text), 1, 300)
+      return substr(plain(text), 1, 900)
     }
     /^ *<testsuite / {
       tests += attribute("tests"); skipped += attribute("skipped"); failed += attribute("failures") + attribute("errors")

@@ -19,7 +19,10 @@ final class JudgedRun {
   static void holds(Plan plan, Path directory, String report) throws IOException {
     Result result = new ChaosRun(plan, directory, Map.of(), System.out).run();
     Report.write(result, Path.of("target", report));
-    assertThat(result.violations()).as("repeat: %s", result.command()).isEmpty();
+    assertThat(result.violations())
+        .withFailMessage(
+            "seed %d: %s%nrepeat: %s", plan.seed(), result.violations(), result.command())
+        .isEmpty();
     assertThat(result.faultsDone()).as("faults").isPositive();
     assertThat(result.workloads()).allSatisfy(w -> assertThat(w.ok()).as(w.name()).isPositive());
   }
