@@ -56,6 +56,11 @@ public final class Actor {
     return Math.floorMod((now >>> TURN_BITS) + number, 3) == 0;
   }
 
+  /** Whether its last outcome was unknown, or it has had none. */
+  boolean isNewProcess() {
+    return process < 0;
+  }
+
   int number() {
     return number;
   }

@@ -30,7 +30,7 @@ public final class CounterWorkload implements Workload {
   @Override
   public void step(Actor actor) {
     Random random = actor.random();
-    String key = keys.next(random);
+    String key = keys.nextSearchable(actor);
     int add = actor.onlyReads() ? 0 : random.nextInt(4);
     if (add == 0) {
       actor.perform(

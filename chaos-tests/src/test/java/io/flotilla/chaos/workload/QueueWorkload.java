@@ -73,7 +73,7 @@ public final class QueueWorkload implements Workload {
   @Override
   public void step(Actor actor) {
     Random random = actor.random();
-    String key = keys.next(random);
+    String key = keys.nextSearchable(actor);
     used.add(key);
     if (random.nextBoolean()) {
       take(actor, blocks && random.nextInt(DRY) == 0 ? key + ":dry" : key);

@@ -116,7 +116,7 @@ public final class RegisterWorkload implements Workload {
   @Override
   public void step(Actor actor) {
     Random random = actor.random();
-    String key = keys.next(random);
+    String key = keys.nextSearchable(actor);
     int dice = actor.onlyReads() ? writesOfTen : random.nextInt(10);
     if (dice < writesOfTen) {
       long value = values.incrementAndGet();
