@@ -107,7 +107,7 @@ final class Entries {
     stream.add(id, Arrays.copyOfRange(all, trim.idPlace() + 1, all.length), context.limits());
     context.changed(key, stream, EventClass.STREAM, "xadd");
     if (trim.apply(stream) > 0) {
-      context.happened(EventClass.STREAM, "xtrim", key);
+      context.changed(key, stream, EventClass.STREAM, "xtrim");
     }
     return StreamIds.reply(id);
   }
