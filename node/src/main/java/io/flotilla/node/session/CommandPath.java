@@ -164,7 +164,7 @@ final class CommandPath {
       return front.unsupported(argv, transactions.isOpen(), Refusals.unknownCommand(argv));
     }
     int count = argv.length;
-    if (count > 1 && !entry.command().subcommands().isEmpty()) {
+    if (count > 1 && entry.command().hasSubcommands()) {
       return front.unsupported(argv, transactions.isOpen(), Refusals.unknownSubcommand(argv));
     }
     if (!entry.command().acceptsCount(count)) {

@@ -41,6 +41,14 @@ final class ShardRequests {
 
   private final Parking parking;
 
+  /**
+   * The shard that was looked up last, of one view, and its replica; forgotten when a request
+   * fails, as at one that was closed.
+   */
+  private @Nullable Shard lastShard;
+
+  private @Nullable LocalShard lastReplica;
+
   ShardRequests(Session session) {
     this.session = session;
     this.front = session.front();
@@ -98,7 +106,7 @@ final class ShardRequests {
   }
 
   void submit(ShardRequest request) {
-    LocalShard local = front.shards().local(request.shard.group());
+    LocalShard local = replicaOf(request.shard);
     if (local == null) {
       failed(request, new Failure.NotLeader(null));
     } else if (!strand(local).submit(request)) {
@@ -118,6 +126,15 @@ final class ShardRequests {
       lastStrand = open;
     }
     return open.strand();
+  }
+
+  @SuppressWarnings("ReferenceEquality") // of the very view
+  private @Nullable LocalShard replicaOf(Shard shard) {
+    if (shard != lastShard || lastReplica == null) {
+      lastShard = shard;
+      lastReplica = front.shards().local(shard.group());
+    }
+    return lastReplica;
   }
 
   /** Whether every request that went to this shard has come back. */
@@ -177,6 +194,7 @@ final class ShardRequests {
    * There is no reply of the machine: says why, or waits until the shard has a leader that serves.
    */
   void failed(ShardRequest request, Failure failure) {
+    lastReplica = null;
     switch (failure) {
       case Failure.NotLeader refused -> {
         learn(request.shard, refused.hint());

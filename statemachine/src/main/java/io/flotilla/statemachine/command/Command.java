@@ -33,6 +33,7 @@ public final class Command {
   private final List<String> tips;
   private final Body body;
   private final Map<String, Command> subcommands;
+  private final boolean hasSubcommands;
   private final boolean writes;
   private final boolean runsScript;
   private final boolean quick;
@@ -54,6 +55,7 @@ public final class Command {
     this.tips = List.copyOf(row.tips());
     this.body = row.body();
     this.subcommands = Collections.unmodifiableMap(subcommands);
+    this.hasSubcommands = !subcommands.isEmpty();
     this.keyFinder = row.keyFinder();
     this.writes = body instanceof Body.Write;
     this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
@@ -169,6 +171,11 @@ public final class Command {
   /** Subcommands by their lower-case name; empty unless it is a container. */
   public Map<String, Command> subcommands() {
     return subcommands;
+  }
+
+  /** Whether there are any; asked of each request. */
+  public boolean hasSubcommands() {
+    return hasSubcommands;
   }
 
   /** Whether it goes through the log. */

@@ -88,7 +88,7 @@ public final class CommandTable {
    */
   public @Nullable Command find(byte[][] argv) {
     Command command = find(argv[0]);
-    if (command == null || argv.length < 2 || command.subcommands().isEmpty()) {
+    if (command == null || argv.length < 2 || !command.hasSubcommands()) {
       return command;
     }
     Command subcommand = command.subcommands().get(Ascii.text(argv[1]).toLowerCase(Locale.ROOT));

@@ -31,6 +31,9 @@ final class Lookahead {
   /** The sum of what was touched of the values: kept so that it is really touched. */
   private int touched;
 
+  /** Likewise of entries and keys, which often lie across two lines of the cache. */
+  int otherEnds;
+
   /** From here on no key has been asked for. */
   private int next;
 
@@ -77,11 +80,13 @@ final class Lookahead {
         entries[i] = range.maybeAt(hashes[i]);
       }
     }
+    int ends = 0;
     byte[] @Nullable [] found = new byte[size][];
     for (int i = 0; i < size; i++) {
       Entry entry = entries[i];
       if (entry != null) {
         found[i] = entry.key;
+        ends += entry.use;
       }
     }
     int there = 0;
@@ -91,10 +96,12 @@ final class Lookahead {
       Entry entry = entries[i];
       if (key != null && entry != null && key.length == keys[i].length) {
         there++;
+        ends += key.length > 0 ? key[key.length - 1] : 0;
         sum += entry.touch();
       }
     }
     touched = sum;
+    otherEnds = ends;
     return there;
   }
 
