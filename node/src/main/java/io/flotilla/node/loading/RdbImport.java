@@ -88,6 +88,9 @@ import org.jspecify.annotations.Nullable;
  * once to check.
  */
 public final class RdbImport {
+  /** Some megabytes. */
+  private static final int PIECES_BETWEEN_WORDS = 16;
+
   /** Above this a value goes in pieces. */
   private static final long LARGE_BYTES = 512 * 1024;
 
@@ -193,6 +196,8 @@ public final class RdbImport {
 
   /** Behind the last key that was taken: what comes next stands there. */
   private RdbFile.Place before = RdbFile.Place.BEGINNING;
+
+  private long piecesLoaded;
 
   /**
    * A run.
@@ -685,7 +690,14 @@ public final class RdbImport {
     while (true) {
       byte[] parts = partsName(key);
       try {
-        long leftOut = Pieces.write(value, parts, (c, again) -> piece(key, parts, c, again, stall));
+        long leftOut =
+            Pieces.write(
+                value,
+                parts,
+                (c, again) -> {
+                  piece(key, parts, c, again, stall);
+                  showLife();
+                });
         if (finish(parts, key, value, deadline, stall)) {
           if (leftOut > 0) {
             window.tally.leftOut(
@@ -702,6 +714,16 @@ public final class RdbImport {
       } catch (Doubtful d) {
         stall.check();
       }
+    }
+  }
+
+  /**
+   * One key may take minutes, and a caller gives up on a node that is silent: the place before the
+   * key is told again.
+   */
+  private void showLife() {
+    if (++piecesLoaded % PIECES_BETWEEN_WORDS == 0) {
+      tell(before, false);
     }
   }
 

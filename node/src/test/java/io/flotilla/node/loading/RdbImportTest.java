@@ -30,6 +30,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -463,5 +464,24 @@ final class RdbImportTest {
       assertThat(told.getLast().getCounts().getUsersUnconfirmedByList()).containsExactly("n3");
       assertThat(shard.content()).hasSize(key.isEmpty() ? 0 : 1);
     }
+  }
+
+  /** The command line ends an import of which it hears nothing for a while. */
+  @Test
+  void aHugeKeyIsNotLoadedInSilence() throws IOException {
+    int length = 5 << 20;
+    ByteBuffer file = ByteBuffer.allocate(length + 26);
+    file.put(Ascii.bytes("REDIS0009"))
+        .put(new byte[] {0, 1, 'k', (byte) 0x80})
+        .putInt(length)
+        .put(new byte[length])
+        .put((byte) 0xff);
+    List<ImportProgress> told = new ArrayList<>();
+    run(
+        new FaultyShard(0),
+        new ByteArrayInputStream(file.array()),
+        begin(ImportExisting.IMPORT_EXISTING_FAIL),
+        told);
+    assertThat(told).filteredOn(each -> each.getPlace().getOffset() < length).hasSizeGreaterThan(2);
   }
 }
