@@ -11,9 +11,11 @@ const DELAY_MILLIS = 500;
 
 const nodes = process.argv.slice(2).map((port) => ({ host: '127.0.0.1', port: Number(port) }));
 const tell = (error) => console.log(`told: ${error.message}`);
+// By default ioredis gives up after 16 tries, 100 ms apart. BullMQ then counts a job as failed whose end it could not report.
+const patient = { maxRedirections: 1000, slotsRefreshTimeout: 10000, redisOptions: { maxRetriesPerRequest: null } };
 const options = () => ({
   prefix: '{b}',
-  connection: new Cluster(nodes, { slotsRefreshTimeout: 10000, redisOptions: { maxRetriesPerRequest: null } }).on('error', tell),
+  connection: new Cluster(nodes, patient).on('error', tell),
 });
 const queue = new Queue(QUEUE, options()).on('error', tell);
 const flows = new FlowProducer(options()).on('error', tell);
@@ -59,7 +61,10 @@ async function addRound(n) {
 }
 
 async function until(condition) {
-  while (!(await persistently(condition))) await pause(100);
+  while (!(await persistently(condition))) {
+    assert.deepEqual((await persistently(() => queue.getFailed())).map((job) => `${job.id}: ${job.failedReason}`), []);
+    await pause(100);
+  }
 }
 
 // BullMQ runs a job again only if it has stalled: if its worker lost the lock, or never heard that it had got the job.
