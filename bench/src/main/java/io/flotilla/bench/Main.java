@@ -24,6 +24,8 @@ import picocli.CommandLine.Mixin;
       LuaBenchmark.class,
       ScriptsBenchmark.class,
       BackupBenchmark.class,
+      MovesBenchmark.class,
+      LargeValuesBenchmark.class,
       TlsBenchmark.class,
       CacheBenchmark.class,
       JmhBenchmark.class

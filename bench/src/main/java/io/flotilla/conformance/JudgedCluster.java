@@ -29,14 +29,13 @@ final class JudgedCluster implements JudgedServer {
 
   /**
    * Elections: longer than any pause that was seen, so that the shard keeps its leader for the
-   * whole run. Commands: one test writes a value of 33 MB.
+   * whole run.
    */
   private static final List<String> SETTINGS =
       List.of(
           "client.debug-command=local",
           "raft.election-min-millis=4000",
-          "raft.election-max-millis=5000",
-          "write.max-command-mebibytes=40");
+          "raft.election-max-millis=5000");
 
   private final Path directory;
   private final int nodes;

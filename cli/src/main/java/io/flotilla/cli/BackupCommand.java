@@ -6,7 +6,6 @@ import io.flotilla.proto.admin.BackupProgress;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.proto.admin.BackupShard;
-import io.flotilla.proto.admin.SlotRange;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -37,7 +36,6 @@ final class BackupCommand extends ClusterCommand {
   /** How often a file is begun again when the way to a node breaks; each time it is another cut. */
   private static final int ATTEMPTS = 3;
 
-  private static final int SLOTS = 16_384;
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
   /** A node tells how far it is twice a second; one that is silent for so long hangs. */
@@ -65,7 +63,7 @@ final class BackupCommand extends ClusterCommand {
   public Integer call() {
     BackupRequest request =
         BackupRequest.newBuilder()
-            .addAllSlots(slots.stream().map(BackupCommand::range).toList())
+            .addAllSlots(slots.stream().map(SlotText::range).toList())
             .build();
     boolean piped = file.equals("-");
     if (piped && !context.terminal().equals(Terminal.PLAIN)) {
@@ -96,27 +94,6 @@ final class BackupCommand extends ClusterCommand {
     }
     context.err().flush();
     return ExitCode.OK.number();
-  }
-
-  private static SlotRange range(String text) {
-    String[] ends = text.strip().split("-", 2);
-    try {
-      int first = Integer.parseInt(ends[0]);
-      int last = Integer.parseInt(ends[ends.length - 1]);
-      if (first >= 0 && first <= last && last < SLOTS) {
-        return SlotRange.newBuilder().setFirst(first).setLast(last).build();
-      }
-    } catch (NumberFormatException e) {
-      throw badSlots(text);
-    }
-    throw badSlots(text);
-  }
-
-  private static CliException badSlots(String text) {
-    return new CliException(
-        ExitCode.USAGE,
-        "bad-slots",
-        "\"" + text + "\" are no slots: write 0-5460, between 0 and 16383.");
   }
 
   // ---------------------------------------------------------------- the file

@@ -12,8 +12,10 @@ import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.ImportReport;
 import io.flotilla.proto.admin.InitResponse;
 import io.flotilla.proto.admin.ListNodesResponse;
+import io.flotilla.proto.admin.ListOperationsResponse;
 import io.flotilla.proto.admin.ListShardsResponse;
 import io.flotilla.proto.admin.ListSlotsResponse;
+import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ResetConfigResponse;
 import io.flotilla.proto.admin.SetConfigResponse;
@@ -62,6 +64,9 @@ final class CliReference {
     answers.put("node stop", StopResponse.getDescriptor());
     answers.put("upgrade status", UpgradeStatus.getDescriptor());
     answers.put("upgrade finalize", FinalizeUpgradeResponse.getDescriptor());
+    answers.put("slots move", OperationStatus.getDescriptor());
+    answers.put("operations", ListOperationsResponse.getDescriptor());
+    answers.put("operations cancel", OperationStatus.getDescriptor());
     answers.put("init", InitResponse.getDescriptor());
     return answers;
   }

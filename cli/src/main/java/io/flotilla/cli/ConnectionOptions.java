@@ -136,6 +136,11 @@ final class ConnectionOptions {
     }
   }
 
+  /** The cluster of {@code flotilla up}, which need not exist. */
+  LocalCluster localCluster(Context context) {
+    return LocalCluster.at(LocalCluster.directory(context, directory));
+  }
+
   /** Where to look: options, then the environment, then the local cluster. */
   List<HostPort> endpoints(Context context) {
     if (!endpoints.isEmpty()) {
@@ -150,7 +155,7 @@ final class ConnectionOptions {
             ExitCode.USAGE, "bad-endpoints", "FLOTILLA_ENDPOINTS: " + e.getMessage() + ".", e);
       }
     }
-    ClusterPlan plan = LocalCluster.at(LocalCluster.directory(context, directory)).read();
+    ClusterPlan plan = localCluster(context).read();
     if (plan == null) {
       throw new CliException(
           ExitCode.UNREACHABLE,

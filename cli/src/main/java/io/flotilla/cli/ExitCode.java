@@ -27,7 +27,9 @@ enum ExitCode {
       10,
       "import, restore: done, but the file holds what could not be loaded; the report says what"),
   PART_WAY(
-      11, "import, restore: stopped part-way; what was loaded stays, --resume goes on from there"),
+      11,
+      "import, restore: stopped part-way; what was loaded stays, --resume goes on from there."
+          + " Likewise slots move and restart: what is done stays"),
   BAD_FILE(
       12,
       "import, restore: the file is damaged, or holds what must not be loaded; nothing was done");

@@ -47,10 +47,16 @@ final class Flotilla implements Runnable {
         new CommandLine(new Flotilla())
             .addSubcommand(new UpCommand(context))
             .addSubcommand(new DownCommand(context))
+            .addSubcommand(new RestartCommand(context))
             .addSubcommand(new ViewCommands.StatusCommand(context))
             .addSubcommand(new ViewCommands.NodesCommand(context))
             .addSubcommand(new ViewCommands.ShardsCommand(context))
-            .addSubcommand(new ViewCommands.SlotsCommand(context))
+            .addSubcommand(
+                new CommandLine(new ViewCommands.SlotsCommand(context))
+                    .addSubcommand(new OperationCommands.MoveSlots(context)))
+            .addSubcommand(
+                new CommandLine(new OperationCommands.Show(context))
+                    .addSubcommand(new OperationCommands.Cancel(context)))
             .addSubcommand(new ChangeCommands.VerifyCommand(context))
             .addSubcommand(new ChangeCommands.TransferLeaderCommand(context))
             .addSubcommand(new ChangeCommands.SnapshotCommand(context))

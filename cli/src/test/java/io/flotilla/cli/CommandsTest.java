@@ -628,8 +628,8 @@ final class CommandsTest {
     environment.put("FLOTILLA_ENDPOINTS", "nonsense");
     assertThat(execute("status")).isEqualTo(2);
     assertThat(err.toString())
-        .contains("Which command? There are up, down, status")
-        .contains("Did you mean status or slots")
+        .contains("Which command? There are up, down, restart, status")
+        .contains("Did you mean status or ")
         .contains("\"nowhere\" is not host:port")
         .contains("\"soon\" is not a duration")
         .contains("FLOTILLA_ENDPOINTS: \"nonsense\" is not host:port");

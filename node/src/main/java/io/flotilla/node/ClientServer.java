@@ -7,6 +7,7 @@ import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.Parameters;
+import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.Unsupported;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.HostPort;
@@ -17,6 +18,8 @@ import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.migration.MoveLinks;
+import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.pubsub.Exchange;
@@ -102,11 +105,12 @@ final class ClientServer implements AutoCloseable {
       RunningNode node,
       ClusterViews views,
       LeaderHints hints,
-      ClusterReach cluster)
+      ClusterReach cluster,
+      MoveLinks moves)
       throws IOException, ConfigException {
     HostPort listen = config.of(Keys.LISTEN_CLIENT);
     String password = config.secret(Keys.CLIENT_PASSWORD_FILE);
-    RequestLimits limits = SettingsMapping.requestLimits(config);
+
     CommandTable table = NodeCommands.table(Families.ALL);
     Parameters parameters =
         new Parameters(
@@ -115,6 +119,7 @@ final class ClientServer implements AutoCloseable {
             config.of(Keys.NODE_DIRECTORY).toString(),
             SettingsMapping.valueBytesMax(config));
     Intake intake = Intake.forHeap(Runtime.getRuntime().maxMemory());
+    RequestLimits limits = SettingsMapping.requestLimits(config, intake.maxBytes());
     Exchange exchange = new Exchange(bytes(config, Keys.CLIENT_SUBSCRIPTION_MEBIBYTES));
     MessageSender messages = new MessageSender();
     TrackingTable tracked = new TrackingTable(bytes(config, Keys.CLIENT_TRACKING_MEBIBYTES));
@@ -132,7 +137,7 @@ final class ClientServer implements AutoCloseable {
                 table,
                 new RunningNodeFacts(node),
                 parameters,
-                features(config, access, cluster, exchange, messages, tracked)),
+                features(config, access, cluster, moves, exchange, messages, tracked)),
             new Router(views, hints, new NodeId(node.self().getId())),
             hints,
             group -> {
@@ -174,6 +179,7 @@ final class ClientServer implements AutoCloseable {
       NodeConfig config,
       AccessRules access,
       ClusterReach cluster,
+      MoveLinks moves,
       Exchange exchange,
       OtherNodes others,
       TrackingTable tracked) {
@@ -182,7 +188,8 @@ final class ClientServer implements AutoCloseable {
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(bytes(config, Keys.CLIENT_WAITING_MEBIBYTES)),
         new PubSubCommands(exchange, others),
-        new TrackingCommands(tracked));
+        new TrackingCommands(tracked),
+        new SlotMoveCommands(new SlotOperations(moves, System::currentTimeMillis)));
   }
 
   private static long bytes(NodeConfig config, Key<Integer> mebibytes) {
@@ -205,6 +212,7 @@ final class ClientServer implements AutoCloseable {
    */
   void listenTo(LocalShards shards) {
     shards.tell(new ShardMessages(exchange, messages), tracked);
+    shards.onSlotsChanged(front.router()::refresh);
     shards.watchScripts(new ScriptCallViews(front));
   }
 
@@ -233,6 +241,17 @@ final class ClientServer implements AutoCloseable {
         return OUT_OF_MEMORY;
       }
       return node.disk().isFull() ? DISK_FULL : null;
+    }
+
+    /**
+     * A request stands in the heap as it came and as its machine has read it, before the guard can
+     * see either.
+     */
+    @Override
+    public @Nullable Reply refusalOfLarge() {
+      return 2 * node.door().front().intake().heldBytes() > node.dataLimit().heapRoomBytes()
+          ? OUT_OF_MEMORY
+          : null;
     }
   }
 

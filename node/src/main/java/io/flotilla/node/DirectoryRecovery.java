@@ -8,6 +8,8 @@ import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.NodeLinks;
+import io.flotilla.node.metadata.Views;
+import io.flotilla.node.migration.RecoveredSlots;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.raft.Peer;
@@ -22,6 +24,11 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.MetadataSnapshot;
@@ -40,6 +47,7 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -151,6 +159,9 @@ final class DirectoryRecovery {
       throw new Refused("the node is the only one of its cluster: start it");
     }
     refuseIfAnyLives(membership, others);
+    for (Shard shard : state.getShardsList()) {
+      refuseIfSlotsAreDisputed(state, shard, Objects.requireNonNull(held.get(Views.group(shard))));
+    }
     tell(state, others, held);
     if (!yes) {
       out.println("Nothing was changed. To do it, give the command again with --yes.");
@@ -199,6 +210,42 @@ final class DirectoryRecovery {
       }
     });
     return replayed.state();
+  }
+
+  private static void refuseIfSlotsAreDisputed(
+      MetadataState state, Shard shard, SurvivingReplica replica) throws IOException, Refused {
+    SlotSet disputed = RecoveredSlots.disputed(state, shard, slotsOf(replica));
+    if (!disputed.isEmpty()) {
+      throw new Refused(
+          "slots "
+              + disputed
+              + " were moving, and the log of shard "
+              + shard.getNumber()
+              + " ends at another step than that of the metadata: look for another node, or restore a backup");
+    }
+  }
+
+  /**
+   * A machine that has the replica's slots as of its last entry; the writes of clients since its
+   * snapshot are left out.
+   */
+  private static ShardMachine slotsOf(SurvivingReplica replica) throws IOException {
+    ShardMachine machine = new ShardMachine(new CommandTable(Families.ALL), 0, check -> {});
+    if (replica.snapshot().index() >= 0) {
+      try (InputStream in = replica.openSnapshot()) {
+        machine.restore(in);
+      }
+    }
+    replica.read((position, bytes) -> {
+      Entry entry =
+          bytes == null || position.index() <= machine.appliedIndex()
+              ? null
+              : EntryCodec.decode(bytes);
+      if (entry != null && !(entry instanceof Entry.Batch)) {
+        machine.apply(position.term(), position.index(), entry);
+      }
+    });
+    return machine;
   }
 
   private void refuseIfAnyLives(Membership membership, List<Node> others)

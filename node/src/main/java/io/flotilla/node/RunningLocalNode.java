@@ -31,6 +31,7 @@ import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.admin.SettingScope;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
@@ -42,9 +43,14 @@ import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.snapshot.Digest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -400,6 +406,7 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public long holdWrites(GroupId group, long cutId, Duration most) {
+    running.movers().keepStill(shard(member(), group));
     long term = shard(member(), group).hold(cutId, most.toNanos());
     if (term < 0) {
       throw new AdminException(
@@ -420,7 +427,43 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public int commandBytesMax() {
-    return (int) SettingsMapping.valueBytesMax(config);
+    return SettingsMapping.wholeValueBytesMax(config);
+  }
+
+  @Override
+  public MoveStanding takeStep(GroupId group, MoveStep step, Duration timeout) {
+    ShardReplica shard = shard(member(), group);
+    if (step.getStepCase() == MoveStep.StepCase.STEP_NOT_SET || !shard.takesParcels()) {
+      throw new AdminException(Kind.FORBIDDEN_NOW, "old-level", "the shard knows no such step yet");
+    }
+    return waitFor(shard.takeStep(step), timeout);
+  }
+
+  @Override
+  public int elementBytesMax() {
+    boolean inPieces = running.views().get().featureLevel() > FeatureLevel.FIRST;
+    return inPieces
+        ? (int)
+            Math.min(
+                SettingsMapping.commandBytesMax(config), running.door().front().intake().maxBytes())
+        : commandBytesMax();
+  }
+
+  @Override
+  public WeighResponse weigh(SlotSet slots, Duration timeout) {
+    WeighResponse.Builder weights =
+        WeighResponse.newBuilder()
+            .setEvicts(running.dataLimit().evicts())
+            .setRoomBytes(
+                running.isShortOfMemory() || running.disk().isFull()
+                    ? 0
+                    : running.dataLimit().roomBytes());
+    for (ShardReplica shard : member().shards().shards()) {
+      weights.putBytesByGroup(
+          shard.group().toString(),
+          waitFor(shard.onLoop(machine -> machine.moves().bytesOf(slots)), timeout));
+    }
+    return weights.build();
   }
 
   @Override

@@ -33,6 +33,7 @@ import io.flotilla.node.metadata.ShardFeeder;
 import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.metrics.CollectorPauses;
 import io.flotilla.node.metrics.HttpEndpoint;
+import io.flotilla.node.migration.SlotMovers;
 import io.flotilla.node.peer.ConfirmationFrames;
 import io.flotilla.node.peer.LeaderFrames;
 import io.flotilla.node.peer.PeerMesh;
@@ -131,6 +132,7 @@ final class RunningNode implements AutoCloseable {
   private final GrpcLinks links;
   private final Joining joining;
   private final AdminService admin;
+  private final SlotMovers movers;
   private final DivergenceDetector detector;
   private final OpenParts parts;
   private final NodeEnding ending;
@@ -241,6 +243,7 @@ final class RunningNode implements AutoCloseable {
 
       detector = new DivergenceDetector(served, new DetectorSite(this), links, calls);
       admin = new AdminService(served, links, calls, detector::counts);
+      movers = new SlotMovers(admin.moveLinks(), calls);
       AdminServer server =
           new AdminServer(
               config.of(Keys.LISTEN_ADMIN).bindAddress(),
@@ -267,7 +270,8 @@ final class RunningNode implements AutoCloseable {
       door =
           parts.onPort(
               Keys.LISTEN_CLIENT,
-              () -> ClientServer.open(config, this, views, hints, admin.reach()));
+              () ->
+                  ClientServer.open(config, this, views, hints, admin.reach(), admin.moveLinks()));
       meters.node();
       meters.clients(door);
       parts.keep(new CollectorPauses(door.front().latency()));
@@ -375,6 +379,7 @@ final class RunningNode implements AutoCloseable {
     beginChores(made, chores);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     admin.joined(cluster);
+    views.subscribe(view -> movers.wake(shards));
     detector.joined(cluster, Duration.ofMinutes(config.of(Keys.CHECK_EVERY_MINUTES)), chores);
     every(chores, CHORES, "looking at the memory", memory::look);
     awaitReady(made);
@@ -389,7 +394,7 @@ final class RunningNode implements AutoCloseable {
 
   /** The shards, without replicas yet, and the links on which they ask their peers. */
   private LocalShards openShards(Membership membership) throws StartException {
-    ProposalSettings proposals = SettingsMapping.proposalSettings(config);
+    ProposalSettings proposals = SettingsMapping.proposalSettings(config, membership);
     PeerMesh met =
         mesh(Keys.LISTEN_PEER, membership, PeerMesh.FRAME_BYTES_MAX, proposals.entryBytesMax());
     ConfirmationFrames frames = new ConfirmationFrames(met);
@@ -406,6 +411,7 @@ final class RunningNode implements AutoCloseable {
     ProgressFrames.serve(met, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     door.listenTo(shards);
     shards.divideMemory(dataLimit);
+    shards.takeCommandsUpTo(SettingsMapping.commandBytesMax(config));
     met.onLongestEntry(shards::longestEntryOfPeers);
     hints.subscribe(new LeaderFrames(met, directory.nodeId(), hints::confirmed)::leaderChanged);
     PeerMesh messageLinks = parts.keep(met.beside("link for messages"));
@@ -417,7 +423,7 @@ final class RunningNode implements AutoCloseable {
   private RaftHost openRaft(Membership membership, MachineFactory machines)
       throws StartException, IOException {
     HostPort listen = config.of(Keys.LISTEN_RAFT);
-    RaftSettings raftSettings = SettingsMapping.raftSettings(config);
+    RaftSettings raftSettings = SettingsMapping.raftSettings(config, membership);
     RaftLinks raftLinks =
         raftSettings.transport() == RaftSettings.Transport.LINKS
             ? peers.raftLinks(
@@ -465,6 +471,7 @@ final class RunningNode implements AutoCloseable {
             driver.tick(System.nanoTime()); // Everybody waits for the cluster to be formed.
           }
           feeder.tick(made.shards().shards(), System.nanoTime());
+          movers.wake(made.shards());
         });
     every(
         chores,
@@ -594,6 +601,10 @@ final class RunningNode implements AutoCloseable {
 
   DivergenceDetector detector() {
     return detector;
+  }
+
+  SlotMovers movers() {
+    return movers;
   }
 
   LocalCuts cuts() {

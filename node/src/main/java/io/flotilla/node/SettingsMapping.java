@@ -8,8 +8,10 @@ import io.flotilla.node.metadata.Joining;
 import io.flotilla.node.proposal.ProposalSettings;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
@@ -27,24 +29,55 @@ final class SettingsMapping {
   /** Beside a value as long as is allowed: its command, key and options. */
   private static final int COMMAND_MARGIN_BYTES = 1024 * 1024;
 
+  private static final int WHOLE_VALUE_USUAL_BYTES = 8 << 20;
+  private static final int WHOLE_VALUE_MOST_BYTES = 60 << 20;
+
+  /** The largest command or transaction. */
+  static int commandBytesMax(NodeConfig config) {
+    return (int) valueBytesMax(config) + COMMAND_MARGIN_BYTES - ENTRY_MARGIN_BYTES;
+  }
+
   /** The longest value that a write may carry. */
   static long valueBytesMax(NodeConfig config) {
     return (long) config.of(Keys.WRITE_MAX_COMMAND_MEBIBYTES) << 20;
   }
 
-  /** The largest entry: the longest value and what stands around it. */
-  private static int entryBytesMax(NodeConfig config) {
-    return (int) valueBytesMax(config) + COMMAND_MARGIN_BYTES;
+  /**
+   * The longest value that need not go in pieces where entries may be large: that is, below feature
+   * level 2.
+   */
+  static int wholeValueBytesMax(NodeConfig config) {
+    return config.isGiven(Keys.WRITE_MAX_COMMAND_MEBIBYTES)
+        ? (int) Math.min(valueBytesMax(config), WHOLE_VALUE_MOST_BYTES)
+        : WHOLE_VALUE_USUAL_BYTES;
   }
 
-  /** What one request may hold: whatever fits an entry does. */
-  static RequestLimits requestLimits(NodeConfig config) {
+  /** The largest entry that a log of this cluster may hold; each replica keeps a buffer for it. */
+  private static int entryBytesMax(NodeConfig config, Membership cluster) {
+    boolean small =
+        cluster.getSmallEntries()
+            || cluster.getPlan().getCluster().getFeatureLevel() > FeatureLevel.FIRST;
+    return (small ? ProposalSettings.PIECE_BYTES : wholeValueBytesMax(config))
+        + COMMAND_MARGIN_BYTES;
+  }
+
+  /** What one request may hold, where all together may hold so much. */
+  static RequestLimits requestLimits(NodeConfig config, long ofAllBytes) {
     return new RequestLimits(
         RequestLimits.DEFAULT_MAX_BULK_BYTES,
-        Math.max(RequestLimits.DEFAULT_MAX_REQUEST_BYTES, entryBytesMax(config)));
+        Math.clamp(
+            valueBytesMax(config) + COMMAND_MARGIN_BYTES,
+            RequestLimits.DEFAULT_MAX_REQUEST_BYTES,
+            ofAllBytes));
   }
 
+  /** Settings under which the logs of any cluster can be read. */
   static RaftSettings raftSettings(NodeConfig config) {
+    return raftSettings(config, Membership.getDefaultInstance());
+  }
+
+  static RaftSettings raftSettings(NodeConfig config, Membership cluster) {
+    int entryBytes = entryBytesMax(config, cluster);
     RaftSettings defaults = RaftSettings.defaults();
     return new RaftSettings(
         switch (config.of(Keys.RAFT_TRANSPORT)) {
@@ -55,27 +88,28 @@ final class SettingsMapping {
         Duration.ofMillis(config.of(Keys.RAFT_ELECTION_MAX_MILLIS)),
         defaults.firstElectionTimeoutMin(),
         defaults.firstElectionTimeoutMax(),
-        entryBytesMax(config),
-        Math.max(defaults.segmentBytes(), 2L * entryBytesMax(config)),
-        Math.max(defaults.logCacheBytesMax(), 2L * entryBytesMax(config)),
+        entryBytes,
+        Math.max(defaults.segmentBytes(), 2L * entryBytes),
+        Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),
         (long) config.of(Keys.SNAPSHOT_LOG_MEBIBYTES) << 20,
         config.of(Keys.SNAPSHOT_EVERY_ENTRIES),
         config.of(Keys.SNAPSHOT_KEEP_ENTRIES),
         defaults.freeDiskBytesMin());
   }
 
-  static ProposalSettings proposalSettings(NodeConfig config) {
+  static ProposalSettings proposalSettings(NodeConfig config, Membership cluster) {
+    int entryBytes = entryBytesMax(config, cluster);
     ProposalSettings defaults = ProposalSettings.defaults();
     Duration read = Duration.ofMillis(config.of(Keys.READ_DEADLINE_MILLIS));
     return defaults
         .withBatching(
             config.of(Keys.WRITE_MAX_IN_FLIGHT_ENTRIES),
             Duration.ofNanos(config.of(Keys.WRITE_LINGER_MICROS) * 1000L))
-        .withEntryBytes(defaults.entryBytes(), entryBytesMax(config) - ENTRY_MARGIN_BYTES)
+        .withEntryBytes(defaults.entryBytes(), entryBytes - ENTRY_MARGIN_BYTES)
         .withQueuedBytes(
-            Math.max(defaults.queuedBytesLow(), entryBytesMax(config)),
-            Math.max(defaults.queuedBytesHigh(), 2L * entryBytesMax(config)),
-            Math.max(defaults.queuedBytesMax(), 4L * entryBytesMax(config)))
+            Math.max(defaults.queuedBytesLow(), entryBytes),
+            Math.max(defaults.queuedBytesHigh(), 2L * entryBytes),
+            Math.max(defaults.queuedBytesMax(), 4L * entryBytes))
         .withDeadlines(
             Duration.ofMillis(config.of(Keys.WRITE_DEADLINE_MILLIS)),
             Duration.ofNanos(defaults.waitDeadlineNanos()),

@@ -90,7 +90,7 @@ final class ClusterInProcessTest {
   @Test
   void theLongestValueIsStoredAndALongerOneIsRefusedClearly() throws Exception {
     try (NodesInProcess nodes = new NodesInProcess(directory, 3)) {
-      nodes.startAll();
+      nodes.with("write.max-command-mebibytes", "8").startAll();
       HostPort any = nodes.client(nodes.names().getFirst());
       try (RedisClusterClient jedis = jedis(nodes);
           Jedis one = new Jedis(any.host(), any.port())) {

@@ -10,6 +10,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.proto.identity.Membership;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -41,10 +42,11 @@ final class SettingsMappingTest {
   private static void translate(NodeConfig config) {
     RaftSettings raft = SettingsMapping.raftSettings(config);
     assertThat(RaftHost.messageBytesMax(raft)).isGreaterThan(raft.entryBytesMax());
-    int entryBytesMax = SettingsMapping.proposalSettings(config).entryBytesMax();
+    int entryBytesMax =
+        SettingsMapping.proposalSettings(config, Membership.getDefaultInstance()).entryBytesMax();
     assertThat(entryBytesMax).isLessThanOrEqualTo(raft.entryBytesMax());
-    assertThat(SettingsMapping.valueBytesMax(config)).isLessThan(entryBytesMax);
-    RequestLimits limits = SettingsMapping.requestLimits(config);
+    assertThat(SettingsMapping.wholeValueBytesMax(config)).isLessThan(entryBytesMax);
+    RequestLimits limits = SettingsMapping.requestLimits(config, 64 << 20);
     assertThat(limits.maxRequestBytes()).isGreaterThanOrEqualTo(entryBytesMax);
   }
 

@@ -141,7 +141,9 @@ public final class NodeProcesses implements Cluster {
     /** The nodes are of an edition whose clocks can be set: {@link #setClock}. */
     CLOCKS,
     /** The nodes are of an edition whose disks can be held: {@link Cluster#holdDisk}. */
-    HELD_DISKS
+    HELD_DISKS,
+    /** The nodes are of an edition whose moves of slots can be stopped at each step. */
+    FAIL_POINTS
   }
 
   private void prepare(Set<Extra> extras) throws IOException {

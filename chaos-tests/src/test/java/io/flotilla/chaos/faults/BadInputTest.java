@@ -19,7 +19,6 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Nonsense from a client: it gets Redis's words and, where Redis closes, a closed connection; the
@@ -88,23 +87,19 @@ final class BadInputTest {
     assertThat(reply).isEqualTo(new RespValue.Number(0));
   }
 
-  /**
-   * The words of the contract's row "certainly not": a client that heard another error might write
-   * again what it need not, and one that heard TIMEOUT might not write what it could. Of the two
-   * sizes the larger is refused while it is read, the other one when it is to be proposed.
-   */
-  @ParameterizedTest
-  @ValueSource(ints = {12, 40})
-  void aRequestTooLargeForTheLogIsRefusedAndTheConnectionGoesOn(int mebibytes) throws IOException {
-    String large = "x".repeat(mebibytes << 20);
+  /** What no log entry holds goes in pieces, and what stands behind it in the pipeline waits. */
+  @Test
+  void aRequestLargerThanAnEntryRunsInItsTurn() throws IOException {
     try (RespConnection connection = connect()) {
-      RespValue reply = connection.call("SET", "large", large);
-      assertThat(reply).isInstanceOf(RespValue.Failure.class);
-      assertThat(((RespValue.Failure) reply).text())
-          .startsWith("ERR ")
-          .contains("write.max-command-mebibytes")
-          .endsWith("was not run");
-      assertThat(connection.call("EXISTS", "large")).isEqualTo(new RespValue.Number(0));
+      connection.write("SET", "large", "x");
+      connection.write("APPEND", "large", "y".repeat(33 << 20));
+      connection.write("GET", "large");
+      connection.write("DEL", "large");
+      connection.flush();
+      assertThat(connection.read()).isEqualTo(new RespValue.Simple("OK"));
+      assertThat(connection.read()).isEqualTo(new RespValue.Number((33 << 20) + 1));
+      assertThat(RespValue.text(connection.read()).equals("x" + "y".repeat(33 << 20))).isTrue();
+      assertThat(connection.read()).isEqualTo(new RespValue.Number(1));
     }
   }
 

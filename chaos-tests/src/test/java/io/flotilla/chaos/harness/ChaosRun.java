@@ -15,6 +15,7 @@ import io.flotilla.chaos.workload.ExpiryWorkload;
 import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
 import io.flotilla.chaos.workload.RawClient;
+import io.flotilla.chaos.workload.SlotsWorkload;
 import io.flotilla.chaos.workload.Workload;
 import io.flotilla.chaos.workload.Workloads;
 import io.flotilla.proto.admin.ShardStatus;
@@ -130,7 +131,11 @@ final class ChaosRun {
     say("starting " + plan.nodes() + " nodes; to repeat: " + plan.command());
     Cluster cluster = start();
     // Whoever interrupts a run shall not have to look for its nodes.
-    Thread atExit = new Thread(cluster::close);
+    Thread atExit =
+        new Thread(() -> {
+          stopping = true;
+          cluster.close();
+        });
     Runtime.getRuntime().addShutdownHook(atExit);
     try {
       return run(cluster);
@@ -191,6 +196,9 @@ final class ChaosRun {
       if (workload instanceof ExpiryWorkload expiry
           && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)) {
         expiry.clocksJump();
+      }
+      if (workload instanceof SlotsWorkload slots) {
+        slots.moves(cluster);
       }
       if (workload instanceof BackupWorkload backup) {
         backup.backsUp(cluster, directory.resolve("backups"));

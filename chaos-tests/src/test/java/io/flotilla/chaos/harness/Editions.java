@@ -2,6 +2,7 @@ package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.cluster.NodeProcesses.Extra;
+import io.flotilla.chaos.nemesis.FailPoints;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,7 +30,30 @@ final class Editions {
     if (extras.contains(Extra.HELD_DISKS)) {
       edits.add(heldDisk());
     }
+    if (extras.contains(Extra.FAIL_POINTS)) {
+      edits.add(failPoints());
+    }
     return edits;
+  }
+
+  private static SeededFault.Edit failPoints() {
+    return new SeededFault.Edit(
+        "node/src/main/java/io/flotilla/node/migration/SlotMover.java",
+        "log.debug(\"migration {}: {}\", batch.getNumber(), point);",
+"""
+java.nio.file.Path armed = java.nio.file.Path.of("%s");
+try {
+  if (java.nio.file.Files.readString(armed).equals(point.name())) {
+    java.nio.file.Files.writeString(java.nio.file.Path.of("%s"), "" + shard(batch.getToShard()).getNumber());
+    while (java.nio.file.Files.exists(armed)) {
+      source.rest(Duration.ofMillis(2));
+    }
+  }
+} catch (java.io.IOException notArmed) {
+  return;
+}
+"""
+            .formatted(FailPoints.ARMED, FailPoints.REACHED));
   }
 
   /**

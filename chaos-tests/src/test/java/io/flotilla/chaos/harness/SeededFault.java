@@ -267,6 +267,38 @@ record SeededFault(
             List.of("backup"),
             30,
             List.of("lacks write")),
+        ofMoves(
+            "no-slot-check",
+            "a shard applies what is written to a slot that it has frozen or given away",
+            new Edit(
+                MACHINE + "apply/Execution.java",
+                "return state.ownership.owns(slot) ? OWNED : slot;",
+                "return OWNED;")),
+        ofMoves(
+            "late-thaw",
+            "slots whose copy is sealed are served by their source for a moment more, as after a timer",
+            new Edit(
+                NODE + "migration/SlotMover.java",
+                "reached(Point.SEALED, batch);",
+"""
+links.step(shard(shardId), finishing(batch), HASTE);
+source.rest(Duration.ofMillis(200));
+MoveStep.Builder again = MoveStep.newBuilder().setNumber(batch.getNumber() + 1);
+again.getFreezeBuilder().addAllSlots(EntryCodec.ranges(SlotRanges.slots(batch.getSlotsList())));
+links.step(shard(shardId), again.build(), HASTE);
+"""),
+            new Edit(
+                NODE + "migration/SlotMover.java",
+                "reached(Point.TOLD_BOTH, decided);",
+                "links.step(shard(shardId), step.toBuilder().setNumber(step.getNumber() + 1).build(), HASTE);")),
+        ofMoves(
+            "lost-tail",
+            "what is written while slots are copied does not follow them",
+            new Edit(MACHINE + "apply/SlotExport.java", "if (ours == 0) {", "if (ours >= 0) {"),
+            new Edit(
+                NODE + "migration/SlotMover.java",
+                "throw new SlotExport.Broken(\"the copy differs from the slots\");",
+                "")),
         new SeededFault(
             "out-of-order-apply",
             "followers apply the commands of an entry in the other order",
@@ -288,6 +320,17 @@ record SeededFault(
             List.of("append", "queue"),
             45,
             List.of(DIGESTS_DIFFER, "INCOMPATIBLE_ORDER: ", "was delivered")));
+  }
+
+  private static SeededFault ofMoves(String name, String what, Edit... edits) {
+    return new SeededFault(
+        name,
+        what,
+        List.of(edits),
+        List.of("clients"),
+        List.of("slots", "register", "set", "queue"),
+        20,
+        List.of("not linearizable", "and in the log 0 times", "does not have it"));
   }
 
   /** Whether this violation shows the fault, and not only that something is wrong. */

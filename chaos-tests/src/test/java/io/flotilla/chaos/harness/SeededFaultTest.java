@@ -32,7 +32,7 @@ final class SeededFaultTest {
 
   @Test
   void eachSeededFaultFindsItsPlaceInTheSourcesOnce() throws IOException {
-    assertThat(SeededFault.all()).hasSize(14);
+    assertThat(SeededFault.all()).hasSize(17);
     List<SeededFault.Edit> edits = new ArrayList<>(Editions.edits(EnumSet.allOf(Extra.class)));
     SeededFault.all().forEach(fault -> edits.addAll(fault.edits()));
     List<String> lost = new ArrayList<>();

@@ -51,6 +51,7 @@ public final class Faults {
 
   private static final String STILL_DISK_NAME = "still-disk";
 
+  private static final String FAIL_POINT_NAME = "fail-point";
   private static final String PAUSE_NAME = "pause";
 
   private static final String PAUSE_LONG_NAME = "pause-long";
@@ -129,6 +130,7 @@ public final class Faults {
             new Named(ABANDON_NAME, Where.PROCESSES, ChangingMembers::abandon),
             new Named(REMOVE_NAME, Where.PROCESSES, ChangingMembers::remove),
             new Named(STILL_DISK_NAME, Where.PROCESSES, StillDisk::inject),
+            new Named(FAIL_POINT_NAME, Where.PROCESSES, FailPoints::inject),
             new Named("clock-jump", Where.PROCESSES, Faults::clockJump),
             new Named("clock-strobe", Where.PROCESSES, Faults::clockStrobe),
             new Named("loss", Where.CONTAINERS, Faults::loss),
@@ -159,6 +161,8 @@ public final class Faults {
           "runs an edition of the nodes whose clocks can be set",
           STILL_DISK_NAME,
           "runs an edition of the nodes whose disks can be held",
+          FAIL_POINT_NAME,
+          "runs an edition of the nodes whose moves of slots can be stopped at each step",
           MOVE_NAME,
           ALONE,
           ABANDON_NAME,
@@ -208,7 +212,7 @@ public final class Faults {
    */
   public static int turnToHeal(String name) {
     return switch (name) {
-      case DISK_FULL_NAME, PAUSE_NAME, PAUSE_LONG_NAME, STUTTER_NAME -> 0;
+      case DISK_FULL_NAME, FAIL_POINT_NAME, PAUSE_NAME, PAUSE_LONG_NAME, STUTTER_NAME -> 0;
       case REPLACE_NAME, ABANDON_NAME, REMOVE_NAME -> 2;
       default -> 1;
     };
@@ -225,6 +229,9 @@ public final class Faults {
     }
     if (names.contains(STILL_DISK_NAME)) {
       extras.add(NodeProcesses.Extra.HELD_DISKS);
+    }
+    if (names.contains(FAIL_POINT_NAME)) {
+      extras.add(NodeProcesses.Extra.FAIL_POINTS);
     }
     return extras;
   }

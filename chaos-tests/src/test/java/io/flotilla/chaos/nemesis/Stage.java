@@ -27,6 +27,7 @@ public final class Stage {
 
   private final Set<Integer> mayHalt = ConcurrentHashMap.newKeySet();
   private boolean whole = true;
+  private int turns;
 
   public Stage(Cluster cluster, List<RawClient> clients, Consumer<String> violations) {
     this.cluster = cluster;
@@ -76,6 +77,11 @@ public final class Stage {
   /** All nodes are where they belong, and have their data. */
   void whole() {
     whole = true;
+  }
+
+  /** Counts, for a fault whose cases come in turn. */
+  int nextTurn() {
+    return turns++;
   }
 
   boolean isWhole() {

@@ -3,6 +3,7 @@ package io.flotilla.chaos.witness;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import io.flotilla.proto.log.ControlEntry;
+import io.flotilla.proto.log.MoveStep;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -43,8 +44,13 @@ public final class LogRecords {
    *
    * @param stampMillis the leader's time; 0 where the entry has none
    * @param items what clients asked, in order
+   * @param move a step of slots that come or go; mostly empty
    */
-  public record Entry(long term, long index, long stampMillis, List<Item> items) {}
+  public record Entry(long term, long index, long stampMillis, List<Item> items, MoveStep move) {
+    Entry(long term, long index, long stampMillis, List<Item> items) {
+      this(term, index, stampMillis, items, MoveStep.getDefaultInstance());
+    }
+  }
 
   /**
    * What a client asked: a command, or a transaction.
@@ -67,7 +73,11 @@ public final class LogRecords {
    */
   public record Place(Entry entry, int from, int to) {}
 
-  private record Data(long stampMillis, List<Item> items) {}
+  private record Data(long stampMillis, List<Item> items, MoveStep move) {
+    Data(long stampMillis, List<Item> items) {
+      this(stampMillis, items, MoveStep.getDefaultInstance());
+    }
+  }
 
   /** All whole records; what stands behind the last whole one is not looked at. */
   static List<Entry> read(byte[] file) throws IOException {
@@ -112,7 +122,7 @@ public final class LogRecords {
         default -> in.skipField(tag);
       }
     }
-    return new Entry(term, index, data.stampMillis, data.items);
+    return new Entry(term, index, data.stampMillis, data.items, data.move);
   }
 
   private static byte @Nullable [] logData(byte[] machineEntry) throws IOException {
@@ -130,10 +140,11 @@ public final class LogRecords {
   private static Data data(byte[] bytes) throws IOException {
     return switch (bytes[0]) {
       case BATCH -> batch(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
-      case CONTROL ->
-          new Data(
-              ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1)).getStampMillis(),
-              List.of());
+      case CONTROL -> {
+        ControlEntry control = ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+        yield new Data(
+            control.getStampMillis(), List.of(), control.getMove().toBuilder().clearCopy().build());
+      }
       default -> new Data(0, List.of());
     };
   }

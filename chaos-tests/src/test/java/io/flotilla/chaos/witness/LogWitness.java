@@ -35,12 +35,14 @@ import org.jspecify.annotations.Nullable;
 public final class LogWitness {
   private final Map<String, List<LogRecords.Entry>> committed;
   private final List<String> violations = new ArrayList<>();
+  private final SlotLogs bySlots;
   private long placed;
   private long readsPlaced;
 
   /** By group, in the order of the log. */
   public LogWitness(Map<String, List<LogRecords.Entry>> committed) {
     this.committed = committed;
+    this.bySlots = new SlotLogs(committed);
     committed.forEach((group, entries) -> {
       long next = -1;
       for (LogRecords.Entry entry : entries) {
@@ -118,11 +120,13 @@ public final class LogWitness {
     }
     Map<String, Asked> groups = new TreeMap<>();
     Map<String, Asked> byKey = new HashMap<>();
-    committed.forEach((group, entries) -> {
-      Asked asked = new Asked(new Replay(entries, name -> toldOnce(byName.get(name))));
-      groups.put(group, asked);
-      asked.replay.keysEver().forEach(key -> byKey.put(key, asked));
-    });
+    bySlots
+        .logs()
+        .forEach((group, entries) -> {
+          Asked asked = new Asked(new Replay(entries, name -> toldOnce(byName.get(name))));
+          groups.put(group, asked);
+          asked.replay.keysEver().forEach(key -> byKey.put(key, asked));
+        });
     Replay empty = new Replay(List.of(), name -> null);
     Asked nowhere = new Asked(empty);
     byName.forEach((name, said) -> {
@@ -240,6 +244,12 @@ public final class LogWitness {
       return;
     }
     if (spoken.isAnswered()) {
+      if (times == 0
+          && spoken.isTransaction()
+          && "nil".equals(spoken.answer())
+          && bySlots.wasFrozen(Replay.keysOf(spoken).getFirst())) {
+        return; // a watched key that moves counts as changed
+      }
       if (times == 0) {
         violations.add("acknowledged, and in the log 0 times: " + name);
         return;

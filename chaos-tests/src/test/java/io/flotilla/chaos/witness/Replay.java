@@ -55,6 +55,9 @@ final class Replay {
     private long deadlineMillis = Long.MAX_VALUE;
     private long modifiedIndex;
 
+    /** It has come from another group, at or after that index, and was not changed since. */
+    private boolean hasArrived;
+
     private Cell(@Nullable String string, boolean isSet) {
       this.string = string;
       this.isSet = isSet;
@@ -114,7 +117,13 @@ final class Replay {
   }
 
   private void apply(LogRecords.Entry entry) {
-    if (entry.stampMillis() > machineMillis) {
+    if (entry.move().hasOpen()) {
+      for (Cell cell : keys.values()) {
+        cell.modifiedIndex = entry.index();
+        cell.hasArrived = true;
+      }
+    }
+    if (entry.stampMillis() > machineMillis || entry.move().hasOpen()) {
       machineMillis = entry.stampMillis();
       expire();
     }
@@ -145,7 +154,10 @@ final class Replay {
     }
     for (Map.Entry<String, Long> watched : item.watched().entrySet()) {
       Cell cell = keys.get(watched.getKey());
-      if (cell != null && cell.modifiedIndex != watched.getValue()) {
+      if (cell != null
+          && (cell.hasArrived
+              ? cell.modifiedIndex > watched.getValue()
+              : cell.modifiedIndex != watched.getValue())) {
         return "nil";
       }
       if (cell == null) {
@@ -245,6 +257,7 @@ final class Replay {
 
   private void put(long index, String key, Cell cell) {
     cell.modifiedIndex = index;
+    cell.hasArrived = false;
     keys.put(key, cell);
     changed(key);
   }

@@ -27,6 +27,7 @@ public final class Workloads {
     all.put("pinned", PinnedWorkload::new);
     all.put("pubsub", PubSubWorkload::new);
     all.put("backup", BackupWorkload::new);
+    all.put("slots", (run, processes) -> new SlotsWorkload(processes));
     all.put("jedis", LibraryWorkload::jedis);
     all.put("lettuce", LibraryWorkload::lettuce);
     return all;

@@ -1,5 +1,7 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.resp.Intake;
+import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
@@ -20,6 +22,13 @@ import java.util.concurrent.TimeUnit;
 
 /** The gRPC listener: the operator's service and the calls of other nodes on one port. */
 public final class AdminServer implements AutoCloseable {
+  /** An import may bring one element as long as a client may write it. */
+  private static final int ELEMENT_BYTES =
+      (int)
+          Math.min(
+              RequestLimits.DEFAULT_MAX_BULK_BYTES,
+              Intake.forHeap(Runtime.getRuntime().maxMemory()).maxBytes());
+
   private final Server server;
 
   /**
@@ -36,7 +45,7 @@ public final class AdminServer implements AutoCloseable {
     NettyServerBuilder b =
         NettyServerBuilder.forAddress(bind)
             .executor(executor)
-            .maxInboundMessageSize(GrpcLinks.MAX_MESSAGE_BYTES)
+            .maxInboundMessageSize(GrpcLinks.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
             .addService(admin)
             .addService(new NodeLinkService(node, executor));
     if (secret.exists()) {

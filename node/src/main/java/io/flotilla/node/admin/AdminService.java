@@ -14,12 +14,15 @@ import io.flotilla.node.loading.SharedState;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.metadata.Views;
+import io.flotilla.node.migration.MoveLinks;
+import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.scripts.LibraryImport;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupRequest;
+import io.flotilla.proto.admin.CancelOperationRequest;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
@@ -40,18 +43,20 @@ import io.flotilla.proto.admin.InitRequest;
 import io.flotilla.proto.admin.InitResponse;
 import io.flotilla.proto.admin.ListNodesRequest;
 import io.flotilla.proto.admin.ListNodesResponse;
+import io.flotilla.proto.admin.ListOperationsRequest;
+import io.flotilla.proto.admin.ListOperationsResponse;
 import io.flotilla.proto.admin.ListShardsRequest;
 import io.flotilla.proto.admin.ListShardsResponse;
 import io.flotilla.proto.admin.ListSlotsRequest;
 import io.flotilla.proto.admin.ListSlotsResponse;
+import io.flotilla.proto.admin.MoveSlotsRequest;
+import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.SetConfigResponse;
-import io.flotilla.proto.admin.SlotOwner;
-import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.StopRequest;
 import io.flotilla.proto.admin.StopResponse;
@@ -64,9 +69,7 @@ import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.metadata.MetadataState;
-import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.Node;
-import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.metadata.Verdict;
@@ -106,6 +109,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final ClusterSettings settings;
   private final NodeDrain draining;
   private final LeaderCalls shardLeaders;
+  private final MoveLinks moveLinks;
+  private final OperationCalls operations;
   private volatile @Nullable ClusterContext joined;
 
   public AdminService(
@@ -125,6 +130,13 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.settings = new ClusterSettings(node);
     this.draining = new NodeDrain(node, calls);
     this.shardLeaders = new LeaderCalls(node, links, () -> joined);
+    this.moveLinks = new MoveCalls(node, links, calls, shardLeaders);
+    this.operations = new OperationCalls(new SlotOperations(moveLinks, System::currentTimeMillis));
+  }
+
+  /** The way to all that moving slots takes. */
+  public MoveLinks moveLinks() {
+    return moveLinks;
   }
 
   /** The way to the leaders of all groups, for commands of clients that concern them all. */
@@ -193,45 +205,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void listSlots(ListSlotsRequest request, StreamObserver<ListSlotsResponse> out) {
-    Calls.answer(ASKED, out, () -> slots(cluster()));
-  }
-
-  private static ListSlotsResponse slots(ClusterContext cluster) {
-    MetadataState state = cluster.state().get();
-    ListSlotsResponse.Builder b = ListSlotsResponse.newBuilder();
-    int assigned = 0;
-    for (OwnedSlots owned : state.getSlotsList()) {
-      Shard shard = Names.shard(state, Integer.toString(owned.getShardNumber()));
-      LeaderHint leader = cluster.hints().leader(Views.group(shard));
-      SlotOwner.Builder owner =
-          SlotOwner.newBuilder()
-              .setRange(
-                  SlotRange.newBuilder()
-                      .setFirst(owned.getRange().getFirst())
-                      .setLast(owned.getRange().getLast()))
-              .setShardNumber(shard.getNumber())
-              .setShardId(shard.getId())
-              .setEpoch(owned.getEpoch());
-      if (leader != null) {
-        owner
-            .setLeaderId(leader.node().hex())
-            .setLeaderName(Names.nodeName(state, leader.node().hex()));
-      }
-      for (Migration migration : state.getMigrationsList()) {
-        boolean moves =
-            migration.getFromShard().equals(shard.getId())
-                && migration.getSlotsList().stream()
-                    .anyMatch(r ->
-                        r.getFirst() <= owned.getRange().getLast()
-                            && owned.getRange().getFirst() <= r.getLast());
-        if (moves) {
-          owner.setMovingToShardId(migration.getToShard());
-        }
-      }
-      b.addOwners(owner);
-      assigned += owned.getRange().getLast() - owned.getRange().getFirst() + 1;
-    }
-    return b.setUnassigned(ClusterView.SLOTS - assigned).build();
+    Calls.answer(ASKED, out, () -> SlotList.of(cluster()));
   }
 
   // Formation
@@ -414,6 +388,24 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         Kind.UNAVAILABLE, "no-other-node", "no other node answers, and none can replace itself");
   }
 
+  // Operations
+
+  @Override
+  public void moveSlots(MoveSlotsRequest request, StreamObserver<OperationStatus> out) {
+    Calls.answer(ASKED, out, () -> operations.move(cluster(), request));
+  }
+
+  @Override
+  public void listOperations(
+      ListOperationsRequest request, StreamObserver<ListOperationsResponse> out) {
+    Calls.answer(ASKED, out, () -> operations.list(cluster(), request.getLocalOnly()));
+  }
+
+  @Override
+  public void cancelOperation(CancelOperationRequest request, StreamObserver<OperationStatus> out) {
+    Calls.answer(ASKED, out, () -> operations.cancel(cluster(), request.getNumber()));
+  }
+
   // Imports
 
   @Override
@@ -431,6 +423,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                       System::currentTimeMillis,
                       executor,
                       output)
+                  .withElementsUpTo(node.elementBytesMax())
                   .sharing(shared(cluster, begin), new LibraryImport(shardLeaders, begin))
                   .run(file);
             })
@@ -444,12 +437,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     ClusterContext cluster;
     try {
       cluster = cluster();
-      for (SlotRange range : request.getSlotsList()) {
-        if (range.getFirst() > range.getLast() || range.getLast() >= ClusterView.SLOTS) {
-          throw new AdminException(
-              Kind.INVALID, "bad-slots", "slots go from 0 to " + (ClusterView.SLOTS - 1));
-        }
-      }
+      OperationCalls.slots(request.getSlotsList());
     } catch (AdminException e) {
       Calls.fail(ASKED, out, e);
       return;

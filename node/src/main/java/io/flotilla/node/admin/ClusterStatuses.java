@@ -11,12 +11,12 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
-import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
-import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -231,22 +231,14 @@ final class ClusterStatuses {
                 !led(group) || isStuck(group)
                     ? Health.HEALTH_DOWN
                     : whole ? Health.HEALTH_OK : Health.HEALTH_DEGRADED);
-    int count = 0;
-    for (OwnedSlots owned : state.getSlotsList()) {
-      if (owned.getShardNumber() == shard.getNumber()) {
-        b.addSlots(
-            SlotRange.newBuilder()
-                .setFirst(owned.getRange().getFirst())
-                .setLast(owned.getRange().getLast()));
-        count += owned.getRange().getLast() - owned.getRange().getFirst() + 1;
-      }
-    }
+    SlotSet slots = SlotRanges.ownedBy(shard, state);
+    b.addAllSlots(OperationCalls.ranges(slots));
     for (ReplicaStatus replica : group.getReplicasList()) {
       if (replica.getNodeId().equals(group.getLeaderId())) {
         b.setKeys(replica.getKeys());
       }
     }
-    return b.setSlotCount(count).build();
+    return b.setSlotCount(slots.size()).build();
   }
 
   private GroupStatus metadata() {

@@ -71,7 +71,7 @@ public final class GrpcLinks implements NodeLinks, AutoCloseable {
    * Tries a node again that was away and may be back: gRPC's own pauses between attempts grow to
    * minutes.
    */
-  private void tryAtOnce(Endpoint admin) {
+  void tryAtOnce(Endpoint admin) {
     ManagedChannel channel = channel(admin);
     if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
       channel.resetConnectBackoff();
@@ -118,6 +118,7 @@ public final class GrpcLinks implements NodeLinks, AutoCloseable {
   @Override
   public CompletableFuture<MetadataVerdict> propose(
       Endpoint admin, MetadataEntry entry, Duration timeout) {
+    tryAtOnce(admin);
     return call(
         admin,
         NodeLinkGrpc.getProposeMethod(),

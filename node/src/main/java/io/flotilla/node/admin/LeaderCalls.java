@@ -51,7 +51,7 @@ final class LeaderCalls implements ClusterReach {
     return cluster == null ? MetadataState.getDefaultInstance() : cluster.state().get();
   }
 
-  private ClusterContext cluster() {
+  ClusterContext cluster() {
     ClusterContext cluster = joined.get();
     if (cluster == null) {
       throw new MetadataUnavailableException(false, UNFORMED);
@@ -106,7 +106,10 @@ final class LeaderCalls implements ClusterReach {
   @Override
   public LoadOutcome run(GroupId shard, byte[][] command) {
     if (Arrays.stream(command).anyMatch(argument -> argument.length > node.commandBytesMax())) {
-      throw new CommandException("ERR the command is too large: see write.max-command-mebibytes");
+      throw new CommandException(
+          "ERR the command is too large: a script may have "
+              + (node.commandBytesMax() >> 20)
+              + " MiB");
     }
     LoadRequest request =
         LoadRequest.newBuilder()

@@ -6,6 +6,7 @@ import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.identity.FormationPlan;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
 import io.flotilla.proto.metadata.Node;
@@ -16,6 +17,9 @@ import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.WeighResponse;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 import java.util.List;
@@ -99,8 +103,19 @@ public interface LocalNode {
   /** The cuts that this node's replicas keep. */
   LocalCuts cuts();
 
-  /** The longest argument that a command may carry here. */
+  /** Commits a step of moving slots in a group that this node leads. */
+  MoveStanding takeStep(GroupId group, MoveStep step, Duration timeout);
+
+  /** How much more this node can take, and what these slots take in its replicas. */
+  WeighResponse weigh(SlotSet slots, Duration timeout);
+
+  /** The longest argument of a command that one node has another run. */
   int commandBytesMax();
+
+  /** The same for one that cannot be cut: what any client may write. */
+  default int elementBytesMax() {
+    return commandBytesMax();
+  }
 
   /** Gives leaderships away and takes none until told otherwise; how many were given away. */
   int drain(boolean undrain);

@@ -31,6 +31,7 @@ import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.MakeCutResponse;
+import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.nodes.NodeLinkGrpc;
 import io.flotilla.proto.nodes.OpenReplicaRequest;
 import io.flotilla.proto.nodes.OpenReplicaResponse;
@@ -39,7 +40,11 @@ import io.flotilla.proto.nodes.ReplicaDigestRequest;
 import io.flotilla.proto.nodes.ReplicaDigestResponse;
 import io.flotilla.proto.nodes.SnapshotRequest;
 import io.flotilla.proto.nodes.SnapshotResponse;
+import io.flotilla.proto.nodes.TakeStepRequest;
+import io.flotilla.proto.nodes.WeighRequest;
+import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.metadata.SlotRanges;
 import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.UUID;
@@ -296,5 +301,21 @@ final class NodeLinkService extends NodeLinkGrpc.NodeLinkImplBase {
           node.cuts().drop(group(request.getGroupId()), request.getCutId());
           return DropCutResponse.getDefaultInstance();
         });
+  }
+
+  @Override
+  public void takeStep(TakeStepRequest request, StreamObserver<MoveStanding> out) {
+    Calls.answer(
+        self(),
+        out,
+        () -> node.takeStep(group(request.getGroupId()), request.getStep(), Calls.timeout(MOST)));
+  }
+
+  @Override
+  public void weigh(WeighRequest request, StreamObserver<WeighResponse> out) {
+    Calls.answer(
+        self(),
+        out,
+        () -> node.weigh(SlotRanges.slots(request.getSlotsList()), Calls.timeout(MOST)));
   }
 }

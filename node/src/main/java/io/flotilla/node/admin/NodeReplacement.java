@@ -298,6 +298,7 @@ final class NodeReplacement {
                 .setNodeId(newId)
                 .addAllKnownNodes(now.getNodesList())
                 .setFeatureLevel(now.getFeatureLevel())
+                .setSmallEntries(now.getSmallEntries())
                 .build(),
             CALL_TIMEOUT));
   }

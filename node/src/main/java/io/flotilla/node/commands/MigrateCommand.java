@@ -6,29 +6,24 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.DELETE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.INCOMPLETE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 
-import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
 import io.flotilla.statemachine.command.Row;
-import io.flotilla.statemachine.reply.Reply;
 import java.util.EnumSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/**
- * MIGRATE, which is refused: it reads at one server, writes at another and then removes, and where
- * either is in doubt in between, nobody could say where the key is. It has a row all the same,
- * since tools ask where its keys stand before they use it.
- */
+/** The row of MIGRATE, and where its keys stand. {@link SlotMoveCommands} answers it. */
 final class MigrateCommand {
   static final List<Row> ROWS =
       List.of(
           Row.node(
                   "MIGRATE host port <key | \"\"> destination-db timeout [COPY] [REPLACE]"
                       + " [AUTH password | AUTH2 username password] [KEYS key [key ...]]")
-              .summary("Moves keys to another server: refused, see DUMP and RESTORE.")
+              .summary("Waits for the keys' slot to arrive where it is moving.")
               .since("2.6.0")
               .complexity("O(1)")
               .flags(WRITE)
@@ -50,27 +45,23 @@ final class MigrateCommand {
       places.add(3);
       return true;
     }
-    for (int i = 6; i < argv.length; i++) {
-      if (Ascii.spells(argv[i], "AUTH")) {
-        i++;
-      } else if (Ascii.spells(argv[i], "AUTH2")) {
-        i += 2;
-      } else if (Ascii.spells(argv[i], "KEYS")) {
-        for (int key = i + 1; key < argv.length; key++) {
-          places.add(key);
-        }
-        return true;
-      }
+    for (int key = behindKeys(argv); key < argv.length; key++) {
+      places.add(key);
     }
     return true;
   }
 
-  static void bind(Bindings bindings) {
-    bindings.atOnce(
-        "migrate",
-        Words.prompt((session, argv) ->
-            Reply.error(
-                "ERR MIGRATE makes no sense on Flotilla: a key that is between two servers is acknowledged by neither; copy it"
-                    + " with DUMP and RESTORE, then remove it")));
+  private static int behindKeys(byte[][] argv) {
+    int place = 6;
+    while (place < argv.length && !Ascii.spells(argv[place], "KEYS")) {
+      place += Ascii.spells(argv[place], "AUTH") ? 2 : Ascii.spells(argv[place], "AUTH2") ? 3 : 1;
+    }
+    return place + 1;
+  }
+
+  /** The first key; null if there is none. */
+  static byte @Nullable [] firstKey(byte[][] argv) {
+    int first = argv[3].length > 0 ? 3 : behindKeys(argv);
+    return first < argv.length ? argv[first] : null;
   }
 }

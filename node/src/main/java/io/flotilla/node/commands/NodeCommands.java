@@ -43,7 +43,7 @@ public final class NodeCommands {
         Family.of("generic", AclCategory.CONNECTION, List.of(WaitCommands.ROWS)),
         Family.of("generic", AclCategory.KEYSPACE, List.of(MigrateCommand.ROWS)),
         Family.of("cluster", AclCategory.CONNECTION, List.of(ConnectionCommands.CLUSTER_ROWS)),
-        Family.of("cluster", List.of(ClusterCommands.ROWS)));
+        Family.of("cluster", List.of(ClusterCommands.ROWS, SlotMoveCommands.ROWS)));
   }
 
   /** The whole table: these families, those of the features and those of the data. */
@@ -74,7 +74,6 @@ public final class NodeCommands {
     new DebugCommands(facts).bind(bindings);
     new MemoryCommands(facts, startupBytes).bind(bindings);
     WaitCommands.bind(bindings);
-    MigrateCommand.bind(bindings);
     new ClusterCommands(facts).bind(bindings);
     Help.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));

@@ -39,13 +39,12 @@ public final class Unsupported implements Front.Unsupported {
         "cluster|forget",
         "cluster|reset");
     instead(
-        "the metadata group assigns slots; see 'flotilla slots'",
+        "the metadata group assigns slots; see 'flotilla slots move'",
         "cluster|addslots",
         "cluster|addslotsrange",
         "cluster|delslots",
         "cluster|delslotsrange",
-        "cluster|flushslots",
-        "cluster|setslot");
+        "cluster|flushslots");
     instead("epochs are the metadata group's", "cluster|bumpepoch", "cluster|set-config-epoch");
     instead(
         "the metadata group keeps the cluster's state; there is nothing to save",

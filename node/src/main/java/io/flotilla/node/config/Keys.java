@@ -328,13 +328,13 @@ public final class Keys {
       key(
           Key.integer(
               "write.max-command-mebibytes",
-              8,
+              512,
               1,
-              60,
+              512,
               "The longest value that a write may carry, in MiB, and about the largest command or transaction in all; a larger one is refused"
-                  + " and not run. Where nodes differ the least counts, so raise it node by node; do not lower it while logs hold larger entries.",
-              "A command is one log entry, and each shard's replica keeps a buffer for the largest one: this much memory outside the heap, and"
-                  + " 1 MiB more, for each replica on a node. Redis's proto-max-bulk-len would be 512 MB."));
+                  + " and not run, as is one above an eighth of the heap. A cluster that was formed at feature level 1 sizes its log entries by it"
+                  + " (8 unless it is given, at most 60): do not lower or remove it there while logs hold larger ones.",
+              "Redis's proto-max-bulk-len. From feature level 2 on a command above 1 MiB goes through the log in pieces."));
 
   public static final Key<Integer> READ_DEADLINE_MILLIS =
       key(

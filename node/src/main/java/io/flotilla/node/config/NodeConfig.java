@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
@@ -42,9 +43,11 @@ public final class NodeConfig {
   private static final Object NOTHING = new Object();
 
   private final String source;
+  private final Set<Key<?>> given;
   private final Map<Key<?>, Object> values;
 
-  private NodeConfig(String source, Map<Key<?>, Object> values) {
+  private NodeConfig(String source, Map<Key<?>, Object> values, Set<Key<?>> given) {
+    this.given = given;
     this.source = source;
     this.values = values;
   }
@@ -206,7 +209,13 @@ public final class NodeConfig {
         }
       }
     }
-    NodeConfig config = new NodeConfig(source, values);
+    NodeConfig config =
+        new NodeConfig(
+            source,
+            values,
+            Keys.all().stream()
+                .filter(key -> !found.getOrDefault(key.name(), List.of()).isEmpty())
+                .collect(Collectors.toSet()));
     if (problems.isEmpty()) {
       config.contradictions(problems);
     }
@@ -214,6 +223,11 @@ public final class NodeConfig {
       throw new ConfigException(source, problems);
     }
     return config;
+  }
+
+  /** Whether somebody has set it, be it to its default. */
+  public boolean isGiven(Key<?> key) {
+    return given.contains(key);
   }
 
   /** The value of a setting. */

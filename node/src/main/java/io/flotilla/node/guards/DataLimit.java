@@ -121,8 +121,12 @@ public final class DataLimit implements MemoryShares {
   }
 
   private long maxCacheBytes(Layout layout) {
+    return heapForKeys(layout) / 100 * CACHE_PERCENT;
+  }
+
+  private long heapForKeys(Layout layout) {
     long left = heapMarkBytes - NODE_BYTES - logBytes * layout.on(self).size();
-    return Math.max(left, heapMarkBytes / LEAST_PART) / 100 * CACHE_PERCENT;
+    return Math.max(left, heapMarkBytes / LEAST_PART);
   }
 
   /** Whether eviction keeps the keys well within the heap. */
@@ -130,6 +134,22 @@ public final class DataLimit implements MemoryShares {
     Layout layout = layout();
     long max = maxCacheBytes(layout);
     return layout.settings().evicts() && usedBytes() <= max + max / TOLERATED_PART;
+  }
+
+  /** How many bytes of keys this node can take at once, beside its own. */
+  public long roomBytes() {
+    long room = heapRoomBytes();
+    return maxBytes() == 0 || evicts() ? room : Math.clamp(maxBytes() - usedBytes(), 0, room);
+  }
+
+  /** Whether keys go when others need their room. */
+  public boolean evicts() {
+    return layout().settings().evicts();
+  }
+
+  /** What the keys and the logs leave of the heap. */
+  public long heapRoomBytes() {
+    return Math.max(0, heapForKeys(layout()) - usedBytes());
   }
 
   /** What the keys of all replicas of this node take. */

@@ -93,7 +93,11 @@ final class Pieces {
   static long longest(Value value) {
     long[] longest = {0};
     switch (value) {
-      case StringValue string -> longest[0] = Math.min(string.length(), PIECE_BYTES);
+      case StringValue string ->
+          longest[0] =
+              string.length() > StringValue.MAX_LENGTH
+                  ? string.length()
+                  : Math.min(string.length(), PIECE_BYTES);
       case StreamValue stream ->
           stream.range(
               StreamId.MIN,
@@ -172,6 +176,10 @@ final class Pieces {
   }
 
   private void string(StringValue string) {
+    if (string.length() > StringValue.MAX_LENGTH) { // no string grows so far
+      add(Work.word("SET"), key, string.bytes());
+      return;
+    }
     for (int at = 0; at < string.length(); at += PIECE_BYTES) {
       int end = Math.min(string.length(), at + PIECE_BYTES);
       add(Work.word("SETRANGE"), key, Work.word(at), string.range(at, end));

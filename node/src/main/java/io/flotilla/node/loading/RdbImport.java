@@ -179,6 +179,7 @@ public final class RdbImport {
   private final Leaders leaders;
   private final Supplier<ClusterView> view;
   private final int commandBytesMax;
+  private int elementBytesMax;
   private final LongSupplier wallMillis;
   private final ExecutorService executor;
   private final Output output;
@@ -219,6 +220,7 @@ public final class RdbImport {
     this.leaders = leaders;
     this.view = view;
     this.commandBytesMax = commandBytesMax;
+    this.elementBytesMax = commandBytesMax;
     this.wallMillis = wallMillis;
     this.executor = executor;
     this.output = output;
@@ -249,7 +251,8 @@ public final class RdbImport {
                 begin.getFrom().getCrc(),
                 begin.getFrom().getDatabase())
             : RdbFile.Place.BEGINNING;
-    RdbFile reader = new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT);
+    RdbFile reader =
+        new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT).withStringsUpTo(elementBytesMax);
     toldOffset = from.offset();
     before = from;
     try {
@@ -420,7 +423,16 @@ public final class RdbImport {
   /** Whether it has an element that no command can carry. */
   private boolean isTooLong(Value value) {
     return value.bytesUpTo(commandBytesMax) > commandBytesMax
-        && Pieces.longest(value) + COMMAND_ROOM_BYTES > commandBytesMax;
+        && Pieces.longest(value) + COMMAND_ROOM_BYTES > elementBytesMax;
+  }
+
+  /**
+   * An element, which cannot be cut, may be so long with its command: the shards take commands in
+   * pieces.
+   */
+  public RdbImport withElementsUpTo(int bytes) {
+    elementBytesMax = bytes;
+    return this;
   }
 
   private static boolean isLarge(Value value) {

@@ -45,7 +45,7 @@ public final class ClusterView {
   private final Map<GroupId, Shard> shardsByGroup;
   private final Map<ShardId, Shard> shardsById;
   private final short[] owners;
-  private final SortedMap<Integer, Move> moves;
+  private final long slotsEpoch;
   private final Settings settings;
 
   private ClusterView(Builder b) {
@@ -54,7 +54,7 @@ public final class ClusterView {
     this.epoch = b.epoch;
     this.featureLevel = b.featureLevel;
     this.nodes = Collections.unmodifiableSortedMap(new TreeMap<>(b.nodes));
-    this.moves = Collections.unmodifiableSortedMap(new TreeMap<>(b.moves));
+    this.slotsEpoch = b.slotsEpoch;
     this.settings = b.settings;
     List<Shard> ordered = new ArrayList<>(b.shards);
     ordered.sort((x, y) -> Integer.compare(x.number(), y.number()));
@@ -135,14 +135,9 @@ public final class ClusterView {
     return shards.stream().filter(s -> s.replicas().contains(node)).toList();
   }
 
-  /** The move that the slot takes part in, if any. */
-  public @Nullable Move moveOf(int slot) {
-    return moves.get(slot);
-  }
-
-  /** All slots that are on the move, by slot. */
-  public SortedMap<Integer, Move> moves() {
-    return moves;
+  /** The epoch at which a slot last changed its owner. */
+  public long slotsEpoch() {
+    return slotsEpoch;
   }
 
   /** How many slots have an owner. */
@@ -214,11 +209,6 @@ public final class ClusterView {
       long epoch,
       List<SlotRange> slots) {}
 
-  /**
-   * A slot on its way from one shard to another; the owner is the one that {@link #shardOf} says.
-   */
-  public record Move(String migration, ShardId from, ShardId to) {}
-
   /** Cluster-wide settings, by name, with the version of the last change to any of them. */
   public record Settings(long version, SortedMap<String, String> values) {
     /** No setting at all. */
@@ -233,7 +223,7 @@ public final class ClusterView {
     private int featureLevel;
     private final Map<NodeId, Node> nodes = new TreeMap<>();
     private final List<Shard> shards = new ArrayList<>();
-    private final Map<Integer, Move> moves = new TreeMap<>();
+    private long slotsEpoch;
     private Settings settings = Settings.NONE;
 
     public Builder clusterId(String value) {
@@ -266,8 +256,8 @@ public final class ClusterView {
       return this;
     }
 
-    public Builder move(int slot, Move move) {
-      moves.put(slot, move);
+    public Builder slotsEpoch(long value) {
+      slotsEpoch = value;
       return this;
     }
 

@@ -203,7 +203,11 @@ public final class DataDirectory implements AutoCloseable {
 
   /** Joins a cluster that stands: the node will follow its metadata group. */
   public synchronized void join(
-      String clusterId, String metadataGroup, List<Node> knownNodes, int featureLevel)
+      String clusterId,
+      String metadataGroup,
+      List<Node> knownNodes,
+      int featureLevel,
+      boolean smallEntries)
       throws IOException {
     become(
         Membership.newBuilder()
@@ -211,6 +215,7 @@ public final class DataDirectory implements AutoCloseable {
             .setMetadataGroupId(metadataGroup)
             .addAllKnownNodes(knownNodes)
             .setFeatureLevel(featureLevel)
+            .setSmallEntries(smallEntries)
             .addGroups(creating(metadataGroup))
             .build());
   }

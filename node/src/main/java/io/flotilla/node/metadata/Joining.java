@@ -481,7 +481,8 @@ public final class Joining implements AutoCloseable {
           request.getClusterId(),
           request.getMetadataGroupId(),
           request.getKnownNodesList(),
-          request.getFeatureLevel());
+          request.getFeatureLevel(),
+          request.getSmallEntries());
       log.info(
           "node {} ({}) is taken into cluster {}",
           self.getName(),

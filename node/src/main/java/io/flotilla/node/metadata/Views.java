@@ -4,7 +4,6 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.SlotRange;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.proto.metadata.MetadataState;
-import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Setting;
@@ -63,20 +62,7 @@ public final class Views {
               shard.getEpoch(),
               List.copyOf(slots.getOrDefault(shard.getNumber(), List.of()))));
     }
-    for (Migration migration : state.getMigrationsList()) {
-      ClusterView.Move move =
-          new ClusterView.Move(
-              migration.getId(),
-              new ShardId(migration.getFromShard()),
-              new ShardId(migration.getToShard()));
-      migration
-          .getSlotsList()
-          .forEach(r -> {
-            for (int slot = r.getFirst(); slot <= r.getLast(); slot++) {
-              b.move(slot, move);
-            }
-          });
-    }
+    b.slotsEpoch(state.getSlotsList().stream().mapToLong(OwnedSlots::getEpoch).max().orElse(0));
     return b.build();
   }
 

@@ -2,6 +2,7 @@ package io.flotilla.node.proposal;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -101,6 +102,8 @@ final class BatchSlice implements Runnable {
     Reply reply = requireNonNull(requireNonNull(replies)[firstReply + place]);
     if (reply instanceof Reply.Elsewhere elsewhere) {
       request.failed(new Failure.NotOwned(elsewhere.slot()));
+    } else if (request.parcel != 0 && reply.equals(ShardMachine.PARCEL_LOST)) {
+      request.failed(ParcelPost.LOST);
     } else {
       request.answered(reply);
     }

@@ -1,6 +1,7 @@
 package io.flotilla.node.proposal;
 
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.statemachine.apply.ServedSlots;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,4 +54,7 @@ public interface LocalShard {
 
   /** Who leads, as far as the local replica knows. */
   @Nullable LeaderHint leader();
+
+  /** Which slots the local replica serves, as of the last entry applied. */
+  ServedSlots slots();
 }

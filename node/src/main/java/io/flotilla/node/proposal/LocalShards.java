@@ -47,6 +47,9 @@ public final class LocalShards implements AutoCloseable {
   volatile ClientCaches caches = NoListeners.INSTANCE;
   volatile @Nullable ScriptWatch scriptWatch;
   volatile boolean sweepsHeld;
+
+  volatile int commandBytesMax;
+  volatile Runnable slotsChanged = () -> {};
   volatile MemoryShares memoryShares = MemoryShares.UNDIVIDED;
 
   private final ReadRounds rounds;
@@ -121,6 +124,16 @@ public final class LocalShards implements AutoCloseable {
     sweepsHeld = held;
   }
 
+  /** Commands up to this size are taken from now on, in pieces where no entry holds them. */
+  public void takeCommandsUpTo(int bytes) {
+    commandBytesMax = bytes;
+  }
+
+  /** Who hears, on a shard's loop, that it serves other slots than before. */
+  public void onSlotsChanged(Runnable listener) {
+    slotsChanged = listener;
+  }
+
   /** Who says from now on how much memory each shard may take. */
   public void divideMemory(MemoryShares shares) {
     memoryShares = shares;
@@ -159,7 +172,7 @@ public final class LocalShards implements AutoCloseable {
     longestEntryOfPeers = bytes;
   }
 
-  /** The size above which a command is refused: the least of what the nodes' logs take. */
+  /** The largest entry: the least of what the nodes' logs take. */
   int entryBytesMax() {
     return Math.min(settings.entryBytesMax(), longestEntryOfPeers);
   }

@@ -1,5 +1,6 @@
 package io.flotilla.node.proposal;
 
+import io.flotilla.statemachine.log.EntryCodec;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -46,6 +47,23 @@ final class LoopBatcher implements Runnable {
       post();
     }
     share.add(request);
+  }
+
+  boolean needsParcel(Request write) {
+    return write.parcel == 0 && shard.parcels.isFor(write.logBytes);
+  }
+
+  /** Sends a write ahead. Then it has a parcel, unless that has failed. */
+  void sendParcel(Request write, Runnable then) {
+    var unused =
+        shard
+            .parcels
+            .send(EntryCodec.pack(write.item()))
+            .whenComplete((number, failure) ->
+                loop.execute(() -> {
+                  write.parcel = failure == null ? number : 0;
+                  then.run();
+                }));
   }
 
   void hasReads(ShardStrand strand) {

@@ -138,4 +138,7 @@ public record ProposalSettings(
         .readDeadlineNanos(read.toNanos())
         .build();
   }
+
+  /** What is larger goes through the log in pieces of this size, where the shard knows of them. */
+  public static final int PIECE_BYTES = 1 << 20;
 }

@@ -40,6 +40,12 @@ public abstract class Request {
 
   private static final int ARGUMENT_BYTES = 5;
 
+  /**
+   * What one request counts for at most among those that wait for a shard: the node's intake bounds
+   * the large ones.
+   */
+  private static final int WAITING_MOST_BYTES = 8 << 20;
+
   /** A command of constant or logarithmic cost for each of so many arguments takes no time. */
   private static final int FEW_ARGUMENTS = 16;
 
@@ -49,8 +55,11 @@ public abstract class Request {
   private final byte[][] argv;
   private @Nullable Item logged;
 
-  /** Bytes that it takes in an entry, at most. */
-  final int entryBytes;
+  /** Bytes that it takes in the log, at most. */
+  final int logBytes;
+
+  /** The parcel in which it has gone ahead; 0 for none. */
+  long parcel;
 
   /** Bytes that it holds while it waits, roughly. */
   final int bytes;
@@ -64,8 +73,8 @@ public abstract class Request {
   /** The machine's name for its client, while that waits there; on the shard's loop. */
   Waiter.@Nullable Name waiter;
 
-  /** Whether its client is not to wait any longer; on the shard's loop. */
-  boolean withdrawn;
+  /** Whether its client is not to wait any longer. */
+  volatile boolean withdrawn;
 
   /** Whether it went into a batch of writes, else into a round of reads. */
   boolean riding;
@@ -97,8 +106,8 @@ public abstract class Request {
     this.argv = argv;
     this.logged = kind == Kind.WRITE ? new Item.Single(argv, false, caller) : null;
     this.mayBeSlow = argv.length > FEW_ARGUMENTS || !command.isQuick();
-    this.entryBytes = ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
-    this.bytes = OVERHEAD_BYTES + entryBytes;
+    this.logBytes = ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
+    this.bytes = Math.min(OVERHEAD_BYTES + logBytes, WAITING_MOST_BYTES);
   }
 
   /** A transaction: all of its commands at one place in the log, or none. */
@@ -116,8 +125,11 @@ public abstract class Request {
     for (byte[][] each : transaction.commands()) {
       size += ITEM_BYTES + sizeOf(each);
     }
-    this.entryBytes = size;
-    this.bytes = OVERHEAD_BYTES * (1 + transaction.commands().size()) + size;
+    this.logBytes = size;
+    this.bytes =
+        (int)
+            Math.min(
+                OVERHEAD_BYTES * (1L + transaction.commands().size()) + size, WAITING_MOST_BYTES);
   }
 
   private static int sizeOf(Rights caller) {
@@ -137,6 +149,24 @@ public abstract class Request {
    */
   protected final void overLimit() {
     logged = new Item.Single(argv, true, caller);
+  }
+
+  /** Bytes that it takes in its batch's entry, at most. */
+  final int entryBytes() {
+    return parcel == 0 && logged != null ? logBytes : 2 * ITEM_BYTES;
+  }
+
+  /** Whether a replica that does not lead may answer it. */
+  public final boolean readsReplica() {
+    return kind == Kind.REPLICA_READ || kind == Kind.STALE_READ;
+  }
+
+  /**
+   * If it is submitted once more, it asks this: a client that has waited asks for what came since
+   * it began.
+   */
+  final void askAgain(byte[][] again) {
+    logged = new Item.Single(again, false, caller);
   }
 
   final boolean mayBeSlow() {
@@ -188,6 +218,9 @@ public abstract class Request {
 
   /** The request as it stands in a batch: a read is there for the leader only. */
   final Item item() {
+    if (parcel != 0) {
+      return new Item.Parcel(parcel);
+    }
     return logged != null ? logged : new Item.LocalRead(command(), argv, caller);
   }
 

@@ -41,6 +41,9 @@ final class ShardNews implements MachineObserver {
   private final Function<Waiter.Name, @Nullable Request> waiters;
   private @Nullable ScriptWatch scriptWatch;
 
+  /** The machine time of the last FLUSHALL that this replica has seen. */
+  long flushedMillis;
+
   // Of the entry, or the run of reads.
   private boolean own;
   private boolean anyCache;
@@ -159,6 +162,7 @@ final class ShardNews implements MachineObserver {
   @Override
   public void cleared() {
     cleared = anyCache;
+    flushedMillis = machine.machineTimeMillis();
   }
 
   /** Of a script, what it reads counts, not what it declares: as since Redis 7.2. */

@@ -96,7 +96,7 @@ final class ShardProposer {
       long now = nanoTime.getAsLong();
       for (int i = 0; i < share.count && !refused; i++) {
         Request request = share.requests[i];
-        if (request.entryBytes > longestEntry) {
+        if (request.entryBytes() > longestEntry) {
           tooLarge = tooLarge == null ? new BatchSlice(share.lane) : tooLarge;
           tooLarge.add(request);
           continue;
@@ -104,7 +104,7 @@ final class ShardProposer {
         WriteBatch batch = gathering;
         if (batch != null
             && (batch.count >= settings.entryCommands()
-                || batch.entryBytes + request.entryBytes > settings.entryBytes())) {
+                || batch.entryBytes + request.entryBytes() > settings.entryBytes())) {
           full.add(batch);
           batch.gathered = gather.left();
           batch = null;
@@ -129,8 +129,9 @@ final class ShardProposer {
       tooLarge.settle(
           new Failure.TooLarge(
               "a command of more than "
-                  + longestEntry
-                  + " bytes fits no log entry (write.max-command-mebibytes)"));
+                  + shard.parcels.commandBytesMax()
+                  + " bytes is too large (write.max-command-mebibytes"
+                  + (shard.takesParcels() ? ")" : ", 'flotilla upgrade finalize')")));
       tooLarge.goBack();
     }
     propose();
@@ -228,7 +229,11 @@ final class ShardProposer {
       try {
         if (control != null) {
           control.seal(shard.clock.nowMillis());
-          log.propose(control);
+          if (shard.parcels.isFor(control.entry().remaining())) {
+            shard.parcels.propose(control);
+          } else {
+            log.propose(control);
+          }
         } else if (batch != null) {
           batch.seal(shard.clock.nowMillis());
           counters.batch(batch.count, batch.entry().remaining());

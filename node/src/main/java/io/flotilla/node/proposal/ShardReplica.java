@@ -1,11 +1,16 @@
 package io.flotilla.node.proposal;
 
 import io.flotilla.node.metrics.Durations;
+import io.flotilla.node.proposal.ReplicatedMachine.SnapshotCut;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.Check;
 import io.flotilla.statemachine.apply.ItemListener;
+import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -38,10 +43,17 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   /** What a CHECK digests between two turns of the loop: some 100 µs. */
   private static final int CHECK_STEP_BYTES = 64 * 1024;
 
+  /**
+   * For so long after FLUSHALL no slots arrive: the client is on its way to the other nodes, whose
+   * keys must not slip past it.
+   */
+  private static final long AFTER_FLUSH_MILLIS = 1000;
+
   final ConnectionLoop home;
   final LeaderClock clock;
   final ShardNews news;
   final ShardEvictor evictor;
+  final ParcelPost parcels;
 
   private final LocalShards node;
   private final ShardLog log;
@@ -68,6 +80,8 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private long lastCheck;
   private long sweptNanos;
   private volatile boolean sweeping;
+  private volatile ServedSlots slots = ServedSlots.NONE;
+  private volatile boolean takesParcels;
 
   ShardReplica(
       LocalShards node,
@@ -105,6 +119,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
                     ahead));
     this.proposer =
         new ShardProposer(this, log, settings, node::entryBytesMax, node.clocks, counters);
+    this.parcels = new ParcelPost(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.waiting = new WaitingRequests(proposer::propose);
     machine.effects().tell(waiting::happened);
@@ -154,6 +169,42 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   /** Whether it leads, and has applied what the leaders before it have left. On the loop. */
   boolean leadsWithAllApplied() {
     return leading && machine.appliedTerm() == log.currentTerm();
+  }
+
+  @Override
+  public ServedSlots slots() {
+    return slots;
+  }
+
+  /** Whether the shard's feature level lets content arrive over several entries. */
+  public boolean takesParcels() {
+    return takesParcels;
+  }
+
+  /**
+   * Commits a step of moving slots; how the shard stands then. Any thread; fails as {@link
+   * #propose} does.
+   */
+  public CompletableFuture<MoveStanding> takeStep(MoveStep step) {
+    return propose(stamp -> new Entry.Move(stamp, step))
+        .thenCompose(applied ->
+            onLoop(now ->
+                step.hasOpen() && now.machineTimeMillis() - news.flushedMillis < AFTER_FLUSH_MILLIS
+                    ? MoveStanding.getDefaultInstance()
+                    : now.moves().standing(step.getNumber())));
+  }
+
+  /** Lets other threads know what the machine serves. */
+  private void publish() {
+    takesParcels = machine.featureLevel() > FeatureLevel.FIRST;
+    ServedSlots before = slots;
+    slots = machine.moves().served();
+    if (slots.served().size() < before.served().size()) {
+      news.lostTrack(leading); // before another shard can change what was read here
+    }
+    if (!slots.equals(before)) {
+      node.slotsChanged.run();
+    }
   }
 
   /** What it takes of the node's memory. */
@@ -209,6 +260,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
 
   /** See {@link Strand#withdraw}. */
   void withdraw(Request request) {
+    request.withdrawn = true;
     again(() -> waiting.withdraw(request));
   }
 
@@ -474,6 +526,9 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
       default -> machine.apply(term, index, entry);
     }
     evictor.look();
+    if (entry instanceof Entry.Move || entry instanceof Entry.Own || entry instanceof Entry.Raise) {
+      publish();
+    }
     if (entry instanceof Entry.Check check) {
       lastCheck = check.checkId();
       if (!checking) {
@@ -565,6 +620,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
     checking = false;
     evictor.look();
+    publish();
     waiting.restored(machine);
     news.lostTrack(false);
     reader.applied();

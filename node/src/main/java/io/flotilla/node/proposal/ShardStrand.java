@@ -11,11 +11,12 @@ import org.jspecify.annotations.Nullable;
  *   write, no read in a round           → the batch; reads queued in this pass go before it, riding
  *   write, a read in a round            → held until that read is answered; what follows is held too
  *   read,  reads on the other road      → held likewise (the leader's rounds, or a replica's question)
+ *   write, too large for an entry       → held likewise, until its parcel is there
  * </pre>
  *
  * <p>Invariants: {@link #inRounds} and {@link #inBatches} are never both above zero. While {@link
- * #heldFirst} is set, {@code inRounds} is above zero or reads are queued: that is what it waits
- * for.
+ * #heldFirst} is set, {@code inRounds} is above zero or reads are queued or a parcel is sent: that
+ * is what it waits for.
  */
 final class ShardStrand implements Strand {
   final ConnectionListener asker;
@@ -48,6 +49,9 @@ final class ShardStrand implements Strand {
   /** Stale reads, which no order binds. */
   private int stale;
 
+  /** Whether the first of those that are held is going through the log in pieces. */
+  private boolean sendsParcel;
+
   private @Nullable Request queuedFirst;
   private @Nullable Request queuedLast;
   private @Nullable Request heldFirst;
@@ -62,6 +66,7 @@ final class ShardStrand implements Strand {
   public boolean submit(Request request) {
     request.strand = this;
     request.next = null;
+    request.parcel = 0;
     request.riding = false; // it may have ridden before, and come back undone
     route(request);
     return lane.mayGoOn(this);
@@ -85,6 +90,19 @@ final class ShardStrand implements Strand {
       case WRITE -> {
         if (heldFirst != null || inRounds > 0) {
           hold(request);
+        } else if (lane.needsParcel(request)) {
+          hold(request);
+          sendsParcel = true;
+          lane.sendParcel(
+              request,
+              () -> {
+                sendsParcel = false;
+                if (request.parcel == 0) {
+                  refuseHeld();
+                } else {
+                  releaseHeld();
+                }
+              });
         } else {
           Request read = queuedFirst;
           queuedFirst = null;
@@ -161,7 +179,7 @@ final class ShardStrand implements Strand {
 
   /** After a run of completions: what was held behind reads may go, if they are answered. */
   void releaseHeld() {
-    if (heldFirst == null || inRounds > 0 || queuedFirst != null) {
+    if (heldFirst == null || sendsParcel || inRounds > 0 || queuedFirst != null) {
       return;
     }
     Request request = heldFirst;
@@ -173,6 +191,24 @@ final class ShardStrand implements Strand {
       route(request);
       request = following;
     }
+  }
+
+  /**
+   * What stands behind a write that has failed comes back with it, so that all can be tried again
+   * in order.
+   */
+  private void refuseHeld() {
+    BatchSlice refused = new BatchSlice(lane);
+    for (Request request = heldFirst; request != null; request = request.next) {
+      inBatches++;
+      request.riding = true;
+      refused.add(request);
+    }
+    heldFirst = null;
+    heldLast = null;
+    refused.bytes = 0; // the shard has not counted them
+    refused.settle(ParcelPost.LOST);
+    refused.goBack();
   }
 
   LoopBatcher lane() {

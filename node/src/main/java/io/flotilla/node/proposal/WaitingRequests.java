@@ -96,9 +96,10 @@ final class WaitingRequests {
 
   /** The client is not to wait any longer. */
   void withdraw(Request request) {
-    request.withdrawn = true;
-    if (request.waiter != null) {
-      withdraw(request.waiter);
+    Waiter.Name name = request.waiter;
+    if (name != null
+        && request.equals(waiting.get(name))) { // else it has followed its slot to another shard
+      withdraw(name);
     }
   }
 
@@ -157,6 +158,13 @@ final class WaitingRequests {
     switch (effect) {
       case Effect.Served served -> answer(served.waiter(), served.reply());
       case Effect.Withdrawn withdrawn -> answer(withdrawn.waiter(), withdrawn.reply());
+      case Effect.SentAway(Waiter waiter, int slot) -> {
+        Request request = find(waiter.name());
+        if (request != null) {
+          request.askAgain(waiter.awaited().again());
+          fail(waiter.name(), new Failure.NotOwned(slot));
+        }
+      }
       case Effect.Dropped dropped -> fail(dropped.waiter(), new Failure.NotLeader(null));
     }
   }

@@ -82,7 +82,7 @@ final class WriteBatch implements Proposal {
     }
     share.add(request);
     count++;
-    entryBytes += request.entryBytes;
+    entryBytes += request.entryBytes();
   }
 
   /** The request of the item at this place. */

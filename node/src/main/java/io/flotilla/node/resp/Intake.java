@@ -50,6 +50,11 @@ public final class Intake {
     return held.get();
   }
 
+  /** What all requests together may hold. */
+  public long maxBytes() {
+    return maxBytes;
+  }
+
   long maxPerConnectionBytes() {
     return maxPerConnectionBytes;
   }

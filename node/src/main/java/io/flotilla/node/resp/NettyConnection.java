@@ -16,7 +16,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -69,6 +71,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private final ReplyEncoder encoder;
   private @Nullable ConnectionHandler handler;
   private @Nullable Channel channel;
+  private @Nullable PacedOutput output;
 
   private State state = State.OPEN;
   private boolean stalled;
@@ -80,6 +83,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private int quietTicks;
 
   private boolean pumping;
+
+  /** Whether another thread is making room for a huge argument. */
+  private boolean growing;
 
   /** What the requests cost that were handed on and are not settled. */
   private long inFlight;
@@ -106,6 +112,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Binds the connection to its socket and to what its requests mean. */
   void open(Channel socket, RespServer.Sessions sessions) {
     channel = socket;
+    output = new PacedOutput(socket, this::drained);
     handler = sessions.open(this);
     loop.add(this);
     flush();
@@ -260,6 +267,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     decoder.settle();
     report();
+    maybeGrow();
     if (!inputEnded) {
       tap();
     } else if (inFlight == 0 && mayDecode()) { // so there is no whole request left
@@ -267,9 +275,36 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
   }
 
+  /** To touch hundreds of megabytes of fresh memory can take longer than an election. */
+  private void maybeGrow() {
+    Supplier<byte[]> growth = decoder.growth();
+    if (growth == null || growing) {
+      return;
+    }
+    if (intake.isFull()) {
+      decoder.drop(ConnectionHandler.Drop.OVERLOADED);
+      loop.execute(this::pumpAndFlush);
+      return;
+    }
+    growing = true;
+    Thread.ofPlatform()
+        .daemon()
+        .name("flotilla-huge-argument")
+        .start(() -> {
+          byte[] grown = growth.get();
+          loop.execute(() -> {
+            growing = false;
+            decoder.grown(grown);
+            pumpAndFlush();
+          });
+        });
+  }
+
   private boolean mayDecode() {
     return state == State.OPEN
         && !stalled
+        && !growing
+        && output().waitingBytes() == 0
         && socket().isWritable()
         && inFlight < intake.maxPerConnectionBytes()
         && (inFlight == 0 || !intake.isFull());
@@ -371,6 +406,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     state = State.CLOSING;
     encoder.finish();
+    if (output().waitingBytes() > 0) {
+      return;
+    }
     Channel socket = socket();
     if (!inputEnded) { // what still arrives is dropped, so that closing does not reset it
       socket.config().setAutoRead(true);
@@ -464,7 +502,19 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private long pendingOutput() {
     ChannelOutboundBuffer pending = socket().unsafe().outboundBuffer();
-    return pending == null ? 0 : pending.totalPendingWriteBytes();
+    return pending == null ? 0 : pending.totalPendingWriteBytes() + output().waitingBytes();
+  }
+
+  private void drained() {
+    if (state == State.CLOSING) {
+      closeAfterReplies();
+    } else {
+      pumpAndFlush();
+    }
+  }
+
+  private PacedOutput output() {
+    return Objects.requireNonNull(output);
   }
 
   private Channel socket() {
@@ -508,7 +558,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     @SuppressWarnings("NonAtomicVolatileUpdate") // one thread writes
     private void send(ByteBuf buffer, int length) {
       bytesOut += length;
-      var unused = socket().write(buffer, socket().voidPromise());
+      output().write(buffer);
     }
   }
 }

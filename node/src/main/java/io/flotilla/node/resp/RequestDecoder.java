@@ -1,6 +1,7 @@
 package io.flotilla.node.resp;
 
 import java.util.Arrays;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +52,12 @@ public final class RequestDecoder {
   /** The arguments' array is made at once up to this size, for the same reason. */
   private static final int FIRST_ARGUMENTS = 64;
 
+  /**
+   * The array of a longer argument is made in one go, once its sender has shown that he means it,
+   * and not on this thread.
+   */
+  private static final int HUGE_BYTES = 32 << 20;
+
   private final RequestLimits limits;
 
   private boolean authenticated;
@@ -81,6 +88,8 @@ public final class RequestDecoder {
   private int filled;
 
   private byte @Nullable [] piece;
+
+  private @Nullable Supplier<byte[]> growth;
 
   /** Why the request is read only to be dropped; null if it is kept. */
   private ConnectionHandler.@Nullable Drop dropping;
@@ -157,7 +166,23 @@ public final class RequestDecoder {
 
   /** How many bytes of a request that is not complete are kept outside the window. */
   long gathered() {
-    return gatheredArguments + (piece == null ? 0 : piece.length);
+    return gatheredArguments + (growth != null ? bulk : piece == null ? 0 : piece.length);
+  }
+
+  /**
+   * What makes room for a huge argument, on any thread, if the decoder waits for that; see {@link
+   * #grown}.
+   */
+  @Nullable Supplier<byte[]> growth() {
+    return growth;
+  }
+
+  /** Goes on with what {@link #growth} has made, unless the request was dropped meanwhile. */
+  void grown(byte[] whole) {
+    if (growth != null) {
+      piece = whole;
+      growth = null;
+    }
   }
 
   /**
@@ -166,6 +191,7 @@ public final class RequestDecoder {
    */
   void drop(ConnectionHandler.Drop why) {
     dropping = why;
+    growth = null;
     argv = NO_ARGUMENTS;
     argc = 0;
     piece = null;
@@ -296,6 +322,15 @@ public final class RequestDecoder {
       return true;
     }
     int take = Math.min(available, bulk - filled);
+    byte[] begun = piece;
+    int length = bulk;
+    if (begun != null
+        && length > HUGE_BYTES
+        && filled >= HUGE_BYTES / 4
+        && begun.length < filled + take) {
+      growth = () -> Arrays.copyOf(begun, length);
+      return false;
+    }
     if (take > 0) {
       if (dropping == null) {
         gather(take);

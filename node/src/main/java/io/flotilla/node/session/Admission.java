@@ -15,4 +15,12 @@ public interface Admission {
 
   /** The error for the client, or null if the command may go on. */
   @Nullable Reply refusal(Command command);
+
+  /** A request above this takes a part of the heap that matters by itself. */
+  long LARGE_BYTES = 16 << 20;
+
+  /** The error for such a request, which has arrived; null if it may go on. */
+  default @Nullable Reply refusalOfLarge() {
+    return null;
+  }
 }

@@ -103,6 +103,11 @@ public final class ClientRequest implements Later {
     return route;
   }
 
+  /** Of EXEC, which has no keys of its own. */
+  void concerns(int itsSlot) {
+    slot = itsSlot;
+  }
+
   void goesTo(int itsSlot, Route.Local itsRoute) {
     slot = itsSlot;
     route = itsRoute;

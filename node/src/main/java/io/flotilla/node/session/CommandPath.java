@@ -46,6 +46,9 @@ final class CommandPath {
   /** Whether requests are being looked at: their replies leave when that is done. */
   private boolean busy;
 
+  /** Of the owners by which the requests in the line were sent. */
+  private long slotsEpoch;
+
   CommandPath(Session session) {
     this.session = session;
     this.front = session.front();
@@ -55,6 +58,7 @@ final class CommandPath {
     this.waits = session.waits();
     this.shards = session.shards();
     this.transactions = session.transactions();
+    this.slotsEpoch = front.router().table().view().slotsEpoch();
   }
 
   boolean isBusy() {
@@ -117,6 +121,9 @@ final class CommandPath {
       return;
     }
     refusal = entry.denyOom() ? refusalOfGrowth(request) : null;
+    if (refusal == null && request.cost() > Admission.LARGE_BYTES) {
+      refusal = front.admission().refusalOfLarge();
+    }
     if (refusal == null) {
       refusal = book.refusal(Station.MODE, session, request);
     }
@@ -243,16 +250,25 @@ final class CommandPath {
     if (ofReplica && route instanceof Route.Local here && shards.isCatchingUp(here.shard())) {
       route = routes.route(slot, false);
     }
-    if (route instanceof Route.Local local) {
+    boolean inCutOver =
+        route instanceof Route.Local local && shards.isInCutOver(local.shard(), slot);
+    // What is under way may yet come back from the slot's last shard, and must not be overtaken.
+    if ((inCutOver || routes.view().slotsEpoch() != slotsEpoch) && !line.isEmpty()) {
+      keep(request, Reason.IN_TURN);
+      return null;
+    }
+    slotsEpoch = routes.view().slotsEpoch();
+    if (route instanceof Route.Local local && !inCutOver) {
       return local;
     }
-    boolean outdated = route instanceof Route.Moved && shards.isOutdated(routes, slot);
+    boolean outdated =
+        inCutOver || (route instanceof Route.Moved && shards.isOutdated(routes, slot));
     if ((outdated || isTransient(route))
         && front.nanoTime() - request.sinceNanos() < front.settings().parkNanos()) {
       keep(request, Reason.NO_LEADER);
       front.router().onChange(routes, session::lookAgainSoon);
     } else {
-      refuse(request, outdated ? Refusals.CLUSTER_DOWN : Refusals.of(route));
+      refuse(request, outdated ? Refusals.CLUSTER_DOWN : KeyedCommand.elsewhere(request, route));
     }
     return null;
   }

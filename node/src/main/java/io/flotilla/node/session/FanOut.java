@@ -50,9 +50,14 @@ final class FanOut implements CommandRunner {
         new ShardRound(
             session,
             request,
-            replies ->
+            replies -> {
+              if (spread.readsKeys() && haveSlotsMoved(session, routes)) {
+                run(session, request);
+              } else {
                 request.answer(
-                    replies.isEmpty() ? spread.ofNone(request.arguments()) : spread.fold(replies)));
+                    replies.isEmpty() ? spread.ofNone(request.arguments()) : spread.fold(replies));
+              }
+            });
     Command command = request.entry().command();
     Kind kind = command.body() instanceof Body.Write ? Kind.WRITE : read;
     for (Shard shard : ofReplicas ? routes.held() : spread.shards(routes)) {
@@ -63,6 +68,14 @@ final class FanOut implements CommandRunner {
       }
     }
     round.begin();
+  }
+
+  /**
+   * Then a shard may have answered before slots came, or after they left, and their keys would be
+   * missed.
+   */
+  private static boolean haveSlotsMoved(Session session, RouteTable since) {
+    return session.front().router().table().view().slotsEpoch() != since.view().slotsEpoch();
   }
 
   private static void walk(Session session, ClientRequest request, RouteTable routes, Kind read) {
@@ -88,7 +101,13 @@ final class FanOut implements CommandRunner {
                   step.command(),
                   argv,
                   request,
-                  reply -> request.answer(step.next(routes, reply))));
+                  reply -> {
+                    if (haveSlotsMoved(session, routes)) {
+                      walk(session, request, session.front().router().table(), read);
+                    } else {
+                      request.answer(step.next(routes, reply));
+                    }
+                  }));
     }
   }
 }

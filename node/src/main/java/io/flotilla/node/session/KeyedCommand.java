@@ -29,6 +29,13 @@ final class KeyedCommand implements CommandRunner {
     }
   }
 
+  /** What a request hears whose slot is not served here. */
+  static Reply elsewhere(ClientRequest request, Route route) {
+    return route instanceof Route.Moved && request.entry().target() == Target.SLOT
+        ? nothing(request)
+        : Refusals.of(route);
+  }
+
   /** What a command that names a slot finds where this node does not lead it: no keys. */
   static Reply nothing(ClientRequest request) {
     return request.entry().command().fullName().equals("cluster|countkeysinslot")

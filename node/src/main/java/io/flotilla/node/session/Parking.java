@@ -1,11 +1,13 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LocalShard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -15,6 +17,7 @@ import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   refused ─▶ parked ─┬─ another leader is known ───────────────▶ MOVED
  *                 ▲    ├─ this node leads and serves ────────────▶ submitted again
+ *                 │    ├─ its slot is served here again, or now ▶ submitted again, to that shard
  *                 │    ├─ a later one of this connection was done ▶ CLUSTERDOWN: it would come too late
  *                 │    └─ the park's deadline ───────────────────▶ CLUSTERDOWN
  *                 └────── refused again ◀── submitted again
@@ -59,8 +63,8 @@ final class Parking {
   /** The machine's word costs a log entry to ask for, and changes with the metadata only. */
   private static final long NOT_OWNED_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-  /** A request, what is said in the end, and when it may be tried again at the earliest. */
-  private record Parked(ShardRequest request, Reply otherwise, long notBeforeNanos) {}
+  /** A request, why it came back, and when it may be tried again at the earliest. */
+  private record Parked(ShardRequest request, Failure why, long notBeforeNanos) {}
 
   private final Session session;
   private final ShardRequests shards;
@@ -87,10 +91,14 @@ final class Parking {
     Front front = session.front();
     Reply otherwise = Refusals.of(failure);
     long now = front.nanoTime();
-    Reply known = knownAnswer(request, front.router().table());
+    Reply known =
+        awaitsReplica(request, failure) ? null : knownAnswer(request, front.router().table());
     if (known != null) {
       fill(request, known);
       return;
+    }
+    if (!shardOf(request, front.router().table()).id().equals(request.shard.id())) {
+      firstRefused.remove(request);
     }
     Long first = firstRefused.putIfAbsent(request, now);
     if (first == null) {
@@ -104,7 +112,7 @@ final class Parking {
     }
     front.parked().incrementAndGet();
     boolean dear = failure instanceof Failure.NotOwned;
-    waiting.add(new Parked(request, otherwise, now + (dear ? NOT_OWNED_AGAIN_NANOS : AGAIN_NANOS)));
+    waiting.add(new Parked(request, failure, now + (dear ? NOT_OWNED_AGAIN_NANOS : AGAIN_NANOS)));
     session.waits().begin(Reason.UNDONE);
     if (!lookPosted) { // behind the rest of the run of completions that this one came with
       lookPosted = true;
@@ -117,6 +125,13 @@ final class Parking {
     request.fill(reply);
   }
 
+  /** Whether it reads all keys of a replica that is in a cut-over: no leader can help with that. */
+  private static boolean awaitsReplica(ShardRequest request, Failure why) {
+    return why instanceof Failure.NotOwned
+        && request.slot == ShardRequest.NO_SLOT
+        && request.readsReplica();
+  }
+
   /** What can be said without waiting; null while nothing can. */
   private @Nullable Reply knownAnswer(ShardRequest request, RouteTable routes) {
     if (request.slot == ShardRequest.NO_SLOT) {
@@ -126,10 +141,15 @@ final class Parking {
     }
     Route route = routes.route(request.slot, false);
     return switch (route) {
-      case Route.Moved moved -> shards.isOutdated(routes, request.slot) ? null : Refusals.of(route);
+      case Route.Moved moved ->
+          shards.isOutdated(routes, request.slot)
+              ? null
+              : KeyedCommand.elsewhere(request.whole(), route);
       case Route.Down down -> down.reason() == Route.Reason.NOT_SERVED ? Refusals.of(route) : null;
       case Route.Local local ->
-          local.shard().id().equals(request.shard.id()) ? null : Refusals.CLUSTER_DOWN;
+          local.shard().id().equals(request.shard.id()) || !request.watches()
+              ? null
+              : Reply.NIL_ARRAY;
       case Route.Ask ask -> Refusals.of(route);
       case Route.TryAgain again -> Refusals.of(route);
       case Route.CrossSlot crossSlot -> Refusals.of(route);
@@ -154,26 +174,30 @@ final class Parking {
     for (Parked each : looked) {
       ShardRequest request = each.request;
       Long first = firstRefused.get(request);
-      Reply known = knownAnswer(request, routes);
+      boolean ofReplica = awaitsReplica(request, each.why);
+      Reply known = ofReplica ? null : knownAnswer(request, routes);
       if (known == null
           && (first == null
               || now - first >= front.settings().parkNanos()
-              || isOvertaken(request))) {
+              || isOvertaken(request, each.why instanceof Failure.NotOwned))) {
         front.counters().parkedInVain.increment();
-        known = each.otherwise;
+        known = Refusals.of(each.why);
       }
       if (known != null) {
         front.parked().decrementAndGet();
         fill(request, known);
         continue;
       }
-      LocalShard local = front.shards().local(request.shard.group());
-      boolean serves = local != null && local.isLeading();
+      Shard shard = shardOf(request, routes);
+      LocalShard before = front.shards().local(request.shard.group());
+      LocalShard local = front.shards().local(shard.group());
+      boolean serves = local != null && (ofReplica || local.isLeading());
       if (local != null
           && serves
-          && now - each.notBeforeNanos >= 0
+          && isDue(each, local.slots(), now)
           && !waitedFor.contains(request.shard.group())
-          && shards.isIdle(local)) {
+          && (before == null || shards.isIdle(before))) {
+        follow(each, shard, local.slots());
         front.parked().decrementAndGet();
         again.add(request);
       } else {
@@ -195,17 +219,27 @@ final class Parking {
    * have had another behind this one: a read of another slot might not. A leader that hands over
    * refuses writes and still answers reads.
    */
-  private boolean isOvertaken(ShardRequest request) {
+  private boolean isOvertaken(ShardRequest request, boolean bySlot) {
     ClientRequest own = request.place();
     boolean behind = false;
     for (ClientRequest each : session.line().requests()) {
       if (each.equals(own)) {
         behind = true;
-      } else if (behind && each.reply() != null && mayDepend(each, request)) {
+      } else if (behind
+          && each.reply() != null
+          && (bySlot ? isOfSameSlot(each, request) : mayDepend(each, request))) {
         return true;
       }
     }
     return false;
+  }
+
+  /** Behind a slot that moves, the others go on, as they do behind MOVED. */
+  private static boolean isOfSameSlot(ClientRequest later, ShardRequest request) {
+    return later.hasRun()
+        && later.slot() >= 0
+        && later.slot() == request.slot
+        && !Refusals.isRefusal(Objects.requireNonNull(later.reply()));
   }
 
   private static boolean mayDepend(ClientRequest later, ShardRequest request) {
@@ -221,6 +255,42 @@ final class Parking {
             && request.slot != ShardRequest.NO_SLOT
             && later.slot() != request.slot;
     return route.shard().id().equals(request.shard.id()) && !readsElsewhere;
+  }
+
+  /** Where a request belongs by now. */
+  private static Shard shardOf(ShardRequest request, RouteTable routes) {
+    Shard owner =
+        request.slot == ShardRequest.NO_SLOT || request.watches()
+            ? null
+            : routes.view().shardOf(request.slot);
+    return owner == null ? request.shard : owner;
+  }
+
+  private static boolean isDue(Parked parked, ServedSlots slots, long nowNanos) {
+    if (parked.why instanceof Failure.NotOwned(int slot)) {
+      if (slots.inCutOver().has(slot)) {
+        return false;
+      }
+      if (slots.served().has(slot) || slot != parked.request.slot) {
+        return true;
+      }
+    }
+    return nowNanos - parked.notBeforeNanos >= 0;
+  }
+
+  /**
+   * The request goes to this shard. A client that waits there may see many moves, and has the
+   * park's whole time in each.
+   */
+  private void follow(Parked parked, Shard shard, ServedSlots slots) {
+    ShardRequest request = parked.request;
+    if (!shard.id().equals(request.shard.id())) {
+      request.shard = shard;
+      request.whole().goesTo(request.slot, new Route.Local(shard, true));
+    }
+    if (parked.why instanceof Failure.NotOwned(int slot) && slots.served().has(slot)) {
+      firstRefused.remove(request);
+    }
   }
 
   private List<ShardRequest> inOrder(List<ShardRequest> requests) {

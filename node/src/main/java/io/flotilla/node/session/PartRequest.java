@@ -16,6 +16,7 @@ final class PartRequest extends ShardRequest {
   private final Consumer<Reply> then;
   private final boolean alone;
   private boolean filled;
+  private boolean watches;
 
   /**
    * A shard's share of a command.
@@ -52,6 +53,12 @@ final class PartRequest extends ShardRequest {
     this.whole = whole;
     this.then = then;
     this.alone = false;
+    this.watches = !transaction.watched().isEmpty();
+  }
+
+  @Override
+  boolean watches() {
+    return watches;
   }
 
   @Override

@@ -37,8 +37,8 @@ final class Refusals {
       new Reply.Error("EXECABORT Transaction discarded because of previous errors.");
   static final Reply.Error TOO_LARGE =
       new Reply.Error(
-          "ERR the request is larger than one log entry may be"
-              + " (write.max-command-mebibytes); it was not run");
+          "ERR the request is larger than write.max-command-mebibytes"
+              + " or an eighth of the heap; it was not run");
   static final Reply.Error OVERLOADED =
       new Reply.Error(
           "TRYAGAIN overloaded: the requests under way hold too much memory; this one was not run");

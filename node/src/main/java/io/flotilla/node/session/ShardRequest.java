@@ -21,7 +21,9 @@ abstract class ShardRequest extends Request {
   static final int NO_SLOT = -1;
 
   final Session session;
-  final Shard shard;
+
+  /** Another one once the request has followed its slot. */
+  Shard shard;
 
   /** The slot of its keys, or {@link #NO_SLOT}. */
   final int slot;
@@ -45,6 +47,11 @@ abstract class ShardRequest extends Request {
     this.shard = shard;
     this.slot = slot;
     this.usesKeys = !session.client().isNoTouch();
+  }
+
+  /** Whether it holds versions that only the shard which told them can compare. */
+  boolean watches() {
+    return false;
   }
 
   /** Takes the reply, once. */

@@ -73,7 +73,7 @@ final class ShardRequests {
     PlacedRequest placed = new PlacedRequest(session, shard, Kind.WRITE, request, told);
     submit(placed);
     return () -> {
-      LocalShard local = front.shards().local(shard.group());
+      LocalShard local = front.shards().local(placed.shard.group());
       if (local != null) {
         strand(local).withdraw(placed);
       }
@@ -200,6 +200,7 @@ final class ShardRequests {
         learn(request.shard, refused.hint());
         parking.park(request, failure);
       }
+      case Failure.NotOwned notOwned when request.watches() -> request.fill(Reply.NIL_ARRAY);
       case Failure.NotOwned notOwned -> parking.park(request, failure);
       case Failure.NotReady notReady -> parking.park(request, failure);
       case Failure.Overloaded overloaded -> request.fill(Refusals.of(failure));
@@ -241,6 +242,27 @@ final class ShardRequests {
   boolean isOutdated(RouteTable routes, int slot) {
     Shard shard = routes.view().shardOf(slot);
     LocalShard local = shard == null ? null : front.shards().local(shard.group());
-    return shard != null && local != null && local.term() > routes.leaderTerm(shard);
+    return (shard != null && local != null && local.term() > routes.leaderTerm(shard))
+        || isArriving(routes, slot);
+  }
+
+  /**
+   * Whether a shard that is led here has the slot or is about to, before this node has heard of it
+   * from the metadata group.
+   */
+  private boolean isArriving(RouteTable routes, int slot) {
+    for (Shard shard : routes.led()) {
+      LocalShard local = front.shards().local(shard.group());
+      if (local != null && (local.slots().served().has(slot) || local.slots().isArriving(slot))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Whether the shard cannot tell at the moment if the slot is its own. */
+  boolean isInCutOver(Shard shard, int slot) {
+    LocalShard local = replicaOf(shard);
+    return local != null && local.slots().inCutOver().has(slot);
   }
 }

@@ -5,13 +5,17 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandBook.BoundCommand;
+import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.CommandRunner.Turn;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.metadata.ShardId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +42,10 @@ final class Transactions {
   private boolean broken;
 
   private final List<Item.Watched> watched = new ArrayList<>();
+
+  /** Who has told the version of each of them: versions are indexes of one shard's log. */
+  private final List<ShardId> watchedAt = new ArrayList<>();
+
   private long watchedBytes;
   private int watchesUnderWay;
   private boolean assembling;
@@ -233,7 +241,8 @@ final class Transactions {
           byte[][] argv = request.arguments();
           for (int i = 1; i < argv.length; i++) {
             if (versions.elements().get(i - 1) instanceof Reply.Int version) {
-              remember(argv[i], version.value());
+              remember(
+                  argv[i], version.value(), Objects.requireNonNull(request.route()).shard().id());
             }
           }
           return Reply.OK;
@@ -244,15 +253,17 @@ final class Transactions {
    * A key that is watched already keeps its first version: what has changed since then must be
    * noticed.
    */
-  private void remember(byte[] key, long version) {
+  private void remember(byte[] key, long version, ShardId shard) {
     if (watched.stream().noneMatch(each -> Arrays.equals(each.key(), key))) {
       watched.add(new Item.Watched(key, version));
+      watchedAt.add(shard);
       watchedBytes += key.length + ClientMemory.AROUND_A_NAME_BYTES;
     }
   }
 
   private void unwatch() {
     watched.clear();
+    watchedAt.clear();
     watchedBytes = 0;
   }
 
@@ -300,6 +311,10 @@ final class Transactions {
       shard = shard == null ? owner : shard;
       slot = slot < 0 ? its : slot;
     }
+    if (hasWatchedMoved(routes)) {
+      abort(request);
+      return;
+    }
     if (!oneSlot) {
       session.path().refuse(request, Refusals.CROSS_SLOT);
       return;
@@ -318,8 +333,13 @@ final class Transactions {
       if (local == null) {
         return;
       }
+      if (!watchedAt.stream().allMatch(local.shard().id()::equals)) { // this very moment
+        abort(request);
+        return;
+      }
       shard = local.shard();
       ofReplica = !local.leader();
+      request.concerns(slot);
     }
     Reply full = refusalOfGrowth(commands);
     if (full != null) {
@@ -352,8 +372,30 @@ final class Transactions {
                 assembly::answer));
   }
 
+  private boolean hasWatchedMoved(RouteTable routes) {
+    for (int i = 0; i < watched.size(); i++) {
+      Shard owner = routes.view().shardOf(HashSlot.of(watched.get(i).key()));
+      if (owner != null && !owner.id().equals(watchedAt.get(i))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** A key that has moved counts as changed. */
+  private void abort(ClientRequest exec) {
+    Monitor.feed(session, exec);
+    end();
+    session.line().add(exec);
+    exec.answer(Reply.NIL_ARRAY);
+  }
+
   /** Why what was queued may not run now, though each command was taken when it came. */
   private @Nullable Reply refusalOfGrowth(List<ClientRequest> commands) {
+    if (queuedBytes > Admission.LARGE_BYTES
+        && front.admission().refusalOfLarge() instanceof Reply.Error error) {
+      return Refusals.execAborted(error);
+    }
     for (ClientRequest each : commands) {
       Reply full =
           each.entry().denyOom() ? front.admission().refusal(each.entry().command()) : null;

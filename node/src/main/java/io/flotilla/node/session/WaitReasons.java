@@ -11,7 +11,8 @@ import java.util.Set;
  * <pre>
  *   IN_TURN    a request waits for the replies before it, because it observes, changes or emits
  *              what they may still change                        ── those replies are there
- *   NO_LEADER  a request waits for the shard of its keys to have a leader that this node knows of
+ *   NO_LEADER  a request waits for the shard of its keys to have a leader that this node knows of,
+ *              or for the end of its slot's cut-over
  *                                                   ── a new view or leader; or the deadline
  *   PAUSED     a request waits for the end of CLIENT PAUSE       ── UNPAUSE, or its time is over
  *   UNDONE     requests came back undone: see {@link Parking}    ── each has its reply

@@ -15,6 +15,7 @@ import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.Setting;
 import io.flotilla.proto.identity.FormationPlan;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.FormCluster;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -30,6 +31,9 @@ import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.WeighResponse;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.Verdict;
@@ -447,6 +451,16 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public LocalCuts cuts() {
       throw noCut();
+    }
+
+    @Override
+    public MoveStanding takeStep(GroupId group, MoveStep step, Duration timeout) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public WeighResponse weigh(SlotSet slots, Duration timeout) {
+      throw new UnsupportedOperationException();
     }
 
     @Override

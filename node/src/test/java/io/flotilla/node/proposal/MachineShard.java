@@ -2,6 +2,7 @@ package io.flotilla.node.proposal;
 
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -205,6 +206,7 @@ public final class MachineShard implements LocalShard {
     switch (effect) {
       case Effect.Served served -> end(served.waiter(), served.reply());
       case Effect.Withdrawn withdrawn -> end(withdrawn.waiter(), withdrawn.reply());
+      case Effect.SentAway away -> throw new AssertionError("no slot moves here");
       case Effect.Dropped dropped -> throw new AssertionError("there is one term only");
     }
   }
@@ -317,5 +319,10 @@ public final class MachineShard implements LocalShard {
   /** From now on the replica takes this one for its leader. */
   public synchronized void leader(@Nullable LeaderHint value) {
     leader = value;
+  }
+
+  @Override
+  public ServedSlots slots() {
+    return ServedSlots.NONE;
   }
 }

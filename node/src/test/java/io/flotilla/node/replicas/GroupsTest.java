@@ -47,7 +47,7 @@ class GroupsTest {
   @BeforeEach
   void open() throws IOException {
     directory = DataDirectory.open(dir, "n1");
-    directory.join("c".repeat(40), METADATA.toString(), List.of(), 1);
+    directory.join("c".repeat(40), METADATA.toString(), List.of(), 1, false);
     self = new Peer(directory.nodeId(), "127.0.0.1", TestPorts.one());
     start();
   }

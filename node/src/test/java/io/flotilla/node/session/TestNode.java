@@ -9,6 +9,7 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeFacts;
 import io.flotilla.node.commands.NodeFacts.Follower;
 import io.flotilla.node.commands.Parameters;
+import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.Unsupported;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
@@ -17,6 +18,8 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.metadata.ClusterView.SlotRange;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.migration.MovingCluster;
+import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LocalShard;
 import io.flotilla.node.proposal.MachineShard;
@@ -130,7 +133,8 @@ public final class TestNode implements AutoCloseable, NodeFacts {
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES),
         new PubSubCommands(exchange, new ToOthers()),
-        new TrackingCommands(tracked));
+        new TrackingCommands(tracked),
+        new SlotMoveCommands(new SlotOperations(new MovingCluster(), () -> 0)));
   }
 
   private AccessRules access() {

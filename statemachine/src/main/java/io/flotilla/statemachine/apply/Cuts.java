@@ -71,10 +71,11 @@ final class Cuts {
     ChunkWriter writer = new ChunkWriter(pieces);
     Walk walk = keyspace(state).beginWalk(writer);
     if (walk == null) {
-      throw new AssertionError("more walks than a check and a snapshot");
+      throw new AssertionError("more walks than a check, a snapshot and an export");
     }
     writer.head(state.head());
-    ShardSnapshot begun = new ShardSnapshot(state.term, state.index, writer, walk);
+    ShardSnapshot begun =
+        new ShardSnapshot(state.term, state.index, writer, walk, state.parcels.pieces());
     snapshot = begun;
     return begun;
   }

@@ -33,6 +33,12 @@ public final class Effects {
 
     /** A client does not wait any more, since another term has begun: nothing was done for it. */
     record Dropped(Waiter.Name waiter) implements Effect {}
+
+    /**
+     * A client does not wait any more, since the slot of its keys has moved: nothing was done for
+     * it.
+     */
+    record SentAway(Waiter waiter, int slot) implements Effect {}
   }
 
   private final List<Effect> gathered = new ArrayList<>();

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
@@ -12,11 +13,13 @@ import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Wait;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.WrongTypeException;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.snapshot.MoveRecords;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +48,7 @@ final class Execution {
   private WriteContext context;
   private long scriptsBegun;
   private boolean overLimit;
+  private boolean withinScript;
   private long publishedBytes;
   private Rights caller = Rights.ALL;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
@@ -203,6 +207,24 @@ final class Execution {
     return reply;
   }
 
+  /** Repeats another shard's write on keys that arrive from there, as it ran there. */
+  void repeat(MoveRecords.Call call, EncodingLimits limits) {
+    keyspace.beginWrite(call.timeMillis(), state.index);
+    Command command = table.find(call.argv());
+    if (command != null && command.body() instanceof Body.Write write) {
+      try {
+        write
+            .function()
+            .answer(
+                new WriteContext(
+                    keyspace, limits, new Dice(call.diceSeed()), state.featureLevel, scripts),
+                new Arguments(call.argv()));
+      } catch (CommandException | WrongTypeException differs) {
+        // No reason to end this shard: the copy is compared with the source before it counts.
+      }
+    }
+  }
+
   // ---------------------------------------------------------------- within a script
 
   /** A script begins within the command that is under way. */
@@ -215,6 +237,15 @@ final class Execution {
    * it may write, and on one replica it is part of the same read.
    */
   Reply callWithin(ReadContext outer, Command command, byte[][] argv) {
+    withinScript = true;
+    try {
+      return callOfScript(outer, command, argv);
+    } finally {
+      withinScript = false;
+    }
+  }
+
+  private Reply callOfScript(ReadContext outer, Command command, byte[][] argv) {
     if (outer instanceof WriteContext) {
       return call(command, argv);
     }
@@ -271,7 +302,30 @@ final class Execution {
         }
       }
     }
-    return OWNED;
+    SlotSet inCutOver = state.moving.inCutOver();
+    // A script cannot wait half-way; what it lists is without the slots that it could not touch.
+    boolean waits =
+        !inCutOver.isEmpty() && coversKeys(command) && (command.writes() || !withinScript);
+    return waits ? inCutOver.first() : OWNED;
+  }
+
+  /**
+   * Whether a command concerns keys that it does not name, so that it must know which slots are the
+   * shard's.
+   */
+  static boolean coversKeys(Command command) {
+    return switch (command.fullName()) {
+      case "flushall",
+          "flushdb",
+          "dbsize",
+          "keys",
+          "scan",
+          "randomkey",
+          "cluster|countkeysinslot",
+          "cluster|getkeysinslot" ->
+          true;
+      default -> false;
+    };
   }
 
   // ---------------------------------------------------------------- on one replica

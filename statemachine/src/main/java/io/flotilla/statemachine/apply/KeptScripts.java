@@ -3,6 +3,8 @@ package io.flotilla.statemachine.apply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.snapshot.ShardHead;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +41,10 @@ final class KeptScripts implements HeadPart {
         bytes -= scripts.pollFirstEntry().getValue().text().length;
       }
     }
+  }
+
+  Collection<Script> all() {
+    return Collections.unmodifiableCollection(scripts.values());
   }
 
   int count() {

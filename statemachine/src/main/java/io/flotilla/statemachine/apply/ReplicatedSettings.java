@@ -20,6 +20,10 @@ final class ReplicatedSettings implements HeadPart {
 
   private int limitsLevel;
 
+  Map<String, String> values() {
+    return values;
+  }
+
   long version() {
     return version;
   }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -13,6 +14,7 @@ import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.Victims;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.ChunkReader;
@@ -50,11 +52,17 @@ public final class ShardMachine {
 
   private static final Reply[] NO_REPLIES = {};
 
+  /** The verdict on a command whose parcel has not come whole: it was not run. */
+  public static final Reply PARCEL_LOST =
+      Reply.error(
+          "TRYAGAIN the shard changed its leader while this large command was on its way; it was not run");
+
   private final long seed;
   private final Execution execution;
   private final WatchedVersions watchedVersions;
   private final WaiterService waiting;
   private final Cuts cuts;
+  private final SlotMoves moves;
   private final Effects effects = new Effects();
   private final Foresight foresight = new Foresight();
   private int newWaiters;
@@ -79,6 +87,7 @@ public final class ShardMachine {
     this.watchedVersions = new WatchedVersions(execution);
     this.waiting = new WaiterService(execution, effects, groupSeed, state);
     this.cuts = new Cuts(checks);
+    this.moves = new SlotMoves(execution, waiting, state);
   }
 
   // ---------------------------------------------------------------- the log
@@ -102,6 +111,11 @@ public final class ShardMachine {
     pass(entryTerm, entryIndex);
     state.machineTimeMillis = Math.max(state.machineTimeMillis, entry.stampMillis());
     keyspace.beginWrite(state.machineTimeMillis, state.index);
+    state.parcels.dropAbandoned(state.machineTimeMillis);
+    return run(entry, laps);
+  }
+
+  private Reply[] run(Entry entry, ItemListener laps) {
     switch (entry) {
       case Entry.Batch batch -> {
         return replies(batch.items(), laps);
@@ -123,6 +137,16 @@ public final class ShardMachine {
         }
       }
       case Entry.Libraries all -> state.libraries.replace(all.version(), all.texts());
+      case Entry.Move move -> moves.apply(move.step());
+      case Entry.Piece piece ->
+          state.parcels.add(
+              piece.parcel(), piece.place(), piece.content(), state.machineTimeMillis);
+      case Entry.Unpack unpack -> {
+        ByteString parcel = state.parcels.take(unpack.parcel());
+        if (!parcel.isEmpty()) {
+          return run(EntryCodec.decode(parcel.asReadOnlyByteBuffer()), laps);
+        }
+      }
       case Entry.Raise raise -> raise(raise.featureLevel());
       case Entry.Withdraw withdraw -> waiting.withdraw(withdraw.waiter());
     }
@@ -136,13 +160,20 @@ public final class ShardMachine {
     }
     if (entryTerm != state.term) {
       waiting.drop();
+      state.parcels.endTerm();
     }
     state.term = entryTerm;
     state.index = entryIndex;
   }
 
   private void evict(List<Item.Watched> keys) {
-    keys.forEach(each -> keyspace.evict(each.key(), each.version()));
+    for (Item.Watched each : keys) {
+      long before = keyspace.evicted();
+      keyspace.evict(each.key(), each.version());
+      if (keyspace.evicted() != before) {
+        moves.evicted(each.key());
+      }
+    }
     if (state.waiting.waiters
         .hasReady()) { // who reads a stream as one of a group hears that it is gone
       waiting.serve();
@@ -169,6 +200,7 @@ public final class ShardMachine {
     keyspace.usage().settings(state.settings.memory(state.featureLevel));
     execution.renew(state);
     waiting.renew(state);
+    moves.renew(state);
   }
 
   private Reply[] replies(List<Item> items, ItemListener laps) {
@@ -183,9 +215,19 @@ public final class ShardMachine {
         }
         lookAhead();
       }
-      execution.caller(items.get(i).caller());
+      Item item = items.get(i);
+      if (item instanceof Item.Parcel parcel) {
+        ByteString packed = state.parcels.take(parcel.number());
+        item = packed.isEmpty() ? parcel : EntryCodec.unpack(packed);
+        coming[place] = item instanceof Item.Single single ? execution.find(single.argv()) : null;
+      }
+      execution.caller(item.caller());
       countUses(execution.observer().usesKeys(i));
-      switch (items.get(i)) {
+      switch (item) {
+        case Item.Parcel lost -> {
+          logged++;
+          replies[i] = PARCEL_LOST;
+        }
         case Item.Single single -> {
           execution.begin(false, Dice.seed(seed, state.index, logged++));
           execution.overLimit(single.overLimit());
@@ -235,6 +277,7 @@ public final class ShardMachine {
         yield null;
       }
       case Item.Transaction transaction -> null;
+      case Item.Parcel parcel -> null;
     };
   }
 
@@ -249,6 +292,11 @@ public final class ShardMachine {
   /** Looks for the keys of the commands that were foreseen, side by side. */
   public void lookAhead() {
     foresight.look(keyspace);
+  }
+
+  /** Slots that come and go. */
+  public SlotMoves moves() {
+    return moves;
   }
 
   /** What applied entries bring besides replies. */
@@ -502,7 +550,8 @@ public final class ShardMachine {
    */
   public void restore(InputStream in) throws IOException {
     ShardState fresh = new ShardState();
-    new ChunkReader(in).read(fresh::restore);
+    new ChunkReader(in, fresh.parcels::restorePiece).read(fresh::restore);
+    fresh.databases().at(Databases.FIRST).hide(fresh.moving.slots());
     cuts.endCheck();
     cuts.endSnapshot();
     state = fresh;

@@ -1,7 +1,11 @@
 package io.flotilla.statemachine.apply;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.keyspace.Walk;
 import io.flotilla.statemachine.snapshot.ChunkWriter;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
 
 /**
  * A snapshot in the making: an exact cut at one index, written piece by piece while the shard goes
@@ -13,9 +17,11 @@ public final class ShardSnapshot {
   private final long index;
   private final ChunkWriter writer;
   private final Walk walk;
+  private final Queue<ByteString> parcels;
   private boolean ended;
 
-  ShardSnapshot(long term, long index, ChunkWriter writer, Walk walk) {
+  ShardSnapshot(long term, long index, ChunkWriter writer, Walk walk, List<ByteString> parcels) {
+    this.parcels = new ArrayDeque<>(parcels);
     this.term = term;
     this.index = index;
     this.writer = writer;
@@ -34,7 +40,9 @@ public final class ShardSnapshot {
 
   /** Goes on for about so many bytes; whether there is more to do. On the shard's loop. */
   public boolean step(int byteBudget) {
-    if (!ended && !walk.step(byteBudget)) {
+    if (!parcels.isEmpty()) {
+      writer.parcel(parcels.remove());
+    } else if (!ended && !walk.step(byteBudget)) {
       ended = true;
       writer.end();
     }
@@ -44,6 +52,7 @@ public final class ShardSnapshot {
   /** Gives the snapshot up, finished or not. On the shard's loop. */
   public void close() {
     ended = true;
+    parcels.clear();
     walk.close();
   }
 }

@@ -30,9 +30,12 @@ final class ShardState {
   final WaitingClients waiting = new WaitingClients();
   final KeptScripts scripts = new KeptScripts();
   final ShardLibraries libraries = new ShardLibraries();
+  final MovingSlots moving = new MovingSlots();
+  final Parcels parcels = new Parcels();
 
   /** Whatever else a room adds to the head takes its place here. */
-  private final List<HeadPart> parts = List.of(ownership, settings, waiting, scripts, libraries);
+  private final List<HeadPart> parts =
+      List.of(ownership, settings, waiting, scripts, libraries, moving, parcels);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));

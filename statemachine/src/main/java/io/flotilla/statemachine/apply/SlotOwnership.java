@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.log.Entry.SlotRange;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.ArrayList;
@@ -37,22 +38,42 @@ final class SlotOwnership implements HeadPart {
       return; // no metadata group writes this; every replica ignores it alike
     }
     for (int slot = range.first(); slot <= range.last(); slot++) {
-      epochs[slot] = Math.max(epochs[slot], range.epoch());
-      owned[slot >>> 6] |= 1L << slot;
+      if (range.epoch() > epochs[slot]) {
+        epochs[slot] = range.epoch();
+        owned[slot >>> 6] |= 1L << slot;
+      }
     }
+  }
+
+  /**
+   * Ceases to serve slots, or serves them again. They keep their epochs, so no late word of an old
+   * epoch brings them back.
+   */
+  void serve(SlotSet slots, boolean on) {
+    slots.stream()
+        .filter(slot -> owns(slot) != on)
+        .forEach(slot -> owned[slot >>> 6] ^= 1L << slot);
+  }
+
+  SlotSet served() {
+    return SlotSet.of(owned);
   }
 
   /** The slots owned, as maximal ranges of one epoch, in order. */
   List<SlotRange> ranges() {
+    return ranges(true);
+  }
+
+  private List<SlotRange> ranges(boolean served) {
     List<SlotRange> ranges = new ArrayList<>();
     int slot = 0;
     while (slot < HashSlot.COUNT) {
       int first = slot;
       long epoch = epochs[slot];
-      while (slot < HashSlot.COUNT && epochs[slot] == epoch) {
+      while (slot < HashSlot.COUNT && epochs[slot] == epoch && owns(slot) == owns(first)) {
         slot++;
       }
-      if (epoch != NONE) {
+      if (epoch != NONE && owns(first) == served) {
         ranges.add(new SlotRange(first, slot - 1, epoch));
       }
     }
@@ -62,10 +83,13 @@ final class SlotOwnership implements HeadPart {
   @Override
   public void save(ShardHead.Builder head) {
     ranges().forEach(range -> head.addOwned(EntryCodec.range(range)));
+    ranges(false).forEach(range -> head.addReleased(EntryCodec.range(range)));
   }
 
   @Override
   public void restore(ShardHead head) {
     head.getOwnedList().forEach(range -> own(EntryCodec.range(range)));
+    head.getReleasedList().forEach(range -> own(EntryCodec.range(range)));
+    serve(EntryCodec.slots(head.getReleasedList()), false);
   }
 }

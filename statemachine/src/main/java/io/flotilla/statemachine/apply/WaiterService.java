@@ -4,6 +4,8 @@ import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.blocking.Waiters;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Dice;
 import io.flotilla.statemachine.command.Wait;
 import io.flotilla.statemachine.datatypes.Value;
@@ -136,6 +138,18 @@ final class WaiterService {
         listen();
       }
     }
+  }
+
+  /** Slots have moved away: who waits for their keys must ask there. */
+  void sendAway(SlotSet slots) {
+    for (Waiter waiter : List.copyOf(waiters().all())) {
+      int slot = HashSlot.of(waiter.awaited().keys().getFirst());
+      if (slots.has(slot)) {
+        waiters().remove(waiter.name());
+        effects.add(new Effect.SentAway(waiter, slot));
+      }
+    }
+    listen();
   }
 
   /** Another term begins. */

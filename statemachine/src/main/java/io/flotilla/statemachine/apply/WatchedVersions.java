@@ -58,6 +58,7 @@ final class WatchedVersions {
             case Item.Transaction transaction ->
                 transaction.commands().stream().anyMatch(argv -> mayTouch(argv, key));
             case Item.LocalRead read -> false;
+            case Item.Parcel parcel -> true;
           };
       if (touches) {
         return true;

@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.bytes;
 
+import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
+import java.util.Iterator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ByteSource {
   private ByteBuffer buffer;
-  private final @Nullable Supplier<byte[]> more;
+  private final @Nullable Supplier<ByteBuffer> more;
 
   /** Reads from the buffer's position to its limit; the buffer's own position does not move. */
   public ByteSource(ByteBuffer buffer) {
@@ -23,13 +25,35 @@ public final class ByteSource {
 
   /** Reads pieces, this one first; the supplier throws where there are no more. */
   public ByteSource(byte[] first, Supplier<byte[]> more) {
-    this.buffer = ByteBuffer.wrap(first);
+    this(ByteBuffer.wrap(first), () -> ByteBuffer.wrap(more.get()));
+  }
+
+  private ByteSource(ByteBuffer first, Supplier<ByteBuffer> more) {
+    this.buffer = first;
     this.more = more;
   }
 
   /** Reads these bytes. */
   public ByteSource(byte[] bytes) {
     this(ByteBuffer.wrap(bytes));
+  }
+
+  /** Reads bytes where they lie, in however many pieces. */
+  public static ByteSource of(ByteString bytes) {
+    Iterator<ByteBuffer> pieces = bytes.asReadOnlyByteBufferList().iterator();
+    return new ByteSource(
+        ByteBuffer.allocate(0),
+        () -> {
+          if (!pieces.hasNext()) {
+            throw new CorruptException("more bytes wanted, none left");
+          }
+          return pieces.next();
+        });
+  }
+
+  /** Whether so many bytes can be left. */
+  public boolean mayHave(long bytes) {
+    return bytes <= (more == null ? remaining() : Integer.MAX_VALUE);
   }
 
   /** What was read is not what was written. */
@@ -140,7 +164,7 @@ public final class ByteSource {
       throw new CorruptException("more bytes wanted, none left");
     }
     do {
-      buffer = ByteBuffer.wrap(more.get());
+      buffer = more.get();
     } while (!buffer.hasRemaining());
   }
 }

@@ -21,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StringValue implements Value {
   /**
-   * The most bytes of a string: 128 MiB, a bitmap of a billion bits. Redis has 512 MB, its default
-   * for {@code proto-max-bulk-len}. SETRANGE of one byte far out allocates all before it on every
-   * replica, for a moment twice, and would do so again at every replay: it must fit a small heap.
+   * The most bytes to which a string grows: 128 MiB, a bitmap of a billion bits. Redis has 512 MB,
+   * its default for {@code proto-max-bulk-len}. SETRANGE of one byte far out allocates all before
+   * it on every replica, for a moment twice, and would do so again at every replay: it must fit a
+   * small heap.
    *
    * <p>It is part of what every replica does, not a setting: another number is another feature
    * level.

@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.expiry;
 
 import java.util.Arrays;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * sweep asks, and what it finds goes through the log as a list of keys.
  */
 public final class DeadlineHeap<T extends Expirable> {
-  private static final int INITIAL_CAPACITY = 16;
+  private static final int INITIAL_CAPACITY = 4;
 
   private @Nullable Expirable[] heap = new Expirable[INITIAL_CAPACITY];
   private int size;
@@ -26,15 +25,6 @@ public final class DeadlineHeap<T extends Expirable> {
   @SuppressWarnings("unchecked") // only T goes in
   public @Nullable T first() {
     return (T) heap[0];
-  }
-
-  /** Calls for about so many things, spread evenly over early and late ones. */
-  @SuppressWarnings("unchecked") // only T goes in
-  public void sample(int about, Consumer<T> visitor) {
-    int stride = Math.max(1, size / about);
-    for (int place = stride / 2; place < size; place += stride) {
-      visitor.accept((T) at(place));
-    }
   }
 
   /** The thing at a place from 0 to {@link #size} − 1, for who draws a sample. */

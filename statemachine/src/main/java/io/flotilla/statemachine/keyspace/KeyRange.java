@@ -42,30 +42,34 @@ final class KeyRange {
   private int firstLane;
 
   private int secondLane;
+  private int thirdLane;
 
   /** An empty range that needs no visit of any walk that has begun. */
   KeyRange(int depth, int prefix, int lastWalk) {
-    this(depth, prefix, lastWalk, lastWalk);
+    this(depth, prefix, lastWalk, lastWalk, lastWalk);
   }
 
-  private KeyRange(int depth, int prefix, int firstLane, int secondLane) {
+  private KeyRange(int depth, int prefix, int firstLane, int secondLane, int thirdLane) {
     this.depth = depth;
     this.prefix = prefix;
     this.firstLane = firstLane;
     this.secondLane = secondLane;
+    this.thirdLane = thirdLane;
   }
 
   /** Whether this walk has visited the range, or need not. */
   boolean visitedBy(Walk walk) {
-    return (walk.lane == 0 ? firstLane : secondLane) >= walk.number;
+    return (walk.lane == 0 ? firstLane : walk.lane == 1 ? secondLane : thirdLane) >= walk.number;
   }
 
   /** Notes that this walk has visited the range. */
   void visit(Walk walk) {
     if (walk.lane == 0) {
       firstLane = walk.number;
-    } else {
+    } else if (walk.lane == 1) {
       secondLane = walk.number;
+    } else {
+      thirdLane = walk.number;
     }
   }
 
@@ -144,7 +148,7 @@ final class KeyRange {
 
   /** The half whose next bit is {@code bit}, as a range of its own. */
   KeyRange half(int bit) {
-    KeyRange half = new KeyRange(depth + 1, prefix << 1 | bit, firstLane, secondLane);
+    KeyRange half = new KeyRange(depth + 1, prefix << 1 | bit, firstLane, secondLane, thirdLane);
     int middle = firstAtLeast((prefix * 2L + 1) << (63 - depth));
     int from = bit == 0 ? 0 : middle;
     int to = bit == 0 ? middle : size;
@@ -159,7 +163,8 @@ final class KeyRange {
             depth - 1,
             prefix >>> 1,
             Math.min(firstLane, right.firstLane),
-            Math.min(secondLane, right.secondLane));
+            Math.min(secondLane, right.secondLane),
+            Math.min(thirdLane, right.thirdLane));
     whole.take(this, 0, size, size + right.size + 4);
     System.arraycopy(right.hashes, 0, whole.hashes, size, right.size);
     System.arraycopy(right.entries, 0, whole.entries, size, right.size);

@@ -2,14 +2,17 @@ package io.flotilla.statemachine.keyspace;
 
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.expiry.DeadlineHeap;
 import io.flotilla.statemachine.expiry.Expirable;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
+import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +35,10 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Walks.</b> A walk visits every range as it was when the walk began: before a range is
  * changed, walks that have not passed it visit it ({@link #beforeWrite}).
  *
- * <p>Invariants: {@code keys} is the sum of the tables' sizes, {@code entryBytes} that of the
+ * <p><b>Hidden slots</b> are on their way from or to another shard ({@link #hide}). Their keys take
+ * memory and are walked, and that is all: nothing counts, lists, expires, evicts or changes them.
+ *
+ * <p>Invariants: {@code keys} is the sum of the shown tables' sizes, {@code entryBytes} that of the
  * entries' bytes; a table is never empty; {@code onlyRanges} has the range of each table that never
  * split; an entry is in the heap exactly if it is {@link Entry.Expiring}; in a slot that has a
  * table, every key hashes to that slot.
@@ -66,7 +72,7 @@ public final class Keyspace {
   private final long[] occupied = new long[HashSlot.COUNT / Long.SIZE];
 
   private final long[] lastDeletions = new long[HashSlot.COUNT];
-  private final DeadlineHeap<Entry.Expiring> deadlines = new DeadlineHeap<>();
+  private final SlotDeadlines deadlines = new SlotDeadlines();
   private final @Nullable Walk[] walks = new Walk[Walk.MAX_WALKS];
   private int walksRunning;
   private int lastWalk;
@@ -79,6 +85,8 @@ public final class Keyspace {
   private long misses;
   private long keys;
   private long entryBytes;
+  private SlotSet hidden = SlotSet.NONE;
+  private long hiddenBytes;
   private int keysWithDeadline;
 
   private boolean writing;
@@ -293,7 +301,7 @@ public final class Keyspace {
   /** The number of keys in a slot. */
   public int sizeOfSlot(int slot) {
     SlotTable table = tables[slot];
-    return table == null ? 0 : table.size;
+    return table == null || hidden.has(slot) ? 0 : table.size;
   }
 
   /** The number of keys that have a deadline. */
@@ -307,8 +315,9 @@ public final class Keyspace {
    */
   public long meanDeadlineMillis() {
     DoubleSummaryStatistics sample = new DoubleSummaryStatistics();
-    deadlines.sample(
-        DEADLINES_SAMPLED,
+    int stride = Math.max(1, deadlines.size() / DEADLINES_SAMPLED);
+    deadlines.visit(
+        LongStream.iterate(stride / 2, rank -> rank + stride).iterator()::nextLong,
         entry -> {
           if (entry.keyDeadlineMillis() != Expirable.NEVER) {
             sample.accept((double) entry.keyDeadlineMillis());
@@ -360,7 +369,7 @@ public final class Keyspace {
    */
   public void visitSlot(int slot, long fromHash, KeyView visitor) {
     SlotTable table = tables[slot];
-    if (table == null) {
+    if (table == null || hidden.has(slot)) {
       return;
     }
     KeyRange range = table.rangeOf(fromHash);
@@ -439,7 +448,7 @@ public final class Keyspace {
   private void overwrite(byte[] key, Entry entry, Value value) {
     entry.value(value);
     entry.version = version;
-    entryBytes += entry.weigh();
+    weigh(key, entry);
     usage.maybeUsed(entry, key);
   }
 
@@ -526,13 +535,7 @@ public final class Keyspace {
   }
 
   private void clearSlot(int slot) {
-    SlotTable table = table(slot);
-    for (KeyRange range = table.first(); range != null; range = table.after(range)) {
-      for (int i = 0; i < range.size; i++) {
-        forget(range.at(i));
-      }
-    }
-    keys -= table.size;
+    count(table(slot), false);
     vacate(slot); // a walk that needs the table holds it, and nobody changes it any more
     lastDeletions[slot] = version;
     if (touches != null) {
@@ -546,7 +549,7 @@ public final class Keyspace {
    */
   public boolean expire(byte[] key) {
     Entry entry = find(key);
-    if (entry == null || !isDue(entry)) {
+    if (entry == null || !isDue(entry) || hidden.has(placedSlot)) {
       return false;
     }
     if (isKeyDue(entry)) {
@@ -562,20 +565,84 @@ public final class Keyspace {
    * in no particular order. For the leader's sweep.
    */
   public void due(long nowMillis, int limit, Consumer<byte[]> visitor) {
-    deadlines.due(nowMillis, limit, entry -> visitor.accept(entry.key));
+    deadlines.due(nowMillis, limit).forEach(entry -> visitor.accept(entry.key));
   }
 
   /** The earliest deadline of all, or {@link Expirable#NEVER}. */
   public long firstDeadlineMillis() {
-    Entry.Expiring first = deadlines.first();
-    return first == null ? Expirable.NEVER : first.deadlineMillis();
+    return deadlines.firstMillis();
+  }
+
+  // ---------------------------------------------------------------- whole slots
+
+  /** From now on just these slots are hidden. It costs by the slots, whatever they hold. */
+  public void hide(SlotSet slots) {
+    tablesOf(hidden).forEach(table -> count(table, true));
+    hidden = slots;
+    tablesOf(hidden).forEach(table -> count(table, false));
+    hiddenBytes = bytesOfSlots(hidden);
+  }
+
+  /** Forgets the keys of the hidden slots, unheard; none is hidden then. */
+  public void dropHidden() {
+    hidden.stream().forEach(this::vacate);
+    hide(SlotSet.NONE);
+  }
+
+  /** Removes all keys and fields of these slots, which are shown, whose deadlines have passed. */
+  public void expireAll(SlotSet slots) {
+    List<Entry> due = new ArrayList<>();
+    for (SlotTable table : tablesOf(slots)) {
+      if (table.deadlines != null) {
+        table.deadlines.heap.due(now, Integer.MAX_VALUE, due::add);
+      }
+    }
+    due.forEach(entry -> live(entry.key));
+  }
+
+  /** The number of keys in these slots, hidden or not. */
+  public long sizeOfSlots(SlotSet slots) {
+    return tablesOf(slots).stream().mapToLong(table -> table.size).sum();
+  }
+
+  /** What the keys of these slots count for in {@link #bytes}. */
+  public long bytesOfSlots(SlotSet slots) {
+    return slots.stream().mapToLong(this::bytesOfSlot).sum();
+  }
+
+  /** The same of one slot. */
+  public long bytesOfSlot(int slot) {
+    SlotTable table = tables[slot];
+    return table == null
+        ? 0
+        : table.bytes
+            + (table.deadlines == null ? 0 : DEADLINE_BYTES * table.deadlines.heap.size());
+  }
+
+  private List<SlotTable> tablesOf(SlotSet slots) {
+    return slots.stream().filter(slot -> tables[slot] != null).mapToObj(this::table).toList();
+  }
+
+  /** Takes a table into all sums and lists, or out of them. */
+  private void count(SlotTable table, boolean in) {
+    int sign = in ? 1 : -1;
+    keys += (long) sign * table.size;
+    entryBytes += sign * table.bytes;
+    keysWithDeadline += sign * table.keysWithDeadline;
+    if (in) {
+      occupied[table.slot >>> 6] |= 1L << table.slot;
+      deadlines.attach(table);
+    } else {
+      occupied[table.slot >>> 6] &= ~(1L << table.slot);
+      deadlines.detach(table);
+    }
   }
 
   // ---------------------------------------------------------------- memory
 
   /** About the bytes that keys and values take in the heap; the same on all replicas. */
   public long bytes() {
-    return EMPTY_BYTES + bytesOfEntries();
+    return EMPTY_BYTES + bytesOfEntries() + hiddenBytes;
   }
 
   long bytesOfEntries() {
@@ -586,7 +653,7 @@ public final class Keyspace {
     return entry.bytes() + (entry instanceof Entry.Expiring ? DEADLINE_BYTES : 0);
   }
 
-  DeadlineHeap<Entry.Expiring> deadlines() {
+  SlotDeadlines deadlines() {
     return deadlines;
   }
 
@@ -605,6 +672,7 @@ public final class Keyspace {
     MemorySettings settings = usage.settings();
     if (entry != null
         && entry.version == chosenVersion
+        && !hidden.has(slotOf(key))
         && settings.evicts()
         && (settings.policy().takesAnyKey() || entry.keyDeadlineMillis() != Expirable.NEVER)) {
       delete(key, entry, EventClass.EVICTED, "evicted");
@@ -646,10 +714,21 @@ public final class Keyspace {
 
   /** Begins a walk over all keys as they are now. Null if the most walks are running. */
   public @Nullable Walk beginWalk(Walk.Visitor visitor) {
+    return beginWalk(Arrays.copyOf(tables, tables.length), visitor);
+  }
+
+  /** The same over some slots. */
+  public @Nullable Walk beginWalk(SlotSet slots, Walk.Visitor visitor) {
+    @Nullable SlotTable[] some = new SlotTable[HashSlot.COUNT];
+    tablesOf(slots).forEach(table -> some[table.slot] = table);
+    return beginWalk(some, visitor);
+  }
+
+  private @Nullable Walk beginWalk(@Nullable SlotTable[] cut, Walk.Visitor visitor) {
     for (int lane = 0; lane < walks.length; lane++) {
       if (walks[lane] == null) {
         lastWalk++;
-        Walk walk = new Walk(this, lane, lastWalk, Arrays.copyOf(tables, tables.length), visitor);
+        Walk walk = new Walk(this, lane, lastWalk, cut, visitor);
         walks[lane] = walk;
         walksRunning++;
         return walk;
@@ -768,7 +847,7 @@ public final class Keyspace {
     if (entry == null || !isDue(entry)) {
       return entry;
     }
-    if (!writing) {
+    if (!writing || hidden.has(placedSlot)) {
       return isLive(entry) ? entry : null;
     }
     if (isKeyDue(entry)) {
@@ -810,7 +889,7 @@ public final class Keyspace {
     if (hash.isEmpty()) {
       delete(key, entry, EventClass.GENERIC, "del");
     } else {
-      entryBytes += entry.weigh();
+      weigh(key, entry);
       schedule(key, entry, entry.keyDeadlineMillis()).version = version;
     }
   }
@@ -831,7 +910,7 @@ public final class Keyspace {
       throw new AssertionError("a key is inserted that is there already, in slot " + placedSlot);
     }
     Entry entry = new Entry(key, value, version);
-    entryBytes += entry.weigh();
+    weigh(key, entry);
     usage.created(entry);
     range.insert(-1 - place, placedHash, entry);
     table.size++;
@@ -854,7 +933,7 @@ public final class Keyspace {
     SlotTable table = table(placedSlot);
     KeyRange range = table.rangeOf(placedHash);
     range.delete(range.find(placedHash, key));
-    forget(entry);
+    forget(table, entry);
     touched(key);
     keys--;
     lastDeletions[placedSlot] = version;
@@ -875,15 +954,19 @@ public final class Keyspace {
    */
   private Entry schedule(byte[] key, Entry entry, long keyDeadline) {
     long fieldDeadline = entry.fieldDeadlineMillis();
-    keysWithDeadline +=
+    SlotTable table = table(slotOf(key));
+    int more =
         (keyDeadline == Expirable.NEVER ? 0 : 1)
             - (entry.keyDeadlineMillis() == Expirable.NEVER ? 0 : 1);
+    keysWithDeadline += more;
+    table.keysWithDeadline += more;
     if (fieldDeadline != Expirable.NEVER) {
       Entry.ExpiringFields expiring =
           entry instanceof Entry.ExpiringFields already ? already : entry.expiringFields();
       become(key, entry, expiring);
       expiring.keyDeadlineMillis(keyDeadline);
       deadlines.schedule(
+          table,
           expiring,
           keyDeadline == Expirable.NEVER ? fieldDeadline : Math.min(keyDeadline, fieldDeadline));
       return expiring;
@@ -892,7 +975,7 @@ public final class Keyspace {
     if (keyDeadline != Expirable.NEVER) {
       Entry.Expiring expiring = isPlain ? (Entry.Expiring) entry : entry.expiring();
       become(key, entry, expiring);
-      deadlines.schedule(expiring, keyDeadline);
+      deadlines.schedule(table, expiring, keyDeadline);
       return expiring;
     }
     Entry lasting = entry instanceof Entry.Expiring ? entry.lasting() : entry;
@@ -904,17 +987,29 @@ public final class Keyspace {
   private void become(byte[] key, Entry entry, Entry other) {
     if (entry != other) {
       if (entry instanceof Entry.Expiring expiring) {
-        deadlines.cancel(expiring);
+        deadlines.cancel(table(slotOf(key)), expiring);
       }
       replace(key, other);
     }
   }
 
-  private void forget(Entry entry) {
+  private void weigh(byte[] key, Entry entry) {
+    long grown = entry.weigh();
+    if (grown != 0) { // the table is far in memory
+      entryBytes += grown;
+      table(slotOf(key)).bytes += grown;
+    }
+  }
+
+  private void forget(SlotTable table, Entry entry) {
     entryBytes -= entry.bytes();
+    table.bytes -= entry.bytes();
     if (entry instanceof Entry.Expiring expiring) {
-      deadlines.cancel(expiring);
-      keysWithDeadline -= entry.keyDeadlineMillis() == Expirable.NEVER ? 0 : 1;
+      deadlines.cancel(table, expiring);
+      if (entry.keyDeadlineMillis() != Expirable.NEVER) {
+        keysWithDeadline--;
+        table.keysWithDeadline--;
+      }
     }
   }
 

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.keyspace;
 
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The keys of one hash slot: extendible hashing over {@link KeyRange}s.
@@ -36,6 +37,12 @@ final class SlotTable {
   private KeyRange[] directory;
   private int depth;
   int size;
+  int keysWithDeadline;
+
+  /** The sum of its entries' bytes. */
+  long bytes;
+
+  SlotDeadlines.@Nullable OfSlot deadlines;
 
   /** An empty table that needs no visit of any walk that has begun, up to this number. */
   SlotTable(int slot, int lastWalk) {
@@ -92,8 +99,7 @@ final class SlotTable {
   }
 
   /** The range that follows in hash order, or null after the last. */
-  @org.jspecify.annotations.Nullable
-  KeyRange after(KeyRange range) {
+  @Nullable KeyRange after(KeyRange range) {
     int next = (range.prefix + 1) << (depth - range.depth);
     return next < directory.length ? directory[next] : null;
   }

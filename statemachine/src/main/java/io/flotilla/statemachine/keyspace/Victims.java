@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
+import java.util.stream.LongStream;
 
 /**
  * A leader's choice of keys to evict. It changes nothing: what it finds goes through the log.
@@ -114,12 +115,16 @@ public final class Victims {
   }
 
   private void drawOfExpiring(long size, Consumer<Entry> drawn) {
-    for (long stretch = 0; stretch < size; stretch++) {
-      Entry entry = keyspace.deadlines().thingAt((int) rankIn(stretch, size));
-      if (entry.keyDeadlineMillis() != Expirable.NEVER) {
-        drawn.accept(entry);
-      }
-    }
+    keyspace
+        .deadlines()
+        .visit(
+            LongStream.rangeClosed(0, size).map(stretch -> rankIn(stretch, size)).iterator()
+                ::nextLong,
+            entry -> {
+              if (entry.keyDeadlineMillis() != Expirable.NEVER) {
+                drawn.accept(entry);
+              }
+            });
   }
 
   private void drawOfAll(long size, Consumer<Entry> drawn) {

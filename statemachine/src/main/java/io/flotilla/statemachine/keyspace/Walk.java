@@ -20,15 +20,15 @@ import org.jspecify.annotations.Nullable;
  * one value after the other ({@link Pieces}). So neither a step nor a write ever waits for more
  * than some 100 KB, whatever the keys hold.
  *
- * <p>How the walk knows what it has passed: walks are numbered, and each range remembers for both
+ * <p>How the walk knows what it has passed: walks are numbered, and each range remembers for all
  * lanes the last walk that has visited it. A range that is split or joined was visited just before,
  * and its successors inherit that; a table that is born after the cut counts as visited; a table
  * that is dropped whole (its slot flushed) is kept alive, unchanged, by the walk's own copy of the
  * table of slots.
  */
 public final class Walk {
-  /** The most walks at a time: a CHECK and a snapshot. */
-  public static final int MAX_WALKS = 2;
+  /** The most walks at a time: a CHECK, a snapshot, and slots that move away. */
+  public static final int MAX_WALKS = 3;
 
   /** A value that takes more is always captured: what is encoded within some 10 µs. */
   private static final int LARGE_BYTES = 16 * 1024;

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.log;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.List;
@@ -60,6 +61,15 @@ public sealed interface Entry {
    * All libraries of functions, under the version of the metadata group. From feature level 2 on.
    */
   record Libraries(long stampMillis, long version, List<ByteString> texts) implements Entry {}
+
+  /** A step of slots that come or go. From feature level 2 on. */
+  record Move(long stampMillis, MoveStep step) implements Entry {}
+
+  /** A piece of an item or an entry that is too large for the log. From feature level 2 on. */
+  record Piece(long stampMillis, long parcel, int place, ByteString content) implements Entry {}
+
+  /** The entry that has come in pieces takes effect here. */
+  record Unpack(long stampMillis, long parcel) implements Entry {}
 
   /** What entries may stand in the log from here on; never lowered. */
   record Raise(long stampMillis, int featureLevel) implements Entry {}

@@ -11,10 +11,12 @@ import io.flotilla.proto.log.Genesis;
 import io.flotilla.proto.log.ItemFacts;
 import io.flotilla.proto.log.Libraries;
 import io.flotilla.proto.log.Own;
+import io.flotilla.proto.log.Piece;
 import io.flotilla.proto.log.Raise;
 import io.flotilla.proto.log.Setting;
 import io.flotilla.proto.log.Settle;
 import io.flotilla.proto.log.Sweep;
+import io.flotilla.proto.log.Unpack;
 import io.flotilla.proto.log.Withdraw;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.access.RuleException;
@@ -23,6 +25,7 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -31,6 +34,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * Entries as bytes, for ever.
@@ -53,6 +57,7 @@ public final class EntryCodec {
   private static final int CONTROL = 2;
   private static final int FACTS = 0;
   private static final int NODE_BYTES = 20;
+  private static final int UNCOPIED_BYTES = 64 * 1024;
 
   private EntryCodec() {}
 
@@ -99,34 +104,68 @@ public final class EntryCodec {
       }
     }
     sink.varint(count);
+    Consumer<byte[]> blocks = sink::block;
     for (Item item : batch.items()) {
-      switch (item) {
-        case Item.Single single -> {
-          facts(single.overLimit(), single.caller(), sink);
-          sink.varint((long) single.argv().length << 1);
-          blocks(single.argv(), sink);
-        }
-        case Item.Transaction transaction -> {
-          facts(false, transaction.caller(), sink);
-          sink.varint((long) transaction.commands().size() << 1 | 1);
-          sink.varint(transaction.watched().size());
-          for (Item.Watched watched : transaction.watched()) {
-            sink.block(watched.key()).signed(watched.version());
-          }
-          for (byte[][] argv : transaction.commands()) {
-            sink.varint(argv.length);
-            blocks(argv, sink);
-          }
-        }
-        case Item.LocalRead read -> {}
-      }
+      encodeItem(item, sink, blocks);
     }
   }
 
-  private static void blocks(byte[][] argv, ByteSink sink) {
-    for (byte[] argument : argv) {
-      sink.block(argument);
+  private static void encodeItem(Item item, ByteSink sink, Consumer<byte[]> blocks) {
+    switch (item) {
+      case Item.Single single -> {
+        facts(single.overLimit(), single.caller(), sink);
+        sink.varint((long) single.argv().length << 1);
+        arguments(single.argv(), blocks);
+      }
+      case Item.Transaction transaction -> {
+        facts(false, transaction.caller(), sink);
+        sink.varint((long) transaction.commands().size() << 1 | 1);
+        sink.varint(transaction.watched().size());
+        for (Item.Watched watched : transaction.watched()) {
+          sink.block(watched.key()).signed(watched.version());
+        }
+        for (byte[][] argv : transaction.commands()) {
+          sink.varint(argv.length);
+          arguments(argv, blocks);
+        }
+      }
+      case Item.Parcel parcel ->
+          sink.varint(FACTS)
+              .block(ItemFacts.newBuilder().setParcel(parcel.number()).build().toByteArray());
+      case Item.LocalRead read -> {}
     }
+  }
+
+  private static void arguments(byte[][] argv, Consumer<byte[]> blocks) {
+    for (byte[] argument : argv) {
+      blocks.accept(argument);
+    }
+  }
+
+  /** An item as a parcel has it. Long arguments are not copied. */
+  public static ByteString pack(Item item) {
+    List<ByteString> parts = new ArrayList<>();
+    ByteSink sink = new ByteSink(UNCOPIED_BYTES);
+    encodeItem(
+        item,
+        sink,
+        argument -> {
+          sink.varint(argument.length);
+          if (sink.size() + argument.length < UNCOPIED_BYTES) {
+            sink.raw(argument, 0, argument.length);
+          } else {
+            parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
+            parts.add(UnsafeByteOperations.unsafeWrap(argument));
+            sink.clear();
+          }
+        });
+    parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
+    return ByteString.copyFrom(parts);
+  }
+
+  /** The item in a parcel. */
+  public static Item unpack(ByteString parcel) {
+    return decodeItem(ByteSource.of(parcel), Rights.ALL);
   }
 
   private static Entry.Batch decodeBatch(ByteSource source) {
@@ -135,23 +174,32 @@ public final class EntryCodec {
     long stamp = source.varint();
     int count = source.count(1);
     List<Item> items = new ArrayList<>(count);
+    Rights before = Rights.ALL;
     for (int i = 0; i < count; i++) {
-      long head = source.varint();
-      boolean overLimit = false;
-      Rights caller = Rights.ALL;
-      if (head == FACTS) {
-        ItemFacts facts = facts(source.block());
-        overLimit = facts.getOverLimit();
-        caller = caller(facts, items.isEmpty() ? Rights.ALL : items.getLast().caller());
-        head = source.varint();
-      }
-      items.add(
-          (head & 1) == 0
-              ? new Item.Single(argv(source, head >>> 1), overLimit, caller)
-              : transaction(source, head >>> 1, caller));
+      Item item = decodeItem(source, before);
+      before = item.caller();
+      items.add(item);
     }
     source.end();
     return new Entry.Batch(id, stamp, items);
+  }
+
+  private static Item decodeItem(ByteSource source, Rights before) {
+    long head = source.varint();
+    boolean overLimit = false;
+    Rights caller = Rights.ALL;
+    if (head == FACTS) {
+      ItemFacts facts = facts(source.block());
+      if (facts.getParcel() != 0) {
+        return new Item.Parcel(facts.getParcel());
+      }
+      overLimit = facts.getOverLimit();
+      caller = caller(facts, before);
+      head = source.varint();
+    }
+    return (head & 1) == 0
+        ? new Item.Single(argv(source, head >>> 1), overLimit, caller)
+        : transaction(source, head >>> 1, caller);
   }
 
   /** Mostly it is the one of the item before, which is read already. */
@@ -187,7 +235,7 @@ public final class EntryCodec {
   }
 
   private static Item.Transaction transaction(ByteSource source, long size, Rights caller) {
-    if (size > source.remaining()) {
+    if (!source.mayHave(size)) {
       throw new CorruptException(
           "a transaction of " + size + " commands in " + source.remaining() + " bytes");
     }
@@ -204,7 +252,7 @@ public final class EntryCodec {
   }
 
   private static byte[][] argv(ByteSource source, long count) {
-    if (count < 1 || count > source.remaining()) {
+    if (count < 1 || !source.mayHave(count)) {
       throw new CorruptException(
           "a command of " + count + " arguments in " + source.remaining() + " bytes");
     }
@@ -255,6 +303,14 @@ public final class EntryCodec {
       case Entry.Libraries all ->
           control.setLibraries(
               Libraries.newBuilder().setVersion(all.version()).addAllTexts(all.texts()));
+      case Entry.Move move -> control.setMove(move.step());
+      case Entry.Piece piece ->
+          control.setPiece(
+              Piece.newBuilder()
+                  .setParcel(piece.parcel())
+                  .setPlace(piece.place())
+                  .setContent(piece.content()));
+      case Entry.Unpack unpack -> control.setUnpack(Unpack.newBuilder().setParcel(unpack.parcel()));
       case Entry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
@@ -296,6 +352,14 @@ public final class EntryCodec {
       case LIBRARIES ->
           new Entry.Libraries(
               stamp, control.getLibraries().getVersion(), control.getLibraries().getTextsList());
+      case MOVE -> new Entry.Move(stamp, control.getMove());
+      case PIECE ->
+          new Entry.Piece(
+              stamp,
+              control.getPiece().getParcel(),
+              control.getPiece().getPlace(),
+              control.getPiece().getContent());
+      case UNPACK -> new Entry.Unpack(stamp, control.getUnpack().getParcel());
       case RAISE -> new Entry.Raise(stamp, control.getRaise().getFeatureLevel());
       case KIND_NOT_SET ->
           throw new CorruptException("a control entry of a kind that this release does not know");
@@ -330,6 +394,16 @@ public final class EntryCodec {
   /** A range of slots from protobuf. */
   public static Entry.SlotRange range(io.flotilla.proto.log.SlotRange range) {
     return new Entry.SlotRange(range.getFirst(), range.getLast(), range.getEpoch());
+  }
+
+  /** Slots as protobuf. */
+  public static List<io.flotilla.proto.log.SlotRange> ranges(SlotSet slots) {
+    return slots.ranges((first, last) -> range(new Entry.SlotRange(first, last, 0)));
+  }
+
+  /** Slots from protobuf. */
+  public static SlotSet slots(List<io.flotilla.proto.log.SlotRange> ranges) {
+    return SlotSet.of(ranges, range -> range.getFirst(), range -> range.getLast());
   }
 
   /** Settings as protobuf, in the order of their names. */

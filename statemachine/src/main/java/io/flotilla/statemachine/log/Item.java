@@ -52,4 +52,13 @@ public sealed interface Item {
    */
   @SuppressWarnings("ArrayRecordComponent")
   record Watched(byte[] key, long version) {}
+
+  /** A command or a transaction that has gone ahead in pieces. From feature level 2 on. */
+  record Parcel(long number) implements Item {
+    /** Nothing runs under these: the rights that count stand in the parcel. */
+    @Override
+    public Rights caller() {
+      return Rights.ALL;
+    }
+  }
 }

@@ -72,4 +72,10 @@ public final class MetadataLimits {
 
   /** Bytes of a migration's id. */
   public static final int MAX_MIGRATION_ID_BYTES = 64;
+
+  /** Operations that run at once. */
+  public static final int MAX_OPERATIONS = 1000;
+
+  /** Operations that have ended and are still shown. */
+  public static final int MAX_ENDED_OPERATIONS = 100;
 }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.metadata;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.proto.metadata.AddShard;
 import io.flotilla.proto.metadata.BeginMigration;
+import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.ChangeMetadataVoter;
 import io.flotilla.proto.metadata.DecideMigration;
 import io.flotilla.proto.metadata.EndMigration;
@@ -12,7 +13,9 @@ import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.MigrationPhase;
+import io.flotilla.proto.metadata.MoveSlots;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.PreferLeaders;
 import io.flotilla.proto.metadata.PutLibrary;
 import io.flotilla.proto.metadata.PutSetting;
@@ -26,9 +29,11 @@ import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
+import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.proto.metadata.UpdateNode;
 import io.flotilla.proto.metadata.User;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -58,7 +63,7 @@ import org.jspecify.annotations.Nullable;
  *   shards           number → id, group, replicas, preferred and recorded leader, epoch
  *   owner[16384]     slot → shard number               ownerEpoch[16384]: since when
  *   migrations       id → slots, from, to, COPY | COMMITTED | ABORTED
- *   settings, users, libraries
+ *   operations, settings, users, libraries
  * </pre>
  *
  * <p><b>Change.</b> An entry is one change. It is checked wholly, then done wholly, and answers a
@@ -91,6 +96,7 @@ public final class MetadataMachine {
   private long version;
   private long epoch;
   private int featureLevel;
+  private boolean smallEntries;
   private long hashKey0;
   private long hashKey1;
   private final NavigableMap<String, Node> nodes = new TreeMap<>();
@@ -103,6 +109,7 @@ public final class MetadataMachine {
   private long settingsVersion;
   private final NavigableMap<String, User> users = new TreeMap<>();
   private final LibraryTexts libraries = new LibraryTexts();
+  private final Operations operations = new Operations();
 
   /** A machine before the cluster is formed, whose checks nobody hears. */
   public MetadataMachine() {
@@ -159,6 +166,9 @@ public final class MetadataMachine {
       case DECIDE_MIGRATION ->
           formed() ? decideMigration(index, entry.getDecideMigration()) : unformed();
       case END_MIGRATION -> formed() ? endMigration(index, entry.getEndMigration()) : unformed();
+      case BEGIN_OPERATION ->
+          formed() ? beginOperation(index, entry.getBeginOperation()) : unformed();
+      case STOP_OPERATION -> formed() ? stopOperation(index, entry.getStopOperation()) : unformed();
       case PUT_USER -> formed() ? putUser(index, entry.getPutUser()) : unformed();
       case PUT_LIBRARY -> formed() ? putLibrary(index, entry.getPutLibrary()) : unformed();
       case REPLACE_LIBRARIES ->
@@ -193,6 +203,7 @@ public final class MetadataMachine {
     clusterId = ask.getClusterId();
     epoch = 1;
     featureLevel = ask.getFeatureLevel();
+    smallEntries = featureLevel > FeatureLevel.FIRST;
     hashKey0 = ask.getHashKey0();
     hashKey1 = ask.getHashKey1();
     ask.getNodesList().forEach(n -> nodes.put(n.getId(), n));
@@ -572,7 +583,46 @@ public final class MetadataMachine {
     return applied(index);
   }
 
-  // Migrations (ARCHITECTURE §9, steps 1, 7 and 10)
+  // Operations and their migrations (ARCHITECTURE §9)
+
+  private Verdict beginOperation(long index, BeginOperation ask) {
+    MoveSlots move = ask.getMoveSlots();
+    if (ask.getRequest().isEmpty()
+        || move.getSlotsCount() == 0
+        || move.getSlotsList().stream().anyMatch(MetadataRules::badRange)) {
+      return invalid("a move names slots from 0 to " + (MetadataLimits.SLOTS - 1));
+    }
+    if (operations.hasRequest(ask.getRequest())) {
+      return already();
+    }
+    Shard to = shardOfId(move.getToShard());
+    if (to == null) {
+      return conflict("no shard " + move.getToShard());
+    }
+    SlotSet asked = SlotRanges.slots(move.getSlotsList());
+    String obstacle = operations.obstacle(asked);
+    if (obstacle != null) {
+      return conflict(obstacle);
+    }
+    operations.begin(ask, asked.where(slot -> slots.owner(slot) != to.getNumber()));
+    return applied(index);
+  }
+
+  private Verdict stopOperation(long index, StopOperation ask) {
+    Operation operation = operations.running(ask.getNumber());
+    if (operation == null) {
+      return operations.has(ask.getNumber())
+          ? already()
+          : conflict("no operation " + ask.getNumber());
+    }
+    operations.stop(operation, ask);
+    migrations.replaceAll((id, batch) ->
+        batch.getOperation() == ask.getNumber()
+                && batch.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY
+            ? batch.toBuilder().setPhase(MigrationPhase.MIGRATION_PHASE_ABORTED).build()
+            : batch);
+    return applied(index);
+  }
 
   private Verdict beginMigration(long index, BeginMigration ask) {
     String bad = MetadataRules.badMigrationId(ask.getId());
@@ -622,6 +672,11 @@ public final class MetadataMachine {
         }
       }
     }
+    String obstacle =
+        ask.getOperation() == 0 ? null : operations.obstacle(ask, migrations.values());
+    if (obstacle != null) {
+      return conflict(obstacle);
+    }
     if (migrations.size() >= MetadataLimits.MAX_MIGRATIONS) {
       return conflict(migrations.size() + " migrations are under way");
     }
@@ -633,6 +688,8 @@ public final class MetadataMachine {
             .setFromShard(ask.getFromShard())
             .setToShard(ask.getToShard())
             .setPhase(MigrationPhase.MIGRATION_PHASE_COPY)
+            .setOperation(ask.getOperation())
+            .setNumber(ask.getOperation() == 0 ? 0 : index)
             .setEpoch(epoch)
             .build());
     return applied(index);
@@ -663,6 +720,7 @@ public final class MetadataMachine {
       shards.put(from.getNumber(), from.toBuilder().setEpoch(epoch).build());
       shards.put(to.getNumber(), to.toBuilder().setEpoch(epoch).build());
     }
+    operations.decided(known, ask);
     migrations.put(ask.getId(), known.toBuilder().setPhase(asked).setEpoch(epoch).build());
     return applied(index);
   }
@@ -679,6 +737,7 @@ public final class MetadataMachine {
       return conflict("migration " + ask.getId() + " is not decided");
     }
     migrations.remove(ask.getId());
+    operations.ended(known);
     endedMigrations.add(ask.getId());
     if (endedMigrations.size() > MetadataLimits.MAX_ENDED_MIGRATIONS) {
       endedMigrations.removeFirst();
@@ -773,12 +832,14 @@ public final class MetadataMachine {
             .setVersion(version)
             .setEpoch(epoch)
             .setFeatureLevel(featureLevel)
+            .setSmallEntries(smallEntries)
             .setHashKey0(hashKey0)
             .setHashKey1(hashKey1)
             .addAllNodes(nodes.values())
             .addAllShards(shards.values())
             .addAllSlots(slots.ranges())
             .addAllMigrations(migrations.values())
+            .addAllOperations(operations.all())
             .setSettingsVersion(settingsVersion)
             .addAllUsers(users.values())
             .addAllRetiredNodes(retiredNodes)
@@ -800,6 +861,7 @@ public final class MetadataMachine {
     m.clusterId = state.getClusterId();
     m.version = state.getVersion();
     m.epoch = state.getEpoch();
+    m.smallEntries = state.getSmallEntries();
     m.featureLevel = state.getFeatureLevel();
     m.hashKey0 = state.getHashKey0();
     m.hashKey1 = state.getHashKey1();
@@ -813,6 +875,7 @@ public final class MetadataMachine {
     m.settingsVersion = state.getSettingsVersion();
     state.getUsersList().forEach(u -> m.users.put(u.getName(), u));
     m.libraries.restore(state);
+    state.getOperationsList().forEach(m.operations::put);
     m.retiredNodes.addAll(state.getRetiredNodesList());
     m.endedMigrations.addAll(state.getEndedMigrationsList());
     return m;

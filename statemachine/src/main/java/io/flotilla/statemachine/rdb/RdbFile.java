@@ -5,7 +5,6 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.io.BufferedInputStream;
@@ -318,7 +317,7 @@ public final class RdbFile {
     int type = version >= FIRST_OF_VALKEY ? RdbType.ofValkey(read) : read;
     byte[] key = source.string();
     if (source.takeTooLong() > 0) {
-      throw new CorruptException("a key of over " + StringValue.MAX_LENGTH + " bytes");
+      throw new CorruptException("a key of over " + source.longestBytes + " bytes");
     }
     switch (type) {
       case RdbType.MODULE_2 -> {
@@ -360,9 +359,7 @@ public final class RdbFile {
     long tooLong = source.takeTooLong();
     if (tooLong > 0) {
       listener.damaged(
-          database,
-          key,
-          "a string of " + tooLong + " bytes; the most is " + StringValue.MAX_LENGTH);
+          database, key, "a string of " + tooLong + " bytes; the most is " + source.longestBytes);
     } else if (objection != null) {
       listener.damaged(database, key, objection);
     } else if (value.isEmpty()) {
@@ -410,5 +407,11 @@ public final class RdbFile {
         default -> source.string();
       }
     }
+  }
+
+  /** Strings up to this length are read too, though none may grow so long. */
+  public RdbFile withStringsUpTo(int bytes) {
+    source.longestBytes = Math.max(source.longestBytes, bytes);
+    return this;
   }
 }

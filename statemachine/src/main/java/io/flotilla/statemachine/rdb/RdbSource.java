@@ -36,6 +36,10 @@ final class RdbSource {
 
   private final InputStream in;
   private final boolean file;
+
+  /** The longest string of a file that is read. */
+  int longestBytes = MAX_BYTES;
+
   private long position;
   private long crc;
   private long expanded;
@@ -105,7 +109,7 @@ final class RdbSource {
     if (length < 0 || (length > MAX_BYTES && !file)) {
       throw new CorruptException("a string of " + Long.toUnsignedString(length) + " bytes");
     }
-    if (length > MAX_BYTES) {
+    if (length > longestBytes) {
       return stepOver(length, length);
     }
     try {
@@ -212,7 +216,7 @@ final class RdbSource {
       throw new CorruptException(
           "a compressed string of " + Long.toUnsignedString(before) + " bytes");
     }
-    if (before > MAX_BYTES) {
+    if (before > longestBytes) {
       return stepOver(size, before);
     }
     expanded += before;

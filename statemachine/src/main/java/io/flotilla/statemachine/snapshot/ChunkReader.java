@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.zip.CRC32C;
 
@@ -26,6 +27,7 @@ public final class ChunkReader {
   private static final byte[] NOTHING = {};
 
   private final DataInputStream in;
+  private final Consumer<byte[]> parcels;
   private ByteSource current = new ByteSource(NOTHING);
   private boolean lastPiece;
   private long chunks;
@@ -33,6 +35,12 @@ public final class ChunkReader {
 
   /** Reads from this stream, to the end of the snapshot. */
   public ChunkReader(InputStream in) {
+    this(in, piece -> {});
+  }
+
+  /** The same, for who wants the pieces of parcels too. */
+  public ChunkReader(InputStream in, Consumer<byte[]> parcels) {
+    this.parcels = parcels;
     this.in = new DataInputStream(in);
   }
 
@@ -131,6 +139,7 @@ public final class ChunkReader {
       int kind = current.u8();
       switch (kind) {
         case ChunkWriter.KEYS -> keys(to);
+        case ChunkWriter.PARCEL -> parcels.accept(current.block());
         case ChunkWriter.PIECE -> {
           slot();
           int place = current.u8();

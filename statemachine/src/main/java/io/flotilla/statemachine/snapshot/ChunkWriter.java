@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.snapshot;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Walk;
@@ -17,7 +18,7 @@ import java.util.zip.CRC32C;
  *   part     := 0x02 slot:varint count:varint key*
  *             | 0x04 slot:varint place:u8 length:varint byte*       place: 1 first + 2 last of its key
  *             | 0x05 database:varint                                kept for feature level 2: whose the next parts are
- *             | 0x06                                                kept for it too: the next parts are of slots that move here
+ *             | 0x06 length:varint byte*                            the next piece of the parcels that the head names
  * </pre>
  *
  * <p>A key too large for one go is the bytes of one key cut anywhere, in parts of kind 4: only one
@@ -34,6 +35,7 @@ public final class ChunkWriter implements Walk.Visitor {
   static final int KEYS = 2;
   static final int END = 3;
   static final int PIECE = 4;
+  static final int PARCEL = 6;
 
   /** The first part of a large key. */
   static final int FIRST = 1;
@@ -115,6 +117,12 @@ public final class ChunkWriter implements Walk.Visitor {
         pieces.close();
       }
     };
+  }
+
+  /** Writes the next piece of the head's parcels. */
+  public void parcel(ByteString content) {
+    payload.u8(PARCEL).block(content.toByteArray());
+    maybeHand();
   }
 
   private void maybeHand() {

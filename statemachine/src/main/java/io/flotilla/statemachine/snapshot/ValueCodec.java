@@ -73,7 +73,7 @@ final class ValueCodec {
   }
 
   /** Writes elements as they come; a string's length is in its head already. */
-  private record Elements(ByteSink sink, boolean ofString) implements ElementVisitor {
+  record Elements(ByteSink sink, boolean ofString) implements ElementVisitor {
     @Override
     public void element(byte[] array, int from, int length) {
       if (ofString) {
@@ -153,5 +153,42 @@ final class ValueCodec {
       value.restore(source.block());
     }
     return value;
+  }
+
+  /** Whether a value can be built up element by element, and is a value at each point. */
+  static boolean growsByElements(Value value) {
+    return switch (value) {
+      case HashValue hash -> hash.isLarge() && !hash.hasDeadlines();
+      case ListValue list -> list.isLarge();
+      case SetValue set -> set.form() == SetValue.Form.LARGE;
+      case SortedSetValue set -> set.isLarge();
+      case StringValue string -> false;
+      case StreamValue stream -> false;
+    };
+  }
+
+  static int tag(Value value) {
+    ByteSink head = new ByteSink(16);
+    head(value, head);
+    return head.array()[0];
+  }
+
+  /** Such a value before its first element. */
+  static Value empty(int tag, SipHash hash) {
+    return decode(new ByteSource(new byte[] {(byte) tag, 0}), hash);
+  }
+
+  /** Adds all these elements to such a value. */
+  static void grow(Value value, ByteSource elements) {
+    while (elements.remaining() > 0) {
+      switch (value) {
+        case HashValue hash -> hash.restore(elements.block(), elements.block());
+        case ListValue list -> list.restore(elements.block());
+        case SetValue set -> set.restore(elements.block());
+        case SortedSetValue set ->
+            set.restore(elements.block(), Double.longBitsToDouble(elements.u64()));
+        default -> throw new CorruptException("elements of a " + value.type());
+      }
+    }
   }
 }

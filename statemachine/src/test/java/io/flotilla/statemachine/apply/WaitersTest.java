@@ -50,6 +50,7 @@ final class WaitersTest {
                       name(served.waiter()) + " " + Notation.inline(served.reply());
                   case Effect.Withdrawn withdrawn ->
                       name(withdrawn.waiter()) + " over " + Notation.inline(withdrawn.reply());
+                  case Effect.SentAway away -> throw new AssertionError("no slot moves here");
                   case Effect.Dropped dropped -> name(dropped.waiter()) + " dropped";
                 }));
 

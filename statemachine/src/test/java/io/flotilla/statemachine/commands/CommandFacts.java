@@ -61,7 +61,7 @@ public final class CommandFacts {
       String expected = facts.get(command.fullName());
       String ours = line(command);
       if (expected == null) {
-        if (!command.since().equals(NEWER)) {
+        if (command.since().compareTo(NEWER) < 0) {
           differences.add("Redis 7.2 has no command " + command.fullName());
         }
       } else if (!expected.equals(ours)) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.Chunks;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
@@ -210,6 +211,7 @@ class WalkTest {
   void moreWalksThanLanesAreRefused() {
     Walk one = Objects.requireNonNull(keyspace.beginWalk(new Collected()));
     Walk two = Objects.requireNonNull(keyspace.beginWalk(new Collected()));
+    assertThat(keyspace.beginWalk(SlotSet.NONE, new Collected())).isNotNull();
     assertThat(keyspace.beginWalk(new Collected())).isNull();
     one.close();
     assertThat(keyspace.beginWalk(new Collected())).isNotNull();

@@ -3,6 +3,8 @@ package io.flotilla.statemachine.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -95,6 +97,18 @@ class EntryCodecTest {
             + HexFormat.of().formatHex(Ascii.bytes("hash-max-listpack-entries"))
             + "12023634");
     golden(new Entry.Raise(5, 1), "02080542020801");
+    golden(
+        new Entry.Move(
+            5,
+            MoveStep.newBuilder()
+                .setNumber(7)
+                .setFinish(MoveStep.Finish.newBuilder().setEpoch(3))
+                .build()),
+        "0208056206" + "0807" + "2a020803");
+    golden(
+        new Entry.Piece(5, 7, 1, ByteString.copyFromUtf8("ab")),
+        "0208056a08" + "0807" + "1001" + "1a026162");
+    golden(new Entry.Unpack(5, 7), "02080572020807");
   }
 
   private static void golden(Entry entry, String hex) {

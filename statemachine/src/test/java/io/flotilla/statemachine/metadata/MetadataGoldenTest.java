@@ -5,17 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.metadata.AddShard;
 import io.flotilla.proto.metadata.Barrier;
+import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.ChangeMetadataVoter;
 import io.flotilla.proto.metadata.Check;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataEntry.ChangeCase;
+import io.flotilla.proto.metadata.MoveSlots;
 import io.flotilla.proto.metadata.PreferLeaders;
 import io.flotilla.proto.metadata.PutLibrary;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.RaiseFeatureLevel;
 import io.flotilla.proto.metadata.ReplaceLibraries;
+import io.flotilla.proto.metadata.SlotRange;
+import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.proto.metadata.UpdateNode;
 import java.io.IOException;
 import java.io.InputStream;
@@ -118,6 +122,21 @@ final class MetadataGoldenTest {
                           Library.newBuilder()
                               .setName("other")
                               .setCode(ByteString.copyFromUtf8("#!lua name=other"))))
+              .build());
+      h.add(
+          MetadataEntry.newBuilder()
+              .setBeginOperation(
+                  BeginOperation.newBuilder()
+                      .setRequest("r")
+                      .setNowMillis(5)
+                      .setMoveSlots(
+                          MoveSlots.newBuilder()
+                              .addSlots(SlotRange.newBuilder().setFirst(40).setLast(49))
+                              .setToShard(Clusters.shardId(1))))
+              .build());
+      h.add(
+          MetadataEntry.newBuilder()
+              .setStopOperation(StopOperation.newBuilder().setNumber(1).setNowMillis(6))
               .build());
     }
     return h;

@@ -42,7 +42,7 @@ final class WholeShard {
   private static Row flush(String reference, String summary) {
     return write(reference, WholeShard::flush)
         .summary(summary)
-        .complexity("O(S) for S slots with keys, and O(N) for N keys with deadlines")
+        .complexity("O(S) for S slots with keys")
         .categories(DANGEROUS)
         .tips("request_policy:all_shards", "response_policy:all_succeeded");
   }

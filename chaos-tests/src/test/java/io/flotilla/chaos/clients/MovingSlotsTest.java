@@ -1,0 +1,297 @@
+package io.flotilla.chaos.clients;
+
+import static io.flotilla.chaos.resp.RespValue.text;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.chaos.cluster.ProcessCluster;
+import io.flotilla.chaos.ledger.SlotClient;
+import io.flotilla.chaos.resp.RespConnection;
+import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.proto.admin.ListOperationsRequest;
+import io.flotilla.proto.admin.MoveSlotsRequest;
+import io.flotilla.proto.admin.OperationState;
+import io.flotilla.proto.admin.SlotRange;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Why: whatever a client is doing while its slot moves, it sees MOVED and nothing else, and nothing
+ * at all where one node leads both shards. Four shards on three nodes have both cases.
+ */
+@Tag("cluster")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+final class MovingSlotsTest {
+  private final ProcessCluster cluster = ProcessCluster.start(3, "--shards", "4");
+
+  /** Two shards of one leader, and a third. */
+  private int here;
+
+  private int beside;
+  private int far;
+
+  @BeforeEach
+  void findShards() {
+    cluster.awaitSettled();
+    List<List<Integer>> byLeader =
+        IntStream.range(0, 4)
+            .boxed()
+            .collect(Collectors.groupingBy(cluster::leaderOf))
+            .values()
+            .stream()
+            .sorted(Comparator.comparingInt(List::size))
+            .toList();
+    here = byLeader.getLast().getFirst();
+    beside = byLeader.getLast().getLast();
+    far = byLeader.getFirst().getFirst();
+  }
+
+  @AfterAll
+  void replicasAgree() throws Exception {
+    try (cluster) {
+      cluster.run(cluster::assertReplicasAgree);
+    }
+  }
+
+  private void move(String key, int shard) {
+    int slot = SlotClient.slotOf(key);
+    cluster.ask(admin ->
+        admin.moveSlots(
+            MoveSlotsRequest.newBuilder()
+                .addSlots(SlotRange.newBuilder().setFirst(slot).setLast(slot))
+                .setToShard("" + shard)
+                .build()));
+    awaitMoves();
+  }
+
+  private void awaitMoves() {
+    await()
+        .atMost(ProcessCluster.PATIENCE)
+        .pollInterval(Duration.ofMillis(20))
+        .untilAsserted(() ->
+            assertThat(
+                    cluster
+                        .ask(admin ->
+                            admin.listOperations(ListOperationsRequest.getDefaultInstance()))
+                        .getOperationsList())
+                .allMatch(each -> each.getState() == OperationState.OPERATION_STATE_DONE));
+  }
+
+  private int port(int shard) {
+    return cluster.client(cluster.leaderOf(shard)).getPort();
+  }
+
+  private RespConnection at(int shard) throws IOException {
+    return RespConnection.open("127.0.0.1", port(shard), ProcessCluster.PATIENCE);
+  }
+
+  private RespValue moved(String key, int shard) {
+    return new RespValue.Failure("MOVED " + SlotClient.slotOf(key) + " 127.0.0.1:" + port(shard));
+  }
+
+  @Test
+  void aPipelineKeepsItsOrder() throws IOException {
+    move("count", here);
+    move("stays", here);
+    CompletableFuture<Void> moves =
+        CompletableFuture.runAsync(
+            () -> IntStream.range(0, 10).forEach(i -> move("count", i % 2 == 0 ? beside : here)));
+    try (RespConnection client = at(here)) {
+      for (long sent = 0, read = 0; !moves.isDone(); ) {
+        for (; sent < read + 20; sent++) {
+          client.write("INCR", "count");
+          client.write("INCR", "stays");
+          client.flush();
+        }
+        assertThat(List.of(client.read(), client.read()))
+            .containsOnly(new RespValue.Number(++read));
+      }
+    }
+    moves.join();
+  }
+
+  @Test
+  void whoWaitsFollowsTheSlot() throws IOException {
+    move("jobs", here);
+    try (RespConnection worker = at(here);
+        RespConnection other = at(here)) {
+      waitForJobs(worker, other);
+      move("jobs", beside);
+      other.call("RPUSH", "jobs", "one");
+      assertThat(RespValue.elements(worker.read()))
+          .map(RespValue::text)
+          .containsExactly("jobs", "one");
+
+      String id = Long.toString(RespValue.number(worker.call("CLIENT", "ID")));
+      waitForJobs(worker, other);
+      move("jobs", here);
+      other.call("CLIENT", "UNBLOCK", id);
+      assertThat(worker.read()).isEqualTo(new RespValue.Null());
+
+      waitForJobs(worker, other);
+      move("jobs", far);
+      assertThat(worker.read()).isEqualTo(moved("jobs", far));
+    }
+  }
+
+  private static void waitForJobs(RespConnection worker, RespConnection other) throws IOException {
+    worker.write("BLPOP", "jobs", "0");
+    worker.flush();
+    await()
+        .atMost(ProcessCluster.PATIENCE)
+        .until(() -> text(other.call("INFO", "clients")).contains("blocked_clients:1"));
+  }
+
+  @Test
+  void aWatchedKeyThatMovesCountsAsChanged() throws IOException {
+    try (RespConnection client = at(here)) {
+      for (List<Integer> way : List.of(List.of(beside), List.of(far, here))) {
+        move("watched", here);
+        client.call("WATCH", "watched");
+        way.forEach(shard -> move("watched", shard));
+        client.call("MULTI");
+        client.call("SET", "watched", "1");
+        assertThat(client.call("EXEC")).isEqualTo(new RespValue.Null());
+      }
+    }
+  }
+
+  @Test
+  void subscribersAndCachesAreTold() throws IOException {
+    move("news", here);
+    try (RespConnection subscriber = at(here);
+        RespConnection cache = at(here);
+        RespConnection reader = at(here)) {
+      subscriber.call("SSUBSCRIBE", "news");
+      reader.call(
+          "CLIENT",
+          "TRACKING",
+          "ON",
+          "REDIRECT",
+          Long.toString(RespValue.number(cache.call("CLIENT", "ID"))));
+      cache.call("SUBSCRIBE", "__redis__:invalidate");
+      reader.call("GET", "news");
+      move("news", far);
+      assertThat(text(RespValue.elements(subscriber.read()).getFirst())).isEqualTo("sunsubscribe");
+      assertThat(text(RespValue.elements(cache.read()).get(1))).isEqualTo("__redis__:invalidate");
+    }
+  }
+
+  /** The sweep of a key that is larger than an entry goes in pieces too. */
+  @Test
+  void largeKeysMoveByTheCommandLineAndExpireThere() throws IOException {
+    String key = "{large}" + "k".repeat(3 << 20);
+    String slot = Integer.toString(SlotClient.slotOf(key));
+    move(key, here);
+    try (RespConnection from = at(here);
+        RespConnection to = at(far)) {
+      from.call("SET", key, "v".repeat(5 << 20), "EX", "1000");
+      assertThat(cluster.flotilla("slots", "move", slot, "--to", "" + far).output())
+          .contains("done: 1 of 1 slots moved to shard " + far + ", with 1 keys");
+      assertThat(from.call("STRLEN", key)).isEqualTo(moved(key, far));
+      assertThat(to.call("STRLEN", key)).isEqualTo(new RespValue.Number(5 << 20));
+      assertThat(to.call("PEXPIRE", key, "1", "XX")).isEqualTo(new RespValue.Number(1));
+      await()
+          .atMost(ProcessCluster.PATIENCE)
+          .until(() -> RespValue.number(to.call("CLUSTER", "COUNTKEYSINSLOT", slot)) == 0);
+    }
+  }
+
+  @Test
+  void aToolThatDiesAfterItsFirstWordLeavesNothingOpen() throws IOException {
+    String slot = Integer.toString(SlotClient.slotOf("tool"));
+    move("tool", here);
+    try (RespConnection from = at(here);
+        RespConnection to = at(far)) {
+      from.call("SET", "tool", "v");
+      assertThat(
+              text(
+                  from.call(
+                      "CLUSTER", "SETSLOT", slot, "MIGRATING", text(to.call("CLUSTER", "MYID")))))
+          .isEqualTo("OK");
+      awaitMoves();
+      assertThat(text(to.call("GET", "tool"))).isEqualTo("v");
+      assertThat(
+              text(
+                  from.call(
+                      "MIGRATE", "127.0.0.1", "" + port(far), "", "0", "1000", "KEYS", "tool")))
+          .isEqualTo("OK");
+
+      assertThat(
+              text(
+                  to.call(
+                      "CLUSTER",
+                      "MIGRATESLOTS",
+                      "SLOTSRANGE",
+                      slot,
+                      slot,
+                      "NODE",
+                      text(from.call("CLUSTER", "MYID")))))
+          .isEqualTo("OK");
+      await()
+          .atMost(ProcessCluster.PATIENCE)
+          .until(() ->
+              RespValue.elements(
+                      RespValue.elements(to.call("CLUSTER", "GETSLOTMIGRATIONS")).getFirst())
+                  .contains(new RespValue.Bulk("success")));
+      assertThat(text(from.call("GET", "tool"))).isEqualTo("v");
+    }
+  }
+
+  /** Each shard answers at a moment of its own, and the key may be at neither then. */
+  @Test
+  void aNodeThatLeadsBothShardsAlwaysListsTheKey() throws IOException {
+    move("listed", here);
+    try (RespConnection client = at(here)) {
+      client.call("SET", "listed", "v");
+      CompletableFuture<Void> moves =
+          CompletableFuture.runAsync(() ->
+              IntStream.range(0, 10).forEach(i -> move("listed", i % 2 == 0 ? beside : here)));
+      while (!moves.isDone()) {
+        assertThat(client.call("KEYS", "listed"))
+            .isEqualTo(new RespValue.Array(List.of(new RespValue.Bulk("listed"))));
+      }
+      moves.join();
+    }
+  }
+
+  /** An element cannot be cut, so a restore needs commands as large as clients have them. */
+  @Test
+  void aBackupWithALargeElementIsRestoredWhileItsSlotMoves(@TempDir Path directory)
+      throws IOException {
+    String file = directory.resolve("large.rdb").toString();
+    move("element", here);
+    try (RespConnection from = at(here);
+        RespConnection to = at(far)) {
+      from.call("HSET", "element", "field", "v".repeat(17 << 20));
+      assertThat(
+              cluster
+                  .flotilla("backup", file, "--slots", "" + SlotClient.slotOf("element"))
+                  .exitCode())
+          .isZero();
+      from.call("DEL", "element");
+      CompletableFuture<Launcher.Ended> restore =
+          CompletableFuture.supplyAsync(() -> cluster.flotilla("import", file));
+      do {
+        move("element", here);
+        move("element", far);
+      } while (!restore.isDone());
+      assertThat(restore.join().exitCode()).as(restore.join().output()).isZero();
+      assertThat(to.call("HSTRLEN", "element", "field")).isEqualTo(new RespValue.Number(17 << 20));
+      to.call("DEL", "element");
+    }
+  }
+}

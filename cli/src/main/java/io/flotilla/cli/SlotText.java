@@ -1,0 +1,31 @@
+package io.flotilla.cli;
+
+import io.flotilla.proto.admin.SlotRange;
+
+/** Slots as people type them. */
+final class SlotText {
+  private static final int SLOTS = 16_384;
+
+  private SlotText() {}
+
+  static SlotRange range(String text) {
+    String[] ends = text.strip().split(" *[-\u2013] *", 2);
+    try {
+      int first = Integer.parseInt(ends[0]);
+      int last = Integer.parseInt(ends[ends.length - 1]);
+      if (first >= 0 && first <= last && last < SLOTS) {
+        return SlotRange.newBuilder().setFirst(first).setLast(last).build();
+      }
+    } catch (NumberFormatException e) {
+      throw badSlots(text);
+    }
+    throw badSlots(text);
+  }
+
+  private static CliException badSlots(String text) {
+    return new CliException(
+        ExitCode.USAGE,
+        "bad-slots",
+        "\"" + text + "\" are no slots: write 0-5460, between 0 and 16383.");
+  }
+}

@@ -1,0 +1,118 @@
+package io.flotilla.node.migration;
+
+import io.flotilla.proto.metadata.Barrier;
+import io.flotilla.proto.metadata.BeginOperation;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.MoveSlots;
+import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.metadata.StopOperation;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.metadata.SlotRanges;
+import io.flotilla.statemachine.metadata.Verdict;
+import java.util.UUID;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+
+/** Begins, shows and cancels moves of slots, at any node. Calls block. */
+public final class SlotOperations {
+  private static final int LEVEL = 2;
+  static final MetadataEntry BARRIER =
+      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
+
+  private final MoveLinks links;
+  private final LongSupplier wallMillis;
+
+  public SlotOperations(MoveLinks links, LongSupplier wallMillis) {
+    this.links = links;
+    this.wallMillis = wallMillis;
+  }
+
+  /** The metadata as this node has them. */
+  public MetadataState known() {
+    return links.metadata();
+  }
+
+  /** The metadata with every change that was acknowledged anywhere. */
+  public MetadataState newest() {
+    links.change(BARRIER);
+    return known();
+  }
+
+  /**
+   * Begins a move.
+   *
+   * @throws MoveException if it is refused; nothing has begun
+   */
+  public Operation begin(SlotSet slots, Shard to, boolean freezeFirst) {
+    if (known().getFeatureLevel() < LEVEL) {
+      throw new MoveException(
+          "old-level", "slots move once the upgrade has ended: see 'flotilla upgrade finalize'");
+    }
+    long bytes = Room.check(links, to, slots, SlotMover.BATCH_BYTES);
+    String request = UUID.randomUUID().toString();
+    change(
+        MetadataEntry.newBuilder()
+            .setBeginOperation(
+                BeginOperation.newBuilder()
+                    .setRequest(request)
+                    .setNowMillis(wallMillis.getAsLong())
+                    .setMoveSlots(
+                        MoveSlots.newBuilder()
+                            .addAllSlots(SlotRanges.of(slots))
+                            .setToShard(to.getId())
+                            .setFreezeFirst(freezeFirst)
+                            .setBytesExpected(bytes))));
+    return known().getOperationsList().stream()
+        .filter(each -> each.getRequest().equals(request))
+        .findAny()
+        .orElseThrow();
+  }
+
+  /** Ends an operation where it stands; one that has ended stays as it is. */
+  public Operation cancel(long number) {
+    get(newest(), number);
+    change(
+        MetadataEntry.newBuilder()
+            .setStopOperation(
+                StopOperation.newBuilder().setNumber(number).setNowMillis(wallMillis.getAsLong())));
+    return get(known(), number);
+  }
+
+  private void change(MetadataEntry.Builder entry) {
+    switch (links.change(entry.build())) {
+      case Verdict.Conflict conflict -> throw new MoveException("conflict", conflict.why());
+      case Verdict.Invalid invalid -> throw new MoveException("invalid", invalid.why());
+      default -> {}
+    }
+  }
+
+  /** The operation of this number. */
+  public static Operation get(MetadataState state, long number) {
+    return state.getOperationsList().stream()
+        .filter(each -> each.getNumber() == number)
+        .findAny()
+        .orElseThrow(
+            () -> new MoveException("unknown-operation", "there is no operation " + number));
+  }
+
+  /** Those that run, the oldest first. */
+  public static Stream<Operation> running(MetadataState state) {
+    return state.getOperationsList().stream()
+        .filter(each -> each.getState() == Operation.State.STATE_RUNNING);
+  }
+
+  /** All slots that an operation moves. */
+  public static SlotSet slotsOf(Operation operation) {
+    return SlotRanges.slots(operation.getMoveSlots().getSlotsList());
+  }
+
+  /** The shard of this id. */
+  public static Shard shard(MetadataState state, String id) {
+    return state.getShardsList().stream()
+        .filter(each -> each.getId().equals(id))
+        .findAny()
+        .orElseThrow();
+  }
+}

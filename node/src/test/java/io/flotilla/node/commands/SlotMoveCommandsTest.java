@@ -1,0 +1,59 @@
+package io.flotilla.node.commands;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.session.TestNode;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Why: Redis's tools go by these replies, and a line that is refused must begin nothing. Nobody
+ * drives the moves here.
+ */
+final class SlotMoveCommandsTest {
+  private static final String OWNER = "0".repeat(40);
+  private static final String OTHER = "1".repeat(40);
+
+  @Test
+  void movesAreBegunShownAndCancelled() {
+    try (TestNode node = TestNode.leading(1);
+        var client = node.connect()) {
+      assertThat(client.call("CLUSTER SETSLOT 7 NODE " + OWNER)).isEqualTo("OK");
+      assertThat(client.call("CLUSTER SETSLOT 7 IMPORTING " + OWNER)).isEqualTo("OK");
+      assertThat(client.call("CLUSTER SETSLOT 7 MIGRATING " + OTHER)).isEqualTo("OK");
+      assertThat(client.call("CLUSTER SETSLOT 7 MIGRATING " + OTHER))
+          .as("once more")
+          .isEqualTo("OK");
+      assertThat(client.call("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 NODE " + OTHER))
+          .contains("slot 7 is moving already");
+      assertThat(client.call("CLUSTER SETSLOT 7 STABLE")).isEqualTo("OK");
+      assertThat(client.call("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 20 29 NODE " + OTHER))
+          .isEqualTo("OK");
+      assertThat(client.call("CLUSTER GETSLOTMIGRATIONS"))
+          .containsSubsequence("0-9 20-29", OTHER, "replicating", "7-7", "cancelled");
+      assertThat(client.call("CLUSTER CANCELSLOTMIGRATIONS")).isEqualTo("OK");
+      assertThat(client.call("CLUSTER GETSLOTMIGRATIONS")).doesNotContain("replicating");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "SETSLOT 16384 STABLE, Invalid or out of range slot",
+    "SETSLOT 1 SIDEWAYS OTHER, Invalid CLUSTER SETSLOT action",
+    "SETSLOT 1 NODE nobody, know about node nobody",
+    "MIGRATESLOTS SLOTSRANGE 9 1 NODE OTHER, greater than end slot",
+    "MIGRATESLOTS SLOTSRANGE 1 2 NODE, syntax error",
+    "MIGRATESLOTS SLOTSRANGE 1 2 NODE OTHER SLOTSRANGE 2 3 NODE OTHER, overlap",
+    "MIGRATESLOTS SLOTSRANGE 1 2 NODE OTHER SLOTSRANGE 3 4 NODE nobody, know about node"
+  })
+  void whatIsRefusedBeginsNothing(String line, String why) {
+    try (TestNode node = TestNode.leading(1);
+        var client = node.connect()) {
+      assertThat(client.call("CLUSTER " + line.replace("OTHER", OTHER)))
+          .startsWith("(error) ERR ")
+          .contains(why);
+      assertThat(client.call("CLUSTER CANCELSLOTMIGRATIONS")).contains("No migrations ongoing");
+    }
+  }
+}

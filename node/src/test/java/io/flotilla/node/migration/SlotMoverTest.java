@@ -1,0 +1,251 @@
+package io.flotilla.node.migration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Operation;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.Sha1;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CancellationException;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Why: whoever dies at whichever step, and whatever clients do meanwhile, a move ends with each
+ * write in exactly one shard.
+ */
+final class SlotMoverTest {
+  private static final int SLOT = HashSlot.of(Ascii.bytes("k"));
+  private static final SlotSet SLOTS = SlotSet.of(IntStream.of(SLOT));
+
+  /** Before and after each of the ten entries of a batch. */
+  private static final int POINTS = 20;
+
+  private final MovingCluster cluster = new MovingCluster();
+  private final SlotOperations operations = new SlotOperations(cluster, () -> 0);
+  private int passed;
+  private long acknowledged;
+
+  static IntStream points() {
+    return IntStream.range(0, POINTS);
+  }
+
+  private void begin(SlotSet slots) {
+    operations.begin(slots, cluster.metadata().getShards(1), false);
+  }
+
+  private Operation operation() {
+    return cluster.metadata().getOperations(0);
+  }
+
+  /** Begins a move during which a client counts at both shards, and at one point this happens. */
+  private void beginWith(int point, Runnable event) {
+    begin(SLOTS);
+    cluster.between =
+        () -> {
+          assertThat(cluster.machines).filteredOn(machine -> machine.owns(SLOT)).hasSizeLessThan(2);
+          for (int shard = 0; shard < 2; shard++) {
+            if (cluster.say(shard, "INCR", "k") instanceof Reply.Int count) {
+              assertThat(count.value()).isEqualTo(++acknowledged);
+            }
+          }
+          if (passed++ == point) {
+            event.run();
+          }
+        };
+  }
+
+  private void assertEndsAt(int owner) {
+    cluster.drive(0);
+    List.copyOf(cluster.echoes).forEach(Runnable::run);
+    assertThat(cluster.metadata().getMigrationsList()).isEmpty();
+    assertThat(cluster.say(owner, "INCR", "k")).isEqualTo(Reply.integer(acknowledged + 1));
+    assertThat(cluster.say(1 - owner, "INCR", "k")).isEqualTo(new Reply.Elsewhere(SLOT));
+    assertThat(cluster.machines.get(1 - owner).moves().bytesOf(SLOTS)).isZero();
+  }
+
+  @Test
+  void undisturbedItPassesJustThesePoints() {
+    beginWith(-1, () -> {});
+    assertEndsAt(1);
+    assertThat(passed).isEqualTo(POINTS);
+    assertThat(operation().getState()).isEqualTo(Operation.State.STATE_DONE);
+  }
+
+  @ParameterizedTest
+  @MethodSource("points")
+  void theLeaderDies(int point) {
+    beginWith(
+        point,
+        () -> {
+          throw new CancellationException();
+        });
+    assertThatThrownBy(() -> cluster.drive(0)).isInstanceOf(CancellationException.class);
+    assertEndsAt(1);
+  }
+
+  @ParameterizedTest
+  @MethodSource("points")
+  void aCallOrItsAnswerIsLost(int point) {
+    beginWith(
+        point,
+        () -> {
+          throw new MoveException("no-answer", "lost");
+        });
+    assertEndsAt(1);
+  }
+
+  @ParameterizedTest
+  @MethodSource("points")
+  void theLeaderWakesUpAfterAnotherHasDoneAll(int point) {
+    beginWith(point, () -> cluster.drive(0));
+    assertEndsAt(1);
+  }
+
+  @ParameterizedTest
+  @MethodSource("points")
+  void itIsCancelled(int point) {
+    beginWith(point, () -> operations.cancel(1));
+    cluster.drive(0);
+    assertEndsAt(operation().getMoveSlots().getSlotsMoved());
+  }
+
+  /** Whoever finds its shard in a cut-over waits for the end of it. */
+  @ParameterizedTest
+  @MethodSource("points")
+  void noKeyOutlivesAFlushOfBothShards(int point) {
+    flushAt(point, false);
+  }
+
+  @ParameterizedTest
+  @MethodSource("points")
+  void norWhereSlotsAreFrozenFirst(int point) {
+    flushAt(Math.min(point, POINTS - 3), true);
+  }
+
+  private void flushAt(int point, boolean freezeFirst) {
+    cluster.say(0, "SET", "k", "v");
+    operations.begin(SLOTS, cluster.metadata().getShards(1), freezeFirst);
+    List<Integer> unflushed = new ArrayList<>(List.of(0, 1));
+    cluster.between =
+        () -> {
+          if (passed++ >= point) {
+            unflushed.removeIf(shard -> cluster.say(shard, "FLUSHALL").equals(Reply.OK));
+          }
+        };
+    cluster.drive(0);
+    assertThat(unflushed).isEmpty();
+    assertThat(cluster.say(1, "EXISTS", "k")).isEqualTo(Reply.ZERO);
+  }
+
+  @Test
+  void writesThatCannotBeFollowedAreHeldBackInTheEnd() {
+    begin(SLOTS);
+    cluster.between =
+        () -> {
+          if (cluster.say(
+                  0,
+                  "EVAL",
+                  "redis.call('COPY', 'other', KEYS[1], 'REPLACE') redis.call('INCR', KEYS[1]) return redis.call('INCR', 'other')",
+                  "1",
+                  "k")
+              instanceof Reply.Int) {
+            acknowledged++;
+          }
+        };
+    assertEndsAt(1);
+  }
+
+  @Test
+  void scriptsGoAheadAndAClockThatIsAheadDoesNot() {
+    cluster.say(0, "EVAL", "return 5", "0");
+    cluster.say(0, "SET", "k", "v", "PX", "1000");
+    begin(SLOTS);
+    cluster.between = () -> cluster.clocks[0] += passed++ == 6 ? 3_600_000 : 0;
+    cluster.drive(0);
+    assertThat(cluster.say(1, "EVALSHA", Sha1.hex(Ascii.bytes("return 5")), "1", "k"))
+        .isEqualTo(Reply.integer(5));
+    assertThat(cluster.say(1, "EXISTS", "k"))
+        .as("what the source has called gone")
+        .isEqualTo(Reply.ZERO);
+    assertThat(cluster.machines.get(1).machineTimeMillis()).isEqualTo(cluster.clocks[1]);
+  }
+
+  @Test
+  void whatIsEvictedMeanwhileIsGoneThereToo() {
+    cluster.apply(
+        0,
+        stamp ->
+            new Entry.Settle(
+                stamp, 1, Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru")));
+    cluster.say(0, "SET", "k", "v");
+    begin(SLOTS);
+    cluster.between =
+        () -> {
+          if (passed++ == 6) {
+            cluster.apply(
+                0, stamp -> new Entry.Evict(stamp, cluster.machines.getFirst().victims(1, stamp)));
+          }
+        };
+    cluster.drive(0);
+    assertThat(passed).as("at the first attempt").isEqualTo(POINTS);
+    assertThat(cluster.say(1, "EXISTS", "k")).isEqualTo(Reply.ZERO);
+  }
+
+  @Test
+  void aSlotThatMovesAlreadyIsRefused() {
+    begin(SLOTS);
+    assertThatThrownBy(() -> begin(SlotSet.of(IntStream.range(0, HashSlot.COUNT))))
+        .hasMessage("slot " + SLOT + " is moving already, in operation 1");
+  }
+
+  @Test
+  void aDestinationWithoutMemoryIsRefusedBeforeAndFailsLater() {
+    cluster.say(0, "SETRANGE", "k", "3000000", "v");
+    cluster.roomBytes = 1 << 20;
+    assertThatThrownBy(() -> begin(SLOTS))
+        .hasMessage("node n1 of shard 1 has room for 1 MiB, and the slots need 3 MiB there");
+    assertThat(cluster.metadata().getOperationsList()).isEmpty();
+    cluster.roomBytes = 4 << 20;
+    begin(SLOTS);
+    cluster.roomBytes = 0;
+    cluster.drive(0);
+    assertThat(operation().getState()).isEqualTo(Operation.State.STATE_FAILED);
+    assertThat(cluster.say(0, "EXISTS", "k")).isEqualTo(Reply.integer(1));
+  }
+
+  @ParameterizedTest
+  @MethodSource("points")
+  void logsThatEndAtOneMomentCanBeRecovered(int point) {
+    beginWith(
+        point,
+        () -> {
+          throw new CancellationException();
+        });
+    assertThatThrownBy(() -> cluster.drive(0)).isInstanceOf(CancellationException.class);
+    assertThat(cluster.metadata().getShardsList())
+        .allMatch(shard ->
+            RecoveredSlots.disputed(
+                    cluster.metadata(), shard, cluster.machines.get(shard.getNumber()))
+                .isEmpty());
+  }
+
+  @Test
+  void logsOnBothSidesOfACommitCannot() {
+    MetadataState before = cluster.metadata();
+    begin(SLOTS);
+    cluster.drive(0);
+    assertThat(RecoveredSlots.disputed(before, before.getShards(0), cluster.machines.getFirst()))
+        .isEqualTo(SLOTS);
+  }
+}
