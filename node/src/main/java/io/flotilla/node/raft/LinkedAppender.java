@@ -271,10 +271,14 @@ final class LinkedAppender extends LogAppenderBase {
   /**
    * A replica neither votes nor stands before its leader has told it that it is no longer only
    * being filled. Ratis tells so whom it has seen catch up, and may forget that; who is a voter of
-   * the configuration is told so here.
+   * the configuration is told so here. A listener never is: one that has joined empty would stand,
+   * find itself no voter, and be closed.
    */
   static AppendEntriesRequestProto toMember(
       AppendEntriesRequestProto request, RaftConfiguration configuration, RaftPeerId follower) {
+    if (configuration.getPeer(follower, RaftPeerRole.LISTENER) != null) {
+      return request.toBuilder().setInitializing(true).build();
+    }
     return request.getInitializing()
             && configuration.getPeer(follower, RaftPeerRole.FOLLOWER) != null
         ? request.toBuilder().setInitializing(false).build()

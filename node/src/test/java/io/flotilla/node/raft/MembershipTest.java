@@ -320,4 +320,32 @@ class MembershipTest {
       assertThat(cluster.halts()).isEmpty();
     }
   }
+
+  /**
+   * Ratis took it for a follower: told by the next leader that it was filled, it stood at its first
+   * time-out, and was closed for having no vote.
+   */
+  @Test
+  void aListenerThatJoinedLateOutlivesATimeWithoutALeader() throws Exception {
+    try (RaftCluster own = RaftCluster.ofJournals(dir.resolve("late"), 2, RaftCluster.quick())) {
+      GroupId followed = own.createGroup();
+      List<NodeId> voters = own.nodes().stream().toList();
+      NodeId late = own.addNode();
+      own.start(late).joinEmpty(followed).join();
+      own.changing(
+          followed,
+          leader -> leader.addMembers(followed, List.of(), List.of(own.peer(late))).join());
+      for (int round = 0; round < 2; round++) {
+        voters.forEach(own::stop);
+        await()
+            .during(RaftCluster.quick().electionTimeoutMax().multipliedBy(3))
+            .atMost(RaftCluster.PATIENCE)
+            .until(() -> own.host(late).status(followed) != null);
+        for (NodeId voter : voters) {
+          own.start(voter);
+        }
+        own.awaitApplied(late, followed, own.write(followed, "round " + round).index());
+      }
+    }
+  }
 }
