@@ -28,6 +28,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -64,7 +65,16 @@ final class CliReference {
     answers.put("node stop", StopResponse.getDescriptor());
     answers.put("upgrade status", UpgradeStatus.getDescriptor());
     answers.put("upgrade finalize", FinalizeUpgradeResponse.getDescriptor());
-    answers.put("slots move", OperationStatus.getDescriptor());
+    List.of(
+            "slots move",
+            "node add",
+            "node remove",
+            "shard add",
+            "shard split",
+            "shard remove",
+            "shard merge",
+            "rebalance")
+        .forEach(command -> answers.put(command, OperationStatus.getDescriptor()));
     answers.put("operations", ListOperationsResponse.getDescriptor());
     answers.put("operations cancel", OperationStatus.getDescriptor());
     answers.put("init", InitResponse.getDescriptor());

@@ -3,6 +3,7 @@ package io.flotilla.cli;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * What a local cluster consists of: nodes with their ports, shards and replicas. Pure: nothing here
@@ -73,6 +74,34 @@ record ClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
     }
     return new ClusterPlan(
         list, shards == 0 ? nodes : shards, replicas == 0 ? Math.min(3, nodes) : replicas);
+  }
+
+  /** The plan with so many nodes; the new ones get the next names that are not taken. */
+  ClusterPlan grownTo(int count, Predicate<NodePlan> taken) {
+    List<NodePlan> all = new ArrayList<>(nodes);
+    int firstPort = port() + 1 - Integer.parseInt(nodes.getFirst().name().substring(1));
+    for (int number = 1; all.size() < count; number++) {
+      NodePlan next = of(number, 0, 0, firstPort).nodes().getLast();
+      if (!taken.test(next) && all.stream().noneMatch(node -> node.name().equals(next.name()))) {
+        all.add(next);
+      }
+    }
+    return new ClusterPlan(all, shards, replicas);
+  }
+
+  /**
+   * The file of a node that joins later: without members, and with the further sections of
+   * another's.
+   */
+  String configurationLike(String other, NodePlan node, Path data) {
+    return without("cluster", configurationOf(node, data, List.of()))
+        + without(
+            "node|cluster|listen|advertise",
+            other.replaceAll("\\uFEFF|\\r", "").replaceAll("(?m)^(#.*|---)\\n?", ""));
+  }
+
+  private static String without(String sections, String yaml) {
+    return yaml.replaceAll("(?m)^(" + sections + ")[.:].*\\n?(^([ \\t-].*)?(\\n|\\z))*", "");
   }
 
   int port() {

@@ -71,10 +71,19 @@ final class Flotilla implements Runnable {
             .addSubcommand(
                 new CommandLine(new NodeCommand())
                     .addSubcommand(new NodeCommand.Show(context))
+                    .addSubcommand(new ReshapeCommand.AddNodes(context))
+                    .addSubcommand(new ReshapeCommand.RemoveNode(context))
                     .addSubcommand(new NodeCommand.Replace(context))
                     .addSubcommand(new NodeCommand.Drain(context))
                     .addSubcommand(new NodeCommand.Undrain(context))
                     .addSubcommand(new NodeCommand.Stop(context)))
+            .addSubcommand(
+                new CommandLine(new ReshapeCommand.Shard())
+                    .addSubcommand(new ReshapeCommand.AddShard(context))
+                    .addSubcommand(new ReshapeCommand.SplitShard(context))
+                    .addSubcommand(new ReshapeCommand.RemoveShard(context))
+                    .addSubcommand(new ReshapeCommand.MergeShard(context)))
+            .addSubcommand(new ReshapeCommand.Rebalance(context))
             .addSubcommand(
                 new CommandLine(new UpgradeCommand())
                     .addSubcommand(new UpgradeCommand.Status(context))

@@ -126,10 +126,28 @@ final class LocalCluster {
 
   /** Writes the configurations, then the plan. */
   void create(ClusterPlan plan, List<String> settings) {
+    save(plan, plan.nodes(), node -> plan.configurationOf(node, dataOf(node), settings));
+  }
+
+  /** Writes another plan, and for these new nodes configurations like that of the first. */
+  void change(ClusterPlan plan, List<NodePlan> added) {
+    save(
+        plan,
+        added,
+        node ->
+            plan.configurationLike(
+                Files.readString(configurationOf(plan.nodes().getFirst())), node, dataOf(node)));
+  }
+
+  private interface Configurations {
+    String of(NodePlan node) throws IOException;
+  }
+
+  private void save(ClusterPlan plan, List<NodePlan> added, Configurations texts) {
     try {
-      for (NodePlan node : plan.nodes()) {
+      for (NodePlan node : added) {
         Files.createDirectories(directoryOf(node));
-        write(configurationOf(node), plan.configurationOf(node, dataOf(node), settings));
+        write(configurationOf(node), texts.of(node));
       }
       ObjectNode root = JsonNodeFactory.instance.objectNode();
       root.put("format", FORMAT);

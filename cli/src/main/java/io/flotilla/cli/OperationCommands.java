@@ -6,6 +6,7 @@ import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.SlotMoveStatus;
+import io.flotilla.proto.admin.StepStatus;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -69,7 +70,7 @@ final class OperationCommands {
   @Command(
       name = "operations",
       description =
-          "Lists the moves of slots that run or have ended lately: how far, and how long yet.")
+          "Lists the operations that run or have ended lately: how far, and how long yet.")
   static final class Show extends ClusterCommand {
     @Option(
         names = "--wait",
@@ -109,7 +110,7 @@ final class OperationCommands {
   @Command(
       name = "cancel",
       description =
-          "Ends an operation: slots that have moved stay where they are now, the others where they were.")
+          "Ends an operation: what has moved stays where it is now, the rest where it was.")
   static final class Cancel extends ClusterCommand {
     @Parameters(
         index = "0",
@@ -133,7 +134,7 @@ final class OperationCommands {
     }
   }
 
-  private static int exitCode(List<OperationStatus> operations) {
+  static int exitCode(List<OperationStatus> operations) {
     boolean well =
         operations.stream()
             .allMatch(each ->
@@ -143,6 +144,9 @@ final class OperationCommands {
   }
 
   private static String sentence(OperationStatus operation) {
+    if (!operation.hasMoveSlots()) {
+      return StepPages.sentence(operation);
+    }
     SlotMoveStatus move = operation.getMoveSlots();
     if (move.getSlotCount() == 0) {
       return "Shard " + move.getToShardNumber() + " has these slots already.\n";
@@ -161,7 +165,7 @@ final class OperationCommands {
         operation.getNote().isEmpty() ? "" : "; " + operation.getNote());
   }
 
-  private static String state(OperationStatus operation) {
+  static String state(OperationStatus operation) {
     return MessageJson.word(operation.getState().getValueDescriptor());
   }
 
@@ -171,7 +175,7 @@ final class OperationCommands {
             .number("NUMBER", 0)
             .column("STATE", 0)
             .column("WHAT", 1)
-            .number("SLOTS", 0)
+            .number("DONE", 0)
             .number("KEYS", 5)
             .number("MEMORY", 6)
             .number("TOOK", 4)
@@ -182,10 +186,17 @@ final class OperationCommands {
       table.row(
           each.getNumber(),
           state(each),
-          "move " + Words.ranges(move.getSlotsList()) + " to shard " + move.getToShardNumber(),
-          move.getSlotsMoved() + "/" + move.getSlotCount(),
-          move.getKeysMoved(),
-          Words.bytes(move.getBytesMoved()),
+          !each.hasMoveSlots()
+              ? StepPages.what(each)
+              : "move "
+                  + Words.ranges(move.getSlotsList())
+                  + " to shard "
+                  + move.getToShardNumber(),
+          each.hasMoveSlots()
+              ? move.getSlotsMoved() + "/" + move.getSlotCount() + " slots"
+              : each.getStepsDone() + "/" + each.getStepsCount() + " steps",
+          each.hasMoveSlots() ? move.getKeysMoved() : Words.NOTHING,
+          Words.bytes(move.getBytesMoved() + StepPages.sum(each, StepStatus::getBytesMoved)),
           time(each.getTookMillis()),
           Words.orNothing(each.hasLeftMillis() ? time(each.getLeftMillis()) : ""),
           Words.orNothing(each.getNote()));
@@ -193,7 +204,7 @@ final class OperationCommands {
     return table;
   }
 
-  private static String time(long millis) {
+  static String time(long millis) {
     return DurationText.ofSeconds(Math.ceilDiv(millis, 1000));
   }
 }

@@ -2,9 +2,14 @@ package io.flotilla.cli;
 
 import io.flotilla.proto.admin.ListOperationsRequest;
 import io.flotilla.proto.admin.ListOperationsResponse;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Follows operations to their ends, at whichever node answers. */
@@ -18,17 +23,28 @@ final class OperationWatch implements AutoCloseable {
   private static final Duration SILENCE = Duration.ofMinutes(1);
 
   private final Context context;
-  private final ConnectionOptions connection;
+  private final List<Supplier<AdminSession>> ways = new ArrayList<>();
   private @Nullable AdminSession session;
 
   OperationWatch(Context context, ConnectionOptions connection) {
+    this(context, () -> connection.open(context));
+  }
+
+  OperationWatch(Context context, Supplier<AdminSession> way) {
     this.context = context;
-    this.connection = connection;
+    ways.add(way);
+  }
+
+  /** The node that was named may be the one that leaves. */
+  void alsoAsk(List<NodeStatus> nodes, ConnectionOptions connection) {
+    nodes.forEach(node ->
+        ways.add(
+            () -> connection.open(context, HostPort.of(node.getAdmin()), SILENCE.dividedBy(10))));
   }
 
   AdminSession session() {
     if (session == null) {
-      session = connection.open(context);
+      session = ways.getFirst().get();
     }
     return session;
   }
@@ -52,17 +68,31 @@ final class OperationWatch implements AutoCloseable {
             begun.getMoveSlots().getBytesMoved(),
             begun.getMoveSlots().getBytesExpected());
     OperationStatus now = begun;
+    int told = begun.getStepsDone();
     try {
       for (long looks = 1; runs(now); looks++) {
         Thread.sleep(POLL);
         String note = now.getNote();
         now = look(now.getNumber(), looks % LOOKS_PER_CONFIRMATION != 0);
-        if (runs(now) && !now.getNote().isEmpty() && !now.getNote().equals(note)) {
-          line.end();
-          context.err().println("A batch is tried again: " + now.getNote() + ".");
+        for (; told < Math.min(now.getStepsDone() + 1, now.getStepsCount()); told++) {
+          context
+              .err()
+              .println((told + 1) + "/" + now.getStepsCount() + " " + now.getSteps(told).getWhat());
           context.err().flush();
         }
-        line.at(now.getMoveSlots().getBytesMoved(), now.getMoveSlots().getKeysMoved());
+        if (runs(now) && !now.getNote().isEmpty() && !now.getNote().equals(note)) {
+          line.end();
+          context
+              .err()
+              .println(
+                  (now.hasMoveSlots() ? "A batch is tried again: " : "  waits: ")
+                      + now.getNote()
+                      + ".");
+          context.err().flush();
+        }
+        if (now.hasMoveSlots()) {
+          line.at(now.getMoveSlots().getBytesMoved(), now.getMoveSlots().getKeysMoved());
+        }
       }
       return now;
     } finally {
@@ -82,6 +112,7 @@ final class OperationWatch implements AutoCloseable {
         }
       } catch (CliException e) {
         why = e.sentence();
+        Collections.rotate(ways, -1);
         close();
       }
       Thread.sleep(POLL);

@@ -17,6 +17,7 @@ import io.flotilla.proto.admin.SlotOwner;
 import io.flotilla.proto.admin.SnapshotResult;
 import io.flotilla.proto.admin.TakeSnapshotResponse;
 import io.flotilla.proto.admin.VerifyResponse;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -97,24 +98,36 @@ final class Pages {
             .number("DISK FREE", 5)
             .number("UPTIME", 9)
             .column("VERSION", 11);
+    boolean zones = nodes.stream().anyMatch(node -> !node.getZone().isEmpty());
+    if (zones) {
+      table.column("ZONE", 4);
+    }
     for (NodeStatus node : nodes.stream().sorted(BY_NAME).toList()) {
       boolean known = node.getReachable();
-      table.row(
-          node.getName(),
-          id.apply(node.getNodeId()),
-          known ? Words.phase(node) : silent,
-          Words.endpoint(node.hasClient(), node.getClient()),
-          Words.endpoint(node.hasAdmin(), node.getAdmin()),
-          Words.numbers(node.getLeadsList()),
-          Words.numbers(node.getReplicaOfList()),
-          node.getMetadataVoter() ? "voter" : "listener",
-          known ? node.getClientConnections() : Words.NOTHING,
-          known
-              ? Words.bytes(node.getHeapUsedBytes()) + " of " + Words.bytes(node.getHeapMaxBytes())
-              : Words.NOTHING,
-          known ? Words.bytes(node.getDiskFreeBytes()) : Words.NOTHING,
-          known ? DurationText.ofSeconds(node.getUptimeSeconds()) : Words.NOTHING,
-          Words.orNothing(node.getVersion()));
+      List<Object> cells =
+          new ArrayList<>(
+              List.of(
+                  node.getName(),
+                  id.apply(node.getNodeId()),
+                  known ? Words.phase(node) : silent,
+                  Words.endpoint(node.hasClient(), node.getClient()),
+                  Words.endpoint(node.hasAdmin(), node.getAdmin()),
+                  Words.numbers(node.getLeadsList()),
+                  Words.numbers(node.getReplicaOfList()),
+                  node.getMetadataVoter() ? "voter" : "listener",
+                  known ? node.getClientConnections() : Words.NOTHING,
+                  known
+                      ? Words.bytes(node.getHeapUsedBytes())
+                          + " of "
+                          + Words.bytes(node.getHeapMaxBytes())
+                      : Words.NOTHING,
+                  known ? Words.bytes(node.getDiskFreeBytes()) : Words.NOTHING,
+                  known ? DurationText.ofSeconds(node.getUptimeSeconds()) : Words.NOTHING,
+                  Words.orNothing(node.getVersion())));
+      if (zones) {
+        cells.add(Words.orNothing(node.getZone()));
+      }
+      table.row(cells.toArray());
     }
     return table.render(terminal);
   }

@@ -3,7 +3,11 @@ package io.flotilla.cli;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.admin.OperationState;
+import io.flotilla.proto.admin.OperationStatus;
+import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.admin.StatusRequest;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,7 +37,7 @@ import tools.jackson.databind.node.ObjectNode;
     name = "up",
     description = {
       "Starts a cluster of node processes on this machine; returns when all slots are served.",
-      "A second `up` finds the data and starts the nodes that do not run.",
+      "A second `up` finds the data and starts the nodes that do not run; with more --nodes it grows the cluster.",
       "Ports: clients at P, P+1, …; raft at P+100, peer at P+200, admin at P+300, http at P+400, each + the node's place."
     })
 final class UpCommand implements Callable<Integer> {
@@ -55,6 +59,9 @@ final class UpCommand implements Callable<Integer> {
   private static final Duration STANDING_BY = Duration.ofSeconds(5);
 
   private static final int TAIL_LINES = 15;
+
+  /** A node that is retired says so within its last lines. */
+  private static final int RETIRED_LINES = 200;
 
   private final Context context;
 
@@ -111,6 +118,8 @@ final class UpCommand implements Callable<Integer> {
 
   @Mixin private OutputOptions output = new OutputOptions();
 
+  private ClusterStatus lastStatus = ClusterStatus.getDefaultInstance();
+
   UpCommand(Context context) {
     this.context = context;
   }
@@ -127,28 +136,20 @@ final class UpCommand implements Callable<Integer> {
       ClusterPlan written = cluster.read();
       boolean fresh = written == null;
       ClusterPlan plan = written == null ? planned() : unchanged(written, cluster);
-      Map<NodePlan, ProcessHandle> found = new LinkedHashMap<>();
-      for (NodePlan node : plan.nodes()) {
-        ProcessHandle process =
-            NodeProcess.find(cluster.pidFileOf(node), cluster.configurationOf(node));
-        if (process != null) {
-          found.put(node, process);
-        }
+      List<Running> running = startMissing(launcher, cluster, plan, fresh);
+      List<Running> ended = new ArrayList<>(awaitServing(cluster, running, fresh));
+      if (running.removeAll(ended.stream().filter(r -> wasRemoved(cluster, r.node)).toList())) {
+        ended.retainAll(running);
+        plan =
+            new ClusterPlan(
+                running.stream().map(Running::node).toList(), plan.shards(), plan.replicas());
+        cluster.change(plan, List.of());
       }
-      List<NodePlan> missing = plan.nodes().stream().filter(n -> !found.containsKey(n)).toList();
-      refuseTakenPorts(missing, plan, fresh);
-      if (fresh) {
-        cluster.create(plan, settings);
+      if (nodes != null && nodes > running.size() && ended.isEmpty()) {
+        plan = grown(cluster, plan, nodes);
+        running.addAll(startMissing(launcher, cluster, plan, false).subList(running.size(), nodes));
+        ended = awaitServing(cluster, running, false);
       }
-      List<Running> running = new ArrayList<>();
-      for (NodePlan node : plan.nodes()) {
-        ProcessHandle process = found.get(node);
-        running.add(
-            process == null
-                ? new Running(node, start(launcher, cluster, node), true)
-                : new Running(node, process, false));
-      }
-      List<Running> ended = awaitServing(cluster, running, fresh);
       long tookMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
       report(cluster, plan, running, ended, tookMillis);
       if (!ended.isEmpty()) {
@@ -157,6 +158,92 @@ final class UpCommand implements Callable<Integer> {
       assert lock.channel().isOpen();
     }
     return ExitCode.OK.number();
+  }
+
+  private List<Running> startMissing(
+      Path launcher, LocalCluster cluster, ClusterPlan plan, boolean fresh)
+      throws InterruptedException {
+    Map<NodePlan, ProcessHandle> found = new LinkedHashMap<>();
+    for (NodePlan node : plan.nodes()) {
+      ProcessHandle process =
+          NodeProcess.find(cluster.pidFileOf(node), cluster.configurationOf(node));
+      if (process != null) {
+        found.put(node, process);
+      }
+    }
+    List<NodePlan> missing = plan.nodes().stream().filter(n -> !found.containsKey(n)).toList();
+    refuseTakenPorts(missing, plan, fresh);
+    if (fresh) {
+      cluster.create(plan, settings);
+    }
+    List<Running> running = new ArrayList<>();
+    for (NodePlan node : plan.nodes()) {
+      ProcessHandle process = found.get(node);
+      running.add(
+          process == null
+              ? new Running(node, start(launcher, cluster, node), true)
+              : new Running(node, process, false));
+    }
+    return running;
+  }
+
+  private boolean isMember(NodePlan node) {
+    return lastStatus.getNodesList().stream().anyMatch(each -> each.getName().equals(node.name()));
+  }
+
+  private boolean wasRemoved(LocalCluster cluster, NodePlan node) {
+    return !isMember(node)
+        && NodeProcess.tail(cluster.logOf(node), RETIRED_LINES).contains("its id is retired");
+  }
+
+  private ClusterPlan grown(LocalCluster cluster, ClusterPlan plan, int count)
+      throws InterruptedException {
+    try {
+      if (lastStatus.getFeatureLevel() < 2) {
+        throw new IllegalArgumentException(
+            "The cluster can grow after `flotilla upgrade finalize`");
+      }
+      ClusterPlan grown =
+          plan.grownTo(count, node -> Files.exists(cluster.dataOf(node)) || isMember(node));
+      List<NodePlan> added = grown.nodes().subList(plan.nodes().size(), count);
+      refuseTakenPorts(added, grown, false);
+      cluster.change(grown, added);
+      return grown;
+    } catch (IllegalArgumentException e) {
+      throw new CliException(ExitCode.USAGE, "bad-plan", e.getMessage() + ".", e);
+    }
+  }
+
+  private AdminSession open(List<NodePlan> at, Duration patience) {
+    return AdminSession.open(
+        at.stream().map(NodePlan::adminEndpoint).toList(),
+        token == null ? context.environment().getOrDefault("FLOTILLA_TOKEN", "") : token,
+        patience,
+        context.channels());
+  }
+
+  /**
+   * Adds the nodes that the cluster does not know, once all of them wait for that; whether it has.
+   */
+  private boolean maybeAdd(List<Running> alive, List<String> outside) throws InterruptedException {
+    List<NodePlan> all = alive.stream().map(Running::node).toList();
+    List<NodePlan> strangers = all.stream().filter(node -> !isMember(node)).toList();
+    if (strangers.isEmpty() || !strangers.stream().map(NodePlan::name).toList().equals(outside)) {
+      return false;
+    }
+    ReshapeRequest.Builder request = ReshapeRequest.newBuilder();
+    strangers.forEach(
+        node -> request.getAddNodesBuilder().addAdmins(node.adminEndpoint().toEndpoint()));
+    try (OperationWatch watch =
+        new OperationWatch(
+            context,
+            () -> open(all.stream().filter(this::isMember).toList(), ReshapeCommand.TIMEOUT))) {
+      OperationStatus end = watch.awaitEnd(watch.session().change(s -> s.reshape(request.build())));
+      if (end.getState() != OperationState.OPERATION_STATE_DONE) {
+        throw new CliException(ExitCode.PART_WAY, "not-grown", StepPages.sentence(end).strip());
+      }
+    }
+    return true;
   }
 
   private ClusterPlan planned() {
@@ -178,7 +265,15 @@ final class UpCommand implements Callable<Integer> {
   /** The plan that stands, if no option contradicts it. */
   private ClusterPlan unchanged(ClusterPlan stands, LocalCluster cluster) {
     List<String> contradictions = new ArrayList<>();
-    contradiction(contradictions, "--nodes", nodes, stands.nodes().size());
+    if (nodes != null
+        && nodes < stands.nodes().stream().filter(node -> !wasRemoved(cluster, node)).count()) {
+      contradictions.add(
+          "--nodes is "
+              + stands.nodes().size()
+              + " there, not "
+              + nodes
+              + " (`flotilla node remove` takes one out)");
+    }
     contradiction(contradictions, "--shards", shards, stands.shards());
     contradiction(contradictions, "--replicas", replicas, stands.replicas());
     contradiction(contradictions, "--port", port, stands.port());
@@ -261,6 +356,17 @@ final class UpCommand implements Callable<Integer> {
           }
         }
         List<String> outside = fresh ? List.of() : admins.outside;
+        long beforeAdding = System.nanoTime();
+        if (maybeAdd(alive, outside)) {
+          deadline += System.nanoTime() - beforeAdding;
+          continue;
+        }
+        outside =
+            outside.stream()
+                .filter(name ->
+                    lastStatus.getNodesList().stream()
+                        .anyMatch(each -> each.getName().equals(name)))
+                .toList();
         standingBySince =
             outside.isEmpty() ? 0 : standingBySince == 0 ? System.nanoTime() : standingBySince;
         if (standingBySince != 0 && System.nanoTime() - standingBySince > STANDING_BY.toNanos()) {
@@ -326,15 +432,11 @@ final class UpCommand implements Callable<Integer> {
       try {
         AdminSession open = session;
         if (open == null) {
-          open =
-              AdminSession.open(
-                  alive.stream().map(r -> r.node.adminEndpoint()).toList(),
-                  token == null ? context.environment().getOrDefault("FLOTILLA_TOKEN", "") : token,
-                  PATIENCE,
-                  context.channels());
+          open = open(alive.stream().map(Running::node).toList(), PATIENCE);
           session = open;
         }
         ClusterStatus status = open.ask(s -> s.status(StatusRequest.getDefaultInstance()));
+        lastStatus = status;
         settled = Readiness.isSettled(status);
         List<String> lacks =
             Readiness.lacks(
@@ -359,12 +461,7 @@ final class UpCommand implements Callable<Integer> {
     }
 
     private boolean isOutside(NodePlan node) {
-      try (AdminSession own =
-          AdminSession.open(
-              List.of(node.adminEndpoint()),
-              token == null ? context.environment().getOrDefault("FLOTILLA_TOKEN", "") : token,
-              PATIENCE,
-              context.channels())) {
+      try (AdminSession own = open(List.of(node), PATIENCE)) {
         return own.ask(s -> s.identify(IdentifyRequest.getDefaultInstance())).getPhase()
             == NodePhase.NODE_PHASE_UNFORMED;
       } catch (CliException e) {
@@ -406,10 +503,11 @@ final class UpCommand implements Callable<Integer> {
       List<Running> running,
       List<Running> ended,
       long tookMillis) {
+    int shards = lastStatus.getShardsCount() > 0 ? lastStatus.getShardsCount() : plan.shards();
     if (output.json()) {
       ObjectNode root = JsonNodeFactory.instance.objectNode();
       root.put("directory", cluster.directory().toString());
-      root.put("shards", plan.shards());
+      root.put("shards", shards);
       root.put("replicas", plan.replicas());
       root.put("took_millis", tookMillis);
       ArrayNode nodes = root.putArray("nodes");
@@ -454,7 +552,7 @@ final class UpCommand implements Callable<Integer> {
         .out()
         .printf(
             "%n%d nodes and %d shards serve after %.1f s. Connect:  redis-cli -c -p %d%n",
-            running.size() - ended.size(), plan.shards(), tookMillis / 1000.0, plan.port());
+            running.size() - ended.size(), shards, tookMillis / 1000.0, plan.port());
     context.out().flush();
   }
 }

@@ -72,4 +72,27 @@ final class ClusterPlanTest {
           .hasMessageContaining("--set " + setting);
     }
   }
+
+  /**
+   * A node that joins later must not plan a cluster, and needs the token and the limits of the
+   * others.
+   */
+  @Test
+  void aLaterNodeTakesTheNextFreeNameAndTheFurtherSettings() {
+    ClusterPlan three = ClusterPlan.of(3, 0, 0, 7000);
+    ClusterPlan grown =
+        new ClusterPlan(three.nodes().subList(1, 3), 3, 3)
+            .grownTo(3, node -> node.name().equals("n1"));
+    String saved =
+        "\uFEFF"
+            + three
+                .configurationOf(
+                    three.nodes().get(1), Path.of("/old"), List.of("admin.token-file=/t"))
+                .replace("\n", "\r\n");
+
+    assertThat(grown.configurationLike(saved, grown.nodes().getLast(), Path.of("/new")))
+        .contains("name: 'n4'", "client: '127.0.0.1:7003'")
+        .endsWith("7403'\nadmin:\n  token-file: '/t'\n")
+        .doesNotContain("members", "/old");
+  }
 }

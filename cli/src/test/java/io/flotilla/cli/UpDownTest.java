@@ -121,8 +121,8 @@ final class UpDownTest {
     assertThat(again.at("/nodes/0/pid")).isEqualTo(first.at("/nodes/0/pid"));
     assertThat(again.at("/nodes/1/started").asBoolean()).isTrue();
 
-    assertThat(execute("up", "--nodes", "5")).isEqualTo(ExitCode.USAGE.number());
-    assertThat(err.toString()).contains("--nodes is 3 there, not 5");
+    assertThat(execute("up", "--nodes", "2")).isEqualTo(ExitCode.USAGE.number());
+    assertThat(err.toString()).contains("--nodes is 3 there, not 2");
 
     assertThat(execute("down")).isEqualTo(0);
     assertThat(out.toString()).contains("n1 (pid ").contains(") stopped");

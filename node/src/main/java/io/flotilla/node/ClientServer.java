@@ -21,6 +21,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MoveLinks;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.proposal.LocalShards;
 import io.flotilla.node.pubsub.Exchange;
 import io.flotilla.node.pubsub.MessageReceiver;
@@ -51,6 +52,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -306,7 +308,11 @@ final class ClientServer implements AutoCloseable {
 
     @Override
     public String description() {
-      return "Redis's " + name + "; the same on all nodes.";
+      return Stream.of(PlacementSetting.values())
+          .filter(own -> own.key.equals(name))
+          .map(own -> own.meaning)
+          .findAny()
+          .orElse("Redis's " + name + "; the same on all nodes.");
     }
 
     @Override

@@ -11,12 +11,15 @@ import io.flotilla.node.proposal.ShardReplica;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.replicas.Groups;
 import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.metadata.Steps;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,6 +71,7 @@ record ClusterMember(
     names.put(metadataId, "the metadata group");
     List<ReplicaWatch.Sight> sights =
         raft.groups().stream()
+            .filter(group -> !comesOrGoes(view.shard(group)))
             .map(group -> {
               ShardLog l = raft.log(group);
               return new ReplicaWatch.Sight(
@@ -81,6 +85,27 @@ record ClusterMember(
     return sights.size() == 1
         ? sights
         : sights.stream().filter(s -> !s.group().equals(metadataId)).toList();
+  }
+
+  /** The step of a reshaping that is under way. */
+  Step step() {
+    return Steps.current(metadata.state());
+  }
+
+  /**
+   * Whether this node is being removed; it will not hear from the metadata group that it has been.
+   */
+  boolean isLeaving() {
+    return Steps.running(metadata.state().getOperationsList()).stream()
+        .flatMap(each -> each.getReshaping().getStepsList().stream())
+        .anyMatch(step -> step.getRetire().equals(raft.self().hex()));
+  }
+
+  private boolean comesOrGoes(ClusterView.@Nullable Shard shard) {
+    Step.ReplicaMove move = step().getMoveReplica();
+    return shard != null
+        && shard.id().hex().equals(move.getShard())
+        && List.of(move.getFrom(), move.getTo()).contains(raft.self().hex());
   }
 
   private boolean hasCaughtUp(GroupId group) {

@@ -32,6 +32,7 @@ import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.MetadataSnapshot;
+import io.flotilla.statemachine.metadata.Steps;
 import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.IOException;
@@ -145,7 +146,10 @@ final class DirectoryRecovery {
     }
     MetadataState state = metadata(metadata);
     for (Shard shard : state.getShardsList()) {
-      if (!held.containsKey(Groups.groupId(shard.getGroupId()))) {
+      boolean counts =
+          shard.getReplicasList().contains(directory.nodeId().hex())
+              || Steps.successor(state.getNodesList()).isPresent();
+      if (!counts || !held.containsKey(Groups.groupId(shard.getGroupId()))) {
         throw new Refused(
             "the node has no whole replica of shard "
                 + shard.getNumber()
@@ -160,7 +164,7 @@ final class DirectoryRecovery {
     }
     refuseIfAnyLives(membership, others);
     for (Shard shard : state.getShardsList()) {
-      refuseIfSlotsAreDisputed(state, shard, Objects.requireNonNull(held.get(Views.group(shard))));
+      refuseIfLogsDisagree(state, shard, Objects.requireNonNull(held.get(Views.group(shard))));
     }
     tell(state, others, held);
     if (!yes) {
@@ -212,8 +216,15 @@ final class DirectoryRecovery {
     return replayed.state();
   }
 
-  private static void refuseIfSlotsAreDisputed(
+  private static void refuseIfLogsDisagree(
       MetadataState state, Shard shard, SurvivingReplica replica) throws IOException, Refused {
+    if (replica.last().index() < shard.getSettledIndex()
+        || replica.last().term() < shard.getSettledTerm()) {
+      throw new Refused(
+          "the log of shard "
+              + shard.getNumber()
+              + " ends before the last move of its replicas: look for another node, or restore a backup");
+    }
     SlotSet disputed = RecoveredSlots.disputed(state, shard, slotsOf(replica));
     if (!disputed.isEmpty()) {
       throw new Refused(

@@ -17,7 +17,7 @@ enum ExitCode {
   HALTED(70),
   /** The data directory cannot be used: another process has it, or it is somebody else's. */
   DIRECTORY_UNUSABLE(73),
-  /** The node has been replaced: its id is retired for ever. */
+  /** The node has been replaced or removed: its id is retired for ever. */
   RETIRED(77),
   /** The settings are wrong. */
   CONFIG(78);

@@ -42,10 +42,10 @@ final class NodeEnding {
   void retire() {
     if (exitCode.compareAndSet(ExitCode.STOPPED, ExitCode.RETIRED)) {
       log.error(
-          "node {} ({}) has been replaced: its id is retired for ever; it stops and leaves its data as it is",
+          "node {} ({}) has been replaced or removed: its id is retired for ever; it stops and leaves its data as it is",
           self.getName(),
           self.getId());
-      requestStop("it has been replaced");
+      requestStop("it has been replaced or removed");
     }
   }
 

@@ -32,7 +32,7 @@ final class NodeMeters implements AutoCloseable {
   private final RunningNode node;
   private final NodeFacts facts;
   private final NodeMetrics metrics = new NodeMetrics();
-  private final Set<GroupId> registered = new HashSet<>();
+  private final Set<Integer> registered = new HashSet<>();
 
   /** As of the scrape that is under way. */
   private volatile List<NodeFacts.Replica> replicas = List.of();
@@ -212,8 +212,14 @@ final class NodeMeters implements AutoCloseable {
 
   /** Registers the replicas that are here and not registered yet; again at each new view. */
   synchronized void shards(ClusterMember member, ClusterView view) {
+    List<Integer> held =
+        view.shardsOn(member.raft().self()).stream().map(ClusterView.Shard::number).toList();
+    registered.stream()
+        .filter(number -> !held.contains(number))
+        .forEach(number -> metrics.remove("shard", number.toString()));
+    registered.retainAll(held);
     for (ClusterView.Shard shard : view.shards()) {
-      if (member.shards().shard(shard.group()) != null && registered.add(shard.group())) {
+      if (held.contains(shard.number()) && registered.add(shard.number())) {
         shard(member, shard);
       }
     }

@@ -148,7 +148,9 @@ final class PeerLinks {
     }
     if (ending.isRetired()) {
       throw new StartException(
-          ExitCode.RETIRED, "this node has been replaced or given up: its id is retired", null);
+          ExitCode.RETIRED,
+          "this node has been replaced, removed or given up: its id is retired",
+          null);
     }
   }
 

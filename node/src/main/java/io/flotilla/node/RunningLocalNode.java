@@ -44,8 +44,10 @@ import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.Entry;
@@ -54,6 +56,7 @@ import io.flotilla.statemachine.snapshot.Digest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -454,16 +457,45 @@ final class RunningLocalNode implements LocalNode {
     WeighResponse.Builder weights =
         WeighResponse.newBuilder()
             .setEvicts(running.dataLimit().evicts())
-            .setRoomBytes(
-                running.isShortOfMemory() || running.disk().isFull()
-                    ? 0
-                    : running.dataLimit().roomBytes());
+            .setRoomBytes(roomBytes());
     for (ShardReplica shard : member().shards().shards()) {
       weights.putBytesByGroup(
           shard.group().toString(),
           waitFor(shard.onLoop(machine -> machine.moves().bytesOf(slots)), timeout));
     }
     return weights.build();
+  }
+
+  private long roomBytes() {
+    return running.isShortOfMemory() || running.disk().isFull()
+        ? 0
+        : running.dataLimit().roomBytes();
+  }
+
+  @Override
+  public SurveyResponse survey(boolean load, Duration timeout) throws InterruptedException {
+    SurveyResponse.Builder survey =
+        SurveyResponse.newBuilder().setNodeId(self.getId()).setRoomBytes(roomBytes());
+    List<Long> zeros = Collections.nCopies(HashSlot.COUNT, 0L);
+    survey
+        .addAllKeys(zeros)
+        .addAllBytes(zeros)
+        .addAllCommands(load ? running.door().front().slotLoad().measure() : zeros);
+    ClusterMember member = running.member();
+    for (ShardReplica shard : member == null ? List.<ShardReplica>of() : member.shards().shards()) {
+      var unused =
+          waitFor(
+              shard.onLoop(machine -> {
+                shard.slots().served().stream()
+                    .forEach(slot ->
+                        survey
+                            .setKeys(slot, machine.keysInSlot(slot))
+                            .setBytes(slot, machine.moves().bytesOf(slot)));
+                return survey;
+              }),
+              timeout);
+    }
+    return survey.build();
   }
 
   @Override

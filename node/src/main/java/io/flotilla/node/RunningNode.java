@@ -16,6 +16,7 @@ import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.Key;
 import io.flotilla.node.config.Keys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.guards.DataLimit;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LiveHeap;
@@ -131,6 +132,7 @@ final class RunningNode implements AutoCloseable {
   private final Node self;
   private final GrpcLinks links;
   private final Joining joining;
+  private final RunningLocalNode served;
   private final AdminService admin;
   private final SlotMovers movers;
   private final DivergenceDetector detector;
@@ -239,7 +241,7 @@ final class RunningNode implements AutoCloseable {
       registration = new Registration(self);
       ending = new NodeEnding(self, directory);
       peers = new PeerLinks(config, directory, views, ending, dial, self, links);
-      RunningLocalNode served = new RunningLocalNode(config, self, joining, this);
+      served = new RunningLocalNode(config, self, joining, this);
 
       detector = new DivergenceDetector(served, new DetectorSite(this), links, calls);
       admin = new AdminService(served, links, calls, detector::counts);
@@ -308,8 +310,10 @@ final class RunningNode implements AutoCloseable {
   /** Who should lead each shard, as the newest view has it. */
   private Map<GroupId, NodeId> preferredLeaders() {
     Map<GroupId, NodeId> preferred = new HashMap<>();
+    ClusterMember joined = member;
+    String moving = joined == null ? "" : joined.step().getMoveReplica().getShard();
     for (ClusterView.Shard shard : views.get().shards()) {
-      if (shard.preferredLeader() != null) {
+      if (shard.preferredLeader() != null && !shard.id().hex().equals(moving)) {
         preferred.put(shard.group(), shard.preferredLeader());
       }
     }
@@ -379,6 +383,9 @@ final class RunningNode implements AutoCloseable {
     beginChores(made, chores);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     admin.joined(cluster);
+    if (config.of(Keys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
+      parts.keep(new PlacementChores(admin, new RunningGroups(made, self, served, peers::isAlive)));
+    }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(cluster, Duration.ofMinutes(config.of(Keys.CHECK_EVERY_MINUTES)), chores);
     every(chores, CHORES, "looking at the memory", memory::look);
@@ -550,7 +557,7 @@ final class RunningNode implements AutoCloseable {
         ending.retire();
       }
     }
-    peers.inquire(m.metadata().log().leader() == null);
+    peers.inquire(m.metadata().log().leader() == null || m.isLeaving());
     disk.look();
     users.follow(state, door.front().clients());
     cuts.tidy();

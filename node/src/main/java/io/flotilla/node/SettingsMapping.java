@@ -135,6 +135,7 @@ final class SettingsMapping {
     return Node.newBuilder()
         .setId(id.hex())
         .setName(config.of(Keys.NODE_NAME))
+        .setZone(config.of(Keys.NODE_ZONE))
         .setClient(endpoint(config.advertised(Keys.LISTEN_CLIENT, Keys.ADVERTISE_CLIENT)))
         .setRaft(endpoint(config.advertised(Keys.LISTEN_RAFT, Keys.ADVERTISE_RAFT)))
         .setPeer(endpoint(config.advertised(Keys.LISTEN_PEER, Keys.ADVERTISE_PEER)))

@@ -54,8 +54,8 @@ final class RestoreTest {
         cluster.awaitSettled();
         halfAFileIsRefused(cluster, dump, directory);
         assertThat(said(cluster, 0, "restore", dump.toString(), "--deadlines", "drop"))
-            .as("the one that was set above, and that of the protected mode")
-            .contains("2 settings");
+            .as("the one that was set above, and the two that a new cluster has")
+            .contains("3 settings");
         try (RedisClusterClient client = BackupTest.client(cluster)) {
           BackupTest.sameAsFilled(client);
           assertThat(client.pttl("session")).isEqualTo(-1);

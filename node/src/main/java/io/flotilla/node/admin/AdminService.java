@@ -16,6 +16,7 @@ import io.flotilla.node.metadata.NodeLinks;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.migration.MoveLinks;
 import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.placement.PlacementLinks;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.scripts.LibraryImport;
@@ -55,6 +56,7 @@ import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
+import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.SetConfigResponse;
 import io.flotilla.proto.admin.StatusRequest;
@@ -110,6 +112,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final NodeDrain draining;
   private final LeaderCalls shardLeaders;
   private final MoveLinks moveLinks;
+  private final PlacementLinks placementLinks;
   private final OperationCalls operations;
   private volatile @Nullable ClusterContext joined;
 
@@ -131,7 +134,15 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.draining = new NodeDrain(node, calls);
     this.shardLeaders = new LeaderCalls(node, links, () -> joined);
     this.moveLinks = new MoveCalls(node, links, calls, shardLeaders);
-    this.operations = new OperationCalls(new SlotOperations(moveLinks, System::currentTimeMillis));
+    this.placementLinks = new PlacementCalls(links, calls, shardLeaders);
+    SlotOperations records = new SlotOperations(moveLinks, System::currentTimeMillis);
+    this.operations =
+        new OperationCalls(records, new ReshapeCall(node, links, placementLinks, records));
+  }
+
+  /** The way to other nodes for reshaping. */
+  public PlacementLinks placementLinks() {
+    return placementLinks;
   }
 
   /** The way to all that moving slots takes. */
@@ -330,6 +341,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
       if (passedOn(cluster, request, out)) {
         return;
       }
+      operations.makeWay();
       new NodeReplacement(
               cluster.metadataGroup(),
               cluster.state(),
@@ -393,6 +405,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void moveSlots(MoveSlotsRequest request, StreamObserver<OperationStatus> out) {
     Calls.answer(ASKED, out, () -> operations.move(cluster(), request));
+  }
+
+  @Override
+  public void reshape(ReshapeRequest request, StreamObserver<OperationStatus> out) {
+    Calls.answer(ASKED, out, () -> operations.reshape(cluster(), request));
   }
 
   @Override

@@ -17,6 +17,7 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.SlotRanges;
+import io.flotilla.statemachine.metadata.Steps;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -125,6 +126,14 @@ final class ClusterStatuses {
                 + " replicas");
       }
     }
+    state.getShardsList().stream()
+        .filter(
+            shard -> shard.getMissingReplicas() > 0 && !SlotRanges.ownedBy(shard, state).isEmpty())
+        .forEach(shard ->
+            degraded.add(
+                "shard "
+                    + shard.getNumber()
+                    + " lacks replicas, and gets them when there are nodes for them"));
     degraded.addAll(passedBySomeOnly());
     Health health =
         down.isEmpty()
@@ -185,6 +194,7 @@ final class ClusterStatuses {
     NodeStatus.Builder b = answer == null ? NodeStatus.newBuilder() : answer.getNode().toBuilder();
     b.setNodeId(node.getId())
         .setName(node.getName())
+        .setZone(node.getZone())
         .setReachable(answer != null)
         .setFeatureLevel(node.getFeatureLevel())
         .setClient(endpoint(node.getClient()))
@@ -216,7 +226,7 @@ final class ClusterStatuses {
   }
 
   private ShardStatus shard(Shard shard) {
-    GroupStatus group = group(Views.group(shard), shard.getReplicasList());
+    GroupStatus group = group(Views.group(shard), replicas(shard));
     boolean whole =
         onlyOneAsked
             || group.getReplicasList().stream().allMatch(r -> r.getReachable() && r.getVoter());
@@ -230,7 +240,9 @@ final class ClusterStatuses {
             .setHealth(
                 !led(group) || isStuck(group)
                     ? Health.HEALTH_DOWN
-                    : whole ? Health.HEALTH_OK : Health.HEALTH_DEGRADED);
+                    : whole && shard.getMissingReplicas() == 0
+                        ? Health.HEALTH_OK
+                        : Health.HEALTH_DEGRADED);
     SlotSet slots = SlotRanges.ownedBy(shard, state);
     b.addAllSlots(OperationCalls.ranges(slots));
     for (ReplicaStatus replica : group.getReplicasList()) {
@@ -239,6 +251,22 @@ final class ClusterStatuses {
       }
     }
     return b.setSlotCount(slots.size()).build();
+  }
+
+  /** While a replica moves, the leader knows them before the metadata do. */
+  private List<String> replicas(Shard shard) {
+    if (!Steps.current(state).getMoveReplica().getShard().equals(shard.getId())) {
+      return shard.getReplicasList();
+    }
+    return answers.values().stream()
+        .flatMap(answer -> answer.getReplicasList().stream())
+        .filter(each ->
+            each.getReady()
+                && each.getGroupId().equals(shard.getGroupId())
+                && each.getVotersCount() >= shard.getReplicasCount())
+        .<List<String>>map(LocalStatusResponse.LocalReplica::getVotersList)
+        .findAny()
+        .orElse(shard.getReplicasList());
   }
 
   private GroupStatus metadata() {

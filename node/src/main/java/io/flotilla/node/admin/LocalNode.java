@@ -18,6 +18,7 @@ import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -108,6 +109,12 @@ public interface LocalNode {
 
   /** How much more this node can take, and what these slots take in its replicas. */
   WeighResponse weigh(SlotSet slots, Duration timeout);
+
+  /**
+   * The same for each slot, with its commands of the next seconds if asked; also before the node is
+   * a member.
+   */
+  SurveyResponse survey(boolean load, Duration timeout) throws InterruptedException;
 
   /** The longest argument of a command that one node has another run. */
   int commandBytesMax();

@@ -40,6 +40,8 @@ import io.flotilla.proto.nodes.ReplicaDigestRequest;
 import io.flotilla.proto.nodes.ReplicaDigestResponse;
 import io.flotilla.proto.nodes.SnapshotRequest;
 import io.flotilla.proto.nodes.SnapshotResponse;
+import io.flotilla.proto.nodes.SurveyRequest;
+import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.TakeStepRequest;
 import io.flotilla.proto.nodes.WeighRequest;
 import io.flotilla.proto.nodes.WeighResponse;
@@ -317,5 +319,10 @@ final class NodeLinkService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> node.weigh(SlotRanges.slots(request.getSlotsList()), Calls.timeout(MOST)));
+  }
+
+  @Override
+  public void survey(SurveyRequest request, StreamObserver<SurveyResponse> out) {
+    Calls.answer(self(), out, () -> node.survey(request.getLoad(), Calls.timeout(MOST)));
   }
 }

@@ -19,7 +19,6 @@ import io.flotilla.proto.metadata.RegisterNode;
 import io.flotilla.proto.metadata.ReplaceReplica;
 import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Shard;
-import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
@@ -27,6 +26,7 @@ import io.flotilla.proto.nodes.HandOverRequest;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.OpenReplicaRequest;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.Verdict;
 import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
@@ -185,6 +185,16 @@ final class NodeReplacement {
               + " is the one to be replaced, with its data: start one with an empty directory");
     }
 
+    Node member = Names.maybeNode(state.get(), newId);
+    if (member != null
+        && member.getReplaces().isEmpty()
+        && state.get().getFeatureLevel() > FeatureLevel.FIRST) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "member",
+          member.getName()
+              + " is a member already: 'flotilla node remove' gives a node's replicas to the others");
+    }
     register(greeting.getNode(), oldId);
     say(ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED, newId, -1, "the new node's id is " + newId);
     adopt(admin, newId);
@@ -290,17 +300,7 @@ final class NodeReplacement {
     MetadataState now = state.get();
     NodeCalls.remote(
         admin.toString(),
-        links.adopt(
-            admin,
-            AdoptRequest.newBuilder()
-                .setClusterId(now.getClusterId())
-                .setMetadataGroupId(metadataGroup.toString())
-                .setNodeId(newId)
-                .addAllKnownNodes(now.getNodesList())
-                .setFeatureLevel(now.getFeatureLevel())
-                .setSmallEntries(now.getSmallEntries())
-                .build(),
-            CALL_TIMEOUT));
+        links.adopt(admin, PlacementCalls.adoption(now, metadataGroup, newId), CALL_TIMEOUT));
   }
 
   /** Makes the new node a listener of the metadata group, unless it is a member already. */

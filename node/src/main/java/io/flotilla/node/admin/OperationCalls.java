@@ -1,6 +1,7 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.errands.Patience;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.node.migration.SlotOperations;
@@ -8,20 +9,32 @@ import io.flotilla.proto.admin.ListOperationsResponse;
 import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
+import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.admin.SlotMoveStatus;
 import io.flotilla.proto.admin.SlotRange;
+import io.flotilla.proto.admin.StepStatus;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.MoveSlots;
 import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.metadata.Steps;
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
 
 /** Operations as the operator's service begins, shows and cancels them. */
 final class OperationCalls {
+  /** Half of a call, and of this at most, is spent waiting for a step to end. */
+  private static final Duration WAY = Duration.ofMinutes(10);
+
   private final SlotOperations operations;
 
-  OperationCalls(SlotOperations operations) {
+  private final ReshapeCall reshaping;
+
+  OperationCalls(SlotOperations operations, ReshapeCall reshaping) {
+    this.reshaping = reshaping;
     this.operations = operations;
   }
 
@@ -51,6 +64,27 @@ final class OperationCalls {
                 slots(request.getSlotsList()),
                 Names.shard(cluster.state().get(), request.getToShard()),
                 request.getFreezeFirst()));
+  }
+
+  OperationStatus reshape(ClusterContext cluster, ReshapeRequest request) {
+    if (!request.getDryRun()) {
+      makeWay();
+    }
+    return told(cluster, () -> reshaping.run(request));
+  }
+
+  /** What the cluster has begun by itself gives way to an operator. */
+  void makeWay() {
+    Supplier<Optional<Operation>> automatic =
+        () ->
+            Steps.running(operations.known().getOperationsList())
+                .filter(OperationCalls::isAutomatic);
+    automatic.get().ifPresent(running -> operations.stop(running.getNumber(), ""));
+    new Patience(Calls.timeout(WAY).dividedBy(2)).until(() -> automatic.get().isEmpty());
+  }
+
+  private static boolean isAutomatic(Operation operation) {
+    return operation.getReshaping().getCause() != Reshaping.Cause.CAUSE_OPERATOR;
   }
 
   OperationStatus cancel(ClusterContext cluster, long number) {
@@ -92,19 +126,25 @@ final class OperationCalls {
     OperationStatus.Builder status =
         OperationStatus.newBuilder()
             .setNumber(operation.getNumber())
-            .setState(OperationState.valueOf("OPERATION_" + operation.getState()))
+            .setState(
+                operation.getNumber() == 0
+                    ? OperationState.OPERATION_STATE_PLANNED
+                    : OperationState.valueOf("OPERATION_" + operation.getState()))
             .setNote(operation.getNote())
             .setBegunMillis(operation.getBegunMillis())
-            .setTookMillis(took)
-            .setMoveSlots(
-                SlotMoveStatus.newBuilder()
-                    .addAllSlots(ranges(slots))
-                    .setToShardNumber(SlotOperations.shard(state, move.getToShard()).getNumber())
-                    .setSlotCount(slots.size())
-                    .setSlotsMoved(move.getSlotsMoved())
-                    .setKeysMoved(move.getKeysMoved())
-                    .setBytesMoved(move.getBytesMoved())
-                    .setBytesExpected(move.getBytesExpected()));
+            .setTookMillis(took);
+    if (operation.hasReshaping()) {
+      return withSteps(status, operation, runs);
+    }
+    status.setMoveSlots(
+        SlotMoveStatus.newBuilder()
+            .addAllSlots(ranges(slots))
+            .setToShardNumber(SlotOperations.shard(state, move.getToShard()).getNumber())
+            .setSlotCount(slots.size())
+            .setSlotsMoved(move.getSlotsMoved())
+            .setKeysMoved(move.getKeysMoved())
+            .setBytesMoved(move.getBytesMoved())
+            .setBytesExpected(move.getBytesExpected()));
     if (runs && move.getSlotsMoved() > 0) {
       boolean byBytes = move.getBytesMoved() > 0 && move.getBytesMoved() < move.getBytesExpected();
       double done =
@@ -114,5 +154,39 @@ final class OperationCalls {
       status.setLeftMillis(Math.round(took * (1 - done) / done));
     }
     return status.build();
+  }
+
+  private static OperationStatus withSteps(
+      OperationStatus.Builder status, Operation operation, boolean runs) {
+    Reshaping plan = operation.getReshaping();
+    int done = plan.getStepsDone();
+    plan.getStepsList()
+        .forEach(step ->
+            status
+                .addStepsBuilder()
+                .setWhat(step.getWhat())
+                .setBytesExpected(step.getBytesExpected())
+                .setBytesMoved(step.getBytesMoved())
+                .setExpectedMillis(step.getExpectedMillis())
+                .setTookMillis(step.getTookMillis()));
+    if (operation.hasMoveSlots()) {
+      status.getStepsBuilder(done).setBytesMoved(operation.getMoveSlots().getBytesMoved());
+    }
+    if (runs) {
+      long inStep =
+          status.getTookMillis()
+              - status.getStepsList().stream().mapToLong(StepStatus::getTookMillis).sum();
+      status.setLeftMillis(
+          status.getStepsList().stream().skip(done).mapToLong(StepStatus::getExpectedMillis).sum()
+              - Math.clamp(inStep, 0, plan.getSteps(done).getExpectedMillis()));
+      if (plan.hasStopping() && operation.getNote().isEmpty()) {
+        status.setNote("it stops when this step has ended");
+      }
+    }
+    return status
+        .setWhat(plan.getWhat())
+        .setStepsDone(done)
+        .setAutomatic(isAutomatic(operation))
+        .build();
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Front;
@@ -122,6 +123,9 @@ public final class Parameters {
     shared("lfu-log-factor", null, integer(0, INT_MAX), "10");
     shared("lfu-decay-time", null, integer(0, INT_MAX), "1");
     shared("protected-mode", null, YES_NO, "no"); // new clusters have it set
+    shared(PlacementSetting.REBUILD_AFTER, integer(0, INT_MAX));
+    shared(PlacementSetting.BALANCE_BY, choice("off", "slots", "keys", "bytes", "load"));
+    shared(PlacementSetting.BALANCE_BUDGET, memory(0));
     shared(
         "maxmemory-policy",
         null,
@@ -367,6 +371,10 @@ public final class Parameters {
       throw new IllegalArgumentException("no parameter " + name);
     }
     return parameter;
+  }
+
+  private void shared(PlacementSetting setting, Type type) {
+    shared(setting.key, null, type, setting.initial);
   }
 
   private void shared(String name, @Nullable String olderName, Type type, String initial) {

@@ -261,7 +261,10 @@ public final class SlotMoveCommands implements NodeFeature {
   private Reply list() {
     MetadataState state = operations.known();
     return Reply.array(
-        state.getOperationsList().reversed().stream().map(move -> described(state, move)).toList());
+        state.getOperationsList().reversed().stream()
+            .filter(Operation::hasMoveSlots)
+            .map(move -> described(state, move))
+            .toList());
   }
 
   private static Reply described(MetadataState state, Operation move) {
@@ -293,7 +296,8 @@ public final class SlotMoveCommands implements NodeFeature {
   }
 
   private Reply cancelAll() {
-    List<Operation> running = SlotOperations.running(operations.newest()).toList();
+    List<Operation> running =
+        SlotOperations.running(operations.newest()).filter(Operation::hasMoveSlots).toList();
     running.forEach(move -> operations.cancel(move.getNumber()));
     return running.isEmpty() ? Reply.error("ERR No migrations ongoing") : Reply.OK;
   }

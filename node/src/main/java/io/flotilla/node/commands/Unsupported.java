@@ -23,7 +23,7 @@ public final class Unsupported implements Front.Unsupported {
 
   static {
     instead(
-        "the metadata group places replicas; see 'flotilla shards' and 'flotilla node replace'",
+        "the metadata group places replicas; see 'flotilla shards' and 'flotilla rebalance'",
         "replicaof",
         "slaveof",
         "cluster|replicate");
@@ -34,7 +34,7 @@ public final class Unsupported implements Front.Unsupported {
         "replconf");
     instead("leaders are elected; see 'flotilla transfer-leader'", "failover", "cluster|failover");
     instead(
-        "a node joins with 'flotilla node', and leaves with 'flotilla node replace'",
+        "a node joins with 'flotilla node add', and leaves with 'flotilla node remove'",
         "cluster|meet",
         "cluster|forget",
         "cluster|reset");

@@ -38,6 +38,14 @@ public final class Keys {
               "Where the node keeps its identity, logs and snapshots. One process at a time.",
               "There is no default: data in a temporary folder would be lost at the next boot."));
 
+  public static final Key<String> NODE_ZONE =
+      key(
+          Key.text(
+              "node.zone",
+              "",
+              "What fails together with the node: a rack, a room, an availability zone.",
+              "The replicas of a shard go to different zones where there are enough, so that it outlives the loss of one."));
+
   // The cluster
 
   public static final Key<List<Member>> CLUSTER_MEMBERS =

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /** The time that one command has to reach the whole cluster, spent on a thread that may sleep. */
 public final class Patience {
@@ -52,11 +53,14 @@ public final class Patience {
    *
    * @throws CommandException with {@code TIMEOUT} if the time is over first
    */
-  public void untilEachShard(MetadataState metadata, Predicate<GroupId> attempt) {
-    List<Shard> open = new ArrayList<>(metadata.getShardsList());
+  public void untilEachShard(Supplier<MetadataState> metadata, Predicate<GroupId> attempt) {
+    List<Shard> open = new ArrayList<>(metadata.get().getShardsList());
     boolean all =
         until(() -> {
-          open.removeIf(shard -> attempt.test(Views.group(shard)));
+          List<String> removed =
+              metadata.get().getRemovedShardsList().stream().map(Shard::getId).toList();
+          open.removeIf(
+              shard -> removed.contains(shard.getId()) || attempt.test(Views.group(shard)));
           return open.isEmpty();
         });
     if (!all) {

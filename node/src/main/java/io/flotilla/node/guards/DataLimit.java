@@ -53,6 +53,9 @@ public final class DataLimit implements MemoryShares {
     static Layout of(ClusterView view) {
       Map<NodeId, List<GroupId>> held = new HashMap<>();
       for (ClusterView.Shard shard : view.shards()) {
+        if (shard.slots().isEmpty()) {
+          continue; // No key is evicted for the sake of a shard that cannot have any.
+        }
         shard
             .replicas()
             .forEach(

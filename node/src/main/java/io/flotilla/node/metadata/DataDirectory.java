@@ -274,6 +274,14 @@ public final class DataDirectory implements AutoCloseable {
     return groups;
   }
 
+  /** A replica that was being made counts now; nothing if it is being removed meanwhile. */
+  public synchronized void markHeld(GroupId group) throws IOException {
+    HeldGroup.State state = groups().get(group);
+    if (state == HeldGroup.State.STATE_CREATING || state == HeldGroup.State.STATE_JOINING) {
+      mark(group, HeldGroup.State.STATE_HELD);
+    }
+  }
+
   /** Writes a group's state down, or with null forgets the group; no write if it stands so. */
   public synchronized void mark(GroupId group, HeldGroup.@Nullable State state) throws IOException {
     if (!identity.hasMembership()) {

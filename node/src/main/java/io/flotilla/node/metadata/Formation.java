@@ -8,11 +8,15 @@ import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
 import io.flotilla.statemachine.metadata.MetadataLimits;
-import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
+import java.util.random.RandomGenerator;
 
 /**
  * The plan by which empty nodes become a cluster: pure, but for the dice that draw its ids.
@@ -20,9 +24,9 @@ import java.util.UUID;
  * <p>Slots are cut into as many ranges as there are shards, equal but for one. Replicas go round
  * the nodes, shard by shard, so that each node holds as many as any other, but for one; the first
  * replica of each shard is its preferred leader. The first three nodes (five from five nodes on)
- * vote on metadata, the others listen.
+ * vote on metadata, the others listen. Zones take turns in both.
  */
-final class Formation {
+public final class Formation {
   private Formation() {}
 
   /** Voters of the metadata group in a cluster of five nodes or more: two may fail. */
@@ -39,7 +43,9 @@ final class Formation {
    * before there was such a setting, and go on as they were.
    */
   static final List<Setting> FIRST_SETTINGS =
-      List.of(Setting.newBuilder().setName("protected-mode").setValue("yes").build());
+      List.of(
+          Setting.newBuilder().setName("protected-mode").setValue("yes").build(),
+          Setting.newBuilder().setName("flotilla-rebuild-after").setValue("1800").build());
 
   /**
    * A plan for these nodes, in this order. The cluster begins at the newest feature level that all
@@ -48,34 +54,22 @@ final class Formation {
    * @param shards 0: one per node
    * @param replicas 0: three, or all nodes where there are fewer
    */
-  static FormationPlan plan(List<Node> nodes, int shards, int replicas, SecureRandom dice) {
+  public static FormationPlan plan(
+      List<Node> nodes, int shards, int replicas, RandomGenerator dice) {
     int shardCount = shards == 0 ? nodes.size() : shards;
     int replicaCount = Math.min(nodes.size(), replicas == 0 ? DEFAULT_REPLICAS : replicas);
-    int voters =
-        nodes.size() >= METADATA_VOTERS_LARGE
-            ? METADATA_VOTERS_LARGE
-            : Math.min(METADATA_VOTERS_SMALL, nodes.size());
+    List<Node> ring = ring(nodes);
+    List<String> voters = spread(ring, 0, metadataVoters(nodes.size()));
     FormCluster.Builder cluster =
         FormCluster.newBuilder()
             .setClusterId(id(dice))
             .setHashKey0(dice.nextLong())
             .setHashKey1(dice.nextLong())
             .setFeatureLevel(nodes.stream().mapToInt(Node::getFeatureLevel).min().orElseThrow());
-    for (int n = 0; n < nodes.size(); n++) {
-      cluster.addNodes(nodes.get(n).toBuilder().setMetadataVoter(n < voters));
-    }
+    nodes.forEach(
+        node -> cluster.addNodes(node.toBuilder().setMetadataVoter(voters.contains(node.getId()))));
     for (int s = 0; s < shardCount; s++) {
-      List<String> on = new ArrayList<>();
-      for (int r = 0; r < replicaCount; r++) {
-        on.add(nodes.get((s + r) % nodes.size()).getId());
-      }
-      cluster.addShards(
-          Shard.newBuilder()
-              .setId(id(dice))
-              .setNumber(s)
-              .setGroupId(new UUID(dice.nextLong(), dice.nextLong()).toString())
-              .addAllReplicas(on)
-              .setPreferredLeader(on.getFirst()));
+      cluster.addShards(newShard(s, spread(ring, s, replicaCount), dice));
       int first = (int) ((long) MetadataLimits.SLOTS * s / shardCount);
       int last = (int) ((long) MetadataLimits.SLOTS * (s + 1) / shardCount) - 1;
       cluster.addSlots(
@@ -89,7 +83,42 @@ final class Formation {
         .build();
   }
 
-  private static String id(SecureRandom dice) {
+  /** How many of so many nodes vote in the metadata group. */
+  public static int metadataVoters(int nodes) {
+    return nodes >= METADATA_VOTERS_LARGE
+        ? METADATA_VOTERS_LARGE
+        : Math.min(METADATA_VOTERS_SMALL, nodes);
+  }
+
+  /** A shard under new names, to be led by its first replica. */
+  public static Shard.Builder newShard(int number, List<String> replicas, RandomGenerator dice) {
+    return Shard.newBuilder()
+        .setId(id(dice))
+        .setNumber(number)
+        .setGroupId(new UUID(dice.nextLong(), dice.nextLong()).toString())
+        .addAllReplicas(replicas)
+        .setPreferredLeader(replicas.getFirst());
+  }
+
+  /** The first node of each zone, then the second of each, and so on. */
+  private static List<Node> ring(List<Node> nodes) {
+    Map<String, Integer> seen = new HashMap<>();
+    Map<Integer, List<Node>> rounds = new TreeMap<>();
+    nodes.forEach(node ->
+        rounds
+            .computeIfAbsent(
+                seen.merge(node.getZone(), 1, Integer::sum), round -> new ArrayList<>())
+            .add(node));
+    return rounds.values().stream().flatMap(List::stream).toList();
+  }
+
+  private static List<String> spread(List<Node> ring, int from, int count) {
+    List<Node> turned = new ArrayList<>(ring);
+    Collections.rotate(turned, -from);
+    return ring(turned).stream().limit(count).map(Node::getId).toList();
+  }
+
+  private static String id(RandomGenerator dice) {
     byte[] bytes = new byte[20];
     dice.nextBytes(bytes);
     return HexFormat.of().formatHex(bytes);

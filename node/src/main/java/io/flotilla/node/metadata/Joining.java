@@ -136,7 +136,8 @@ public final class Joining implements AutoCloseable {
   /** Asks everybody once, and acts on what they say. */
   void round() throws InterruptedException, IOException {
     if (wish.members().isEmpty()) {
-      say("waits for flotilla init, or to replace a node (its settings name no cluster.members)");
+      say(
+          "waits for flotilla init, node add or node replace (its settings name no cluster.members)");
       return;
     }
     Map<InitialMember, Greeting> greetings = greetAll(wish.members());

@@ -9,12 +9,12 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.PreferLeaders;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.RecordLeader;
-import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
@@ -169,15 +169,23 @@ public final class MetadataDriver {
 
   /** What the cluster was formed to have set, and has not yet; null if there is nothing. */
   private static @Nullable MetadataEntry firstSetting(FormationPlan plan, MetadataState state) {
-    for (Setting wanted : plan.getSettingsList()) {
-      if (state.getSettingsList().stream().noneMatch(s -> s.getName().equals(wanted.getName()))) {
-        return MetadataEntry.newBuilder()
+    List<PutSetting> lacking =
+        plan.getSettingsList().stream()
+            .filter(wanted ->
+                state.getSettingsList().stream()
+                    .noneMatch(s -> s.getName().equals(wanted.getName())))
+            .map(wanted ->
+                PutSetting.newBuilder()
+                    .setName(wanted.getName())
+                    .setValue(wanted.getValue())
+                    .build())
+            .toList();
+    return lacking.isEmpty()
+        ? null
+        : MetadataEntry.newBuilder()
             .setPutSetting(
-                PutSetting.newBuilder().setName(wanted.getName()).setValue(wanted.getValue()))
+                lacking.getFirst().toBuilder().addAllMore(lacking.subList(1, lacking.size())))
             .build();
-      }
-    }
-    return null;
   }
 
   /** The most urgent change; null if all is as it should be. */

@@ -24,7 +24,7 @@ public final class PreferredLeaders {
    * @param shards in the order of their numbers
    * @param usable ids of the nodes that may lead
    */
-  static Map<String, String> spread(List<Shard> shards, Set<String> usable) {
+  public static Map<String, String> spread(List<Shard> shards, Set<String> usable) {
     Map<String, Integer> load = new HashMap<>();
     usable.forEach(n -> load.put(n, 0));
     Map<String, String> preferred = new LinkedHashMap<>();

@@ -131,6 +131,13 @@ public final class NodeMetrics implements AutoCloseable {
     return ClassicHistogramBuckets.of(bounds, counts);
   }
 
+  /** Removes the gauges and counters that have this label. */
+  public void remove(String label, String value) {
+    registry.getMeters().stream()
+        .filter(meter -> value.equals(meter.getId().getTag(label)))
+        .forEach(registry::remove);
+  }
+
   /** All of them, as Prometheus reads them. */
   public String scrape() {
     return registry.scrape();

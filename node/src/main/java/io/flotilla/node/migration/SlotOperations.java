@@ -2,10 +2,12 @@ package io.flotilla.node.migration;
 
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.BeginOperation;
+import io.flotilla.proto.metadata.EndStep;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.MoveSlots;
 import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -15,7 +17,7 @@ import java.util.UUID;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
-/** Begins, shows and cancels moves of slots, at any node. Calls block. */
+/** Begins, shows and cancels operations, at any node. Calls block. */
 public final class SlotOperations {
   private static final int LEVEL = 2;
   static final MetadataEntry BARRIER =
@@ -51,19 +53,26 @@ public final class SlotOperations {
           "old-level", "slots move once the upgrade has ended: see 'flotilla upgrade finalize'");
     }
     long bytes = Room.check(links, to, slots, SlotMover.BATCH_BYTES);
+    return begin(
+        BeginOperation.newBuilder()
+            .setMoveSlots(
+                MoveSlots.newBuilder()
+                    .addAllSlots(SlotRanges.of(slots))
+                    .setToShard(to.getId())
+                    .setFreezeFirst(freezeFirst)
+                    .setBytesExpected(bytes)));
+  }
+
+  /** The same for a reshaping. */
+  public Operation begin(Reshaping plan) {
+    return begin(BeginOperation.newBuilder().setReshaping(plan));
+  }
+
+  private Operation begin(BeginOperation.Builder ask) {
     String request = UUID.randomUUID().toString();
     change(
         MetadataEntry.newBuilder()
-            .setBeginOperation(
-                BeginOperation.newBuilder()
-                    .setRequest(request)
-                    .setNowMillis(wallMillis.getAsLong())
-                    .setMoveSlots(
-                        MoveSlots.newBuilder()
-                            .addAllSlots(SlotRanges.of(slots))
-                            .setToShard(to.getId())
-                            .setFreezeFirst(freezeFirst)
-                            .setBytesExpected(bytes))));
+            .setBeginOperation(ask.setRequest(request).setNowMillis(nowMillis())));
     return known().getOperationsList().stream()
         .filter(each -> each.getRequest().equals(request))
         .findAny()
@@ -73,11 +82,29 @@ public final class SlotOperations {
   /** Ends an operation where it stands; one that has ended stays as it is. */
   public Operation cancel(long number) {
     get(newest(), number);
+    stop(number, "");
+    return get(known(), number);
+  }
+
+  /** Has an operation fail for this reason, or without one be cancelled. */
+  public void stop(long number, String failure) {
     change(
         MetadataEntry.newBuilder()
             .setStopOperation(
-                StopOperation.newBuilder().setNumber(number).setNowMillis(wallMillis.getAsLong())));
-    return get(known(), number);
+                StopOperation.newBuilder()
+                    .setNumber(number)
+                    .setNowMillis(nowMillis())
+                    .setFailure(failure)));
+  }
+
+  /** Reports on a step of a reshaping; nothing comes of it if that is over. */
+  public void endStep(EndStep.Builder report) {
+    links.change(MetadataEntry.newBuilder().setEndStep(report.setNowMillis(nowMillis())).build());
+  }
+
+  /** The time that records are stamped with. */
+  public long nowMillis() {
+    return wallMillis.getAsLong();
   }
 
   private void change(MetadataEntry.Builder entry) {
@@ -108,9 +135,9 @@ public final class SlotOperations {
     return SlotRanges.slots(operation.getMoveSlots().getSlotsList());
   }
 
-  /** The shard of this id. */
+  /** The shard of this id; of a removed one, its names. */
   public static Shard shard(MetadataState state, String id) {
-    return state.getShardsList().stream()
+    return Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
         .filter(each -> each.getId().equals(id))
         .findAny()
         .orElseThrow();

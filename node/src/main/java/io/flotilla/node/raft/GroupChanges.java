@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.raft.MembershipException.Reason;
 import io.flotilla.node.raft.RaftHost.Members;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -132,12 +133,48 @@ final class GroupChanges {
     }
   }
 
+  CompletableFuture<Void> joinAgain(GroupId group, LogPosition floor) {
+    if (host.replica(group) != null) {
+      return close(group)
+          .thenCompose(closed -> {
+            folders.forget(group);
+            return joinEmpty(group);
+          });
+    }
+    try {
+      folders.of(group).create();
+      folders.of(group).floor().write(floor);
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    return joinEmpty(group);
+  }
+
   CompletableFuture<Void> remove(GroupId group, boolean wipe) {
+    return close(group)
+        .thenRunAsync(
+            () -> {
+              try {
+                if (wipe) {
+                  folders.takeAway(group);
+                } else {
+                  folders.setAside(group);
+                }
+              } catch (IOException e) {
+                throw new CompletionException(e);
+              }
+              requests.chores().execute(host::finishRemovals);
+            },
+            requests.chores());
+  }
+
+  private CompletableFuture<Void> close(GroupId group) {
     Replica replica = host.replica(group);
     if (replica == null) {
       return noReplica(group);
     }
     replica.closing();
+    LogEviction.end(replica);
     folders.of(group).marker().retire();
     return requests
         .ask(
@@ -166,16 +203,9 @@ final class GroupChanges {
             () -> {
               host.forget(group);
               replica.close();
-              try {
-                if (wipe) {
-                  folders.takeAway(group);
-                } else {
-                  folders.setAside(group);
-                }
-              } catch (IOException e) {
-                throw new CompletionException(e);
+              if (server.getServerRpc() instanceof LinkedServerRpc linked) {
+                linked.forgetClosed();
               }
-              requests.chores().execute(host::finishRemovals);
             },
             requests.chores());
   }

@@ -17,7 +17,7 @@ import org.apache.ratis.server.raftlog.LogProtoUtils;
  *                  sm/         snapshots, the newest two; Ratis swaps the whole folder when it installs one
  *                  tmp/        Ratis: a snapshot that is arriving
  *                  flotilla/   durable (the {@link DurabilityMarker}), vote (the {@link KeptVote}), a
- *                              snapshot that is being written, spent (the {@link SpentSegments})
+ *                              snapshot that is being written, spent (the {@link SpentSegments}), floor
  * </pre>
  *
  * <p>A group's folder is made once, and moved away as a whole ({@link GroupFolders}); group ids are
@@ -71,6 +71,10 @@ final class GroupFolder {
 
   DurabilityMarker marker() {
     return marker;
+  }
+
+  Floor floor() {
+    return new Floor(ours().resolve("floor"));
   }
 
   KeptVote keptVote() {

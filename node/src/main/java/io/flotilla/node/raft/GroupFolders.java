@@ -51,6 +51,11 @@ final class GroupFolders {
     return folders.computeIfAbsent(group, g -> new GroupFolder(g, groups));
   }
 
+  /** What is known of a closed replica is read anew from its files. */
+  void forget(GroupId group) {
+    folders.remove(group);
+  }
+
   boolean isEmpty() {
     return folders.isEmpty();
   }
@@ -70,7 +75,10 @@ final class GroupFolders {
       }
       GroupFolder folder = of(id.get());
       try {
-        LogPreflight.inspect(folder, entryBytesMax);
+        if (!folder.floor().isReachedBy(LogPreflight.inspect(folder, entryBytesMax))) {
+          takeAway(folder.group());
+          continue;
+        }
       } catch (UntrustedDataException e) {
         refusals.add(String.valueOf(e.getMessage()));
       }

@@ -47,10 +47,14 @@ final class Intakes {
     if (open != null) {
       return open;
     }
-    known.values().removeIf(intake -> !intake.isOpen());
+    forgetClosed();
     RaftServer.Division replica = server.getDivision(RaftGroupId.valueOf(group));
     return known.compute(
         group,
         (id, last) -> last != null && last.isOf(replica) ? last : new Intake(replica, patient));
+  }
+
+  void forgetClosed() {
+    known.values().removeIf(intake -> !intake.isOpen());
   }
 }

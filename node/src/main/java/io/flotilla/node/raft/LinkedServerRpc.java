@@ -163,6 +163,11 @@ final class LinkedServerRpc implements RaftServerRpc {
     return new NodeId(peer.toString());
   }
 
+  /** Lets go of replicas that are closed, and so of their data. */
+  void forgetClosed() {
+    intakes.forgetClosed();
+  }
+
   /** The links mend themselves. */
   @Override
   public void handleException(RaftPeerId peer, Exception e, boolean reconnect) {}
@@ -175,13 +180,16 @@ final class LinkedServerRpc implements RaftServerRpc {
         case APPEND -> append(AppendEntriesRequestProto.parseFrom(body));
         case VOTE -> {
           RequestVoteRequestProto request = RequestVoteRequestProto.parseFrom(body);
-          yield promising(request.getServerRequest(), () -> server.requestVote(request));
+          yield promising(request.getServerRequest(), () -> vote(request));
         }
         case SNAPSHOT -> {
           InstallSnapshotRequestProto request = InstallSnapshotRequestProto.parseFrom(body);
           RaftRpcRequestProto header = request.getServerRequest();
           yield keeping(
-              header, intake(header).thenCompose(each -> each.install(request, room::require)));
+              header,
+              intake(header)
+                  .thenCompose(
+                      each -> each.install(request, () -> admit(header, request.getLeaderTerm()))));
         }
         case STAND -> {
           StartLeaderElectionRequestProto request = StartLeaderElectionRequestProto.parseFrom(body);
@@ -193,6 +201,18 @@ final class LinkedServerRpc implements RaftServerRpc {
     }
   }
 
+  private RequestVoteReplyProto vote(RequestVoteRequestProto request) throws IOException {
+    GroupFolder folder = folder(request.getServerRequest());
+    folder.floor().admitCandidate(request.getCandidateLastEntry());
+    if (!folder
+        .floor()
+        .isReachedBy(
+            server.getDivision(RatisRequests.id(folder.group())).getRaftLog().getNextIndex() - 1)) {
+      throw new IOException("this replica is still being filled");
+    }
+    return server.requestVote(request);
+  }
+
   private CompletableFuture<byte[]> append(AppendEntriesRequestProto request) {
     RaftRpcRequestProto header = request.getServerRequest();
     Intake known = intakes.known(header.getRaftGroupId().getId());
@@ -201,7 +221,10 @@ final class LinkedServerRpc implements RaftServerRpc {
     return taken != null
         ? taken.thenApply(AbstractMessage::toByteArray)
         : keeping(
-            header, intake(header).thenCompose(each -> each.appendInTurn(request, room::require)));
+            header,
+            intake(header)
+                .thenCompose(each ->
+                    each.appendInTurn(request, () -> admit(header, request.getLeaderTerm()))));
   }
 
   /** What may change the term or the vote, which are kept before anybody is told. */
@@ -244,9 +267,17 @@ final class LinkedServerRpc implements RaftServerRpc {
 
   private KeptVote keptVote(RaftRpcRequestProto header) {
     return keptVotes.computeIfAbsent(
-        header.getRaftGroupId().getId(),
-        group ->
-            new GroupFolder(new GroupId(RaftGroupId.valueOf(group).getUuid()), groups).keptVote());
+        header.getRaftGroupId().getId(), group -> folder(header).keptVote());
+  }
+
+  private GroupFolder folder(RaftRpcRequestProto header) {
+    return new GroupFolder(
+        new GroupId(RaftGroupId.valueOf(header.getRaftGroupId().getId()).getUuid()), groups);
+  }
+
+  private void admit(RaftRpcRequestProto header, long leaderTerm) throws IOException {
+    room.require();
+    folder(header).floor().admitLeader(leaderTerm);
   }
 
   private <T> CompletableFuture<T> patiently(Callable<T> work) {
@@ -270,6 +301,7 @@ final class LinkedServerRpc implements RaftServerRpc {
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
     room.require(); // It asks without a term of its own at first, and is not heard without room.
+    folder(request.getServerRequest()).floor().admitCandidate(request.getCandidateLastEntry());
     if (!request.getPreVote()) {
       keptVote(request.getServerRequest()).keep();
     }

@@ -87,15 +87,16 @@ final class LogPreflight {
    * Inspects a replica's folder, mends what may be mended, and refuses the rest.
    *
    * @param entryBytesMax the largest entry that the log may hold
+   * @return the index of its last entry; -1 if it has none
    * @throws UntrustedDataException if the replica must not start
    */
-  static void inspect(GroupFolder folder, int entryBytesMax) throws IOException {
-    new LogPreflight(folder, entryBytesMax + RatisSettings.ENTRY_ENVELOPE_BYTES).inspect();
+  static long inspect(GroupFolder folder, int entryBytesMax) throws IOException {
+    return new LogPreflight(folder, entryBytesMax + RatisSettings.ENTRY_ENVELOPE_BYTES).inspect();
   }
 
-  private void inspect() throws IOException {
+  private long inspect() throws IOException {
     if (!Files.isDirectory(folder.root())) {
-      return;
+      return -1;
     }
     DurabilityMarker.Mark mark = readMark();
     List<Segment> segments = segments();
@@ -105,7 +106,7 @@ final class LogPreflight {
             folder.marker().file(),
             "the durability marker is missing beside a log that has entries");
       }
-      return; // Ratis made the folder, and the process died before the replica could vote or
+      return -1; // Ratis made the folder, and the process died before the replica could vote or
       // append.
     }
     inspectVotes(mark);
@@ -140,6 +141,7 @@ final class LogPreflight {
               + " were durable and may have been acknowledged");
     }
     folder.snapshots().believe(snapshot);
+    return end;
   }
 
   // ----------------------------------------------------------------------------------------------------------- marker and votes

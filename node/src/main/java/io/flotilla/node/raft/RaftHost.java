@@ -362,6 +362,21 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
+   * The same where this node may have been a member before, behind a {@link Floor}. A replica that
+   * is still here is opened anew, with all that it has.
+   */
+  public CompletableFuture<Void> joinAgain(GroupId group, LogPosition floor) {
+    return changes.joinAgain(group, floor);
+  }
+
+  /** Whether the replica has its {@link Floor} on disk, and so outlives a restart. */
+  public boolean isFilled(GroupId group) throws IOException {
+    GroupStatus status = status(group);
+    return status != null
+        && folders.of(group).floor().isReachedBy(Math.max(status.flushed(), status.snapshot()));
+  }
+
+  /**
    * Closes this node's replica of a group, after the group has committed that this node is no
    * member any more.
    *

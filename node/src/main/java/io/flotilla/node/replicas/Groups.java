@@ -5,7 +5,9 @@ import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.ShardLog;
+import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.MembershipException;
 import io.flotilla.node.raft.Peer;
 import io.flotilla.node.raft.RaftHost;
@@ -156,6 +158,12 @@ public final class Groups {
             directory.mark(group, HeldGroup.State.STATE_HELD);
           }
         }
+        case STATE_JOINING -> {
+          GroupStatus status = raft.status(group);
+          if (!there || (status != null && Math.max(status.logLast(), status.snapshot()) < 0)) {
+            discard(group); // Its making may have been cut short.
+          }
+        }
         case STATE_LEAVING -> {
           if (there) {
             await(group, raft.removeGroup(group, true));
@@ -226,8 +234,10 @@ public final class Groups {
     for (Map.Entry<GroupId, HeldGroup.State> held : directory.groups().entrySet()) {
       ShardLog log = raft.log(held.getKey());
       boolean counted = log != null && log.voters().current().contains(directory.nodeId());
-      if (held.getValue() == HeldGroup.State.STATE_CREATING && counted) {
-        directory.mark(held.getKey(), HeldGroup.State.STATE_HELD);
+      if (counted
+          && held.getValue() != HeldGroup.State.STATE_HELD
+          && raft.isFilled(held.getKey())) {
+        directory.markHeld(held.getKey());
       }
     }
   }
@@ -246,6 +256,33 @@ public final class Groups {
     await(group, raft.joinEmpty(group));
   }
 
+  /** The groups that the directory knows. */
+  public Set<GroupId> held() {
+    return directory.groups().keySet();
+  }
+
+  /**
+   * As {@link #join}, where this node may have been a member before; see {@link
+   * RaftHost#joinAgain}.
+   */
+  public void joinAgain(GroupId group, LogPosition floor) throws IOException {
+    if (directory.groups().get(group) == HeldGroup.State.STATE_LEAVING) {
+      discard(group);
+    }
+    if (!held().contains(group)) {
+      directory.mark(group, HeldGroup.State.STATE_JOINING);
+    }
+    await(group, raft.joinAgain(group, floor));
+  }
+
+  /** Makes a new group whose only voter is this node; nothing if it is there. */
+  public void found(GroupId group, Peer self) throws IOException {
+    if (!raft.groups().contains(group)) {
+      directory.mark(group, HeldGroup.State.STATE_JOINING);
+      await(group, raft.createGroup(group, List.of(self), List.of()));
+    }
+  }
+
   /** Closes a replica that its group no longer counts, and removes its files. */
   public void leave(GroupId group) throws IOException {
     ShardLog log = raft.log(group);
@@ -253,10 +290,15 @@ public final class Groups {
       throw new AdminException(
           Kind.FORBIDDEN_NOW, "still-member", "group " + group + " still counts this node");
     }
+    discard(group);
+  }
+
+  /** The same on the word of the metadata: a replica need not have heard that it was taken out. */
+  public void discard(GroupId group) throws IOException {
     if (directory.groups().containsKey(group)) {
       directory.mark(group, HeldGroup.State.STATE_LEAVING);
     }
-    if (log != null) {
+    if (raft.groups().contains(group)) {
       await(group, raft.removeGroup(group, true));
     }
     directory.mark(group, null);

@@ -174,7 +174,8 @@ final class ClusterLibraries {
     MetadataState after = cluster.metadata();
     long version = after.getLibrariesVersion();
     if (version > everywhere) {
-      patience.untilEachShard(after, shard -> cluster.librariesVersion(shard) >= version);
+      patience.untilEachShard(
+          cluster::metadata, shard -> cluster.librariesVersion(shard) >= version);
       everywhere = version;
     }
   }

@@ -67,7 +67,7 @@ public final class ScriptCommands implements NodeFeature {
     if (!patience.until(() -> cluster.metadata().getFeatureLevel() >= ClusterLibraries.LEVEL)) {
       throw new CommandException("CLUSTERDOWN The cluster is down");
     }
-    patience.untilEachShard(cluster.metadata(), shard -> isDone(cluster.run(shard, argv)));
+    patience.untilEachShard(cluster::metadata, shard -> isDone(cluster.run(shard, argv)));
   }
 
   private static boolean isDone(LoadOutcome outcome) {

@@ -48,6 +48,7 @@ public final class Front implements RespServer.Sessions {
   private final ClientMemory clientMemory = new ClientMemory(this);
   private final Counters counters = new Counters();
   private final SlowLog slowLog = new SlowLog();
+  private final SlotLoad slotLoad = new SlotLoad();
   private final LatencyEvents latency;
   private final WebPageGuard webPageGuard = new WebPageGuard();
   private final Rate commandRate = new Rate();
@@ -135,6 +136,11 @@ public final class Front implements RespServer.Sessions {
   /** What took long. */
   public SlowLog slowLog() {
     return slowLog;
+  }
+
+  /** Which slots are asked for. */
+  public SlotLoad slotLoad() {
+    return slotLoad;
   }
 
   /** What made clients wait. */

@@ -163,6 +163,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     long now = front.nanoTime();
     reportTraffic();
     path.tick(now);
+    shards().forgetClosed();
     if (isIdleTooLong(now)
         || (!authenticated
             && connection.outputBytes() > RequestLimits.MAX_UNAUTHENTICATED_OUTPUT_BYTES)) {

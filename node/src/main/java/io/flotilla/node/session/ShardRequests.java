@@ -106,6 +106,7 @@ final class ShardRequests {
   }
 
   void submit(ShardRequest request) {
+    front.slotLoad().count(request.slot);
     LocalShard local = replicaOf(request.shard);
     if (local == null) {
       failed(request, new Failure.NotLeader(null));
@@ -135,6 +136,18 @@ final class ShardRequests {
       lastReplica = front.shards().local(shard.group());
     }
     return lastReplica;
+  }
+
+  /**
+   * Lets go of replicas that have left this node: an idle connection would keep their data in
+   * memory.
+   */
+  void forgetClosed() {
+    strands
+        .values()
+        .removeIf(open -> !open.shard().equals(front.shards().local(open.shard().group())));
+    lastStrand = null;
+    lastReplica = null;
   }
 
   /** Whether every request that went to this shard has come back. */

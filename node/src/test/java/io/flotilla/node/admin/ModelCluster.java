@@ -32,6 +32,7 @@ import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.MetadataMachine;
@@ -460,6 +461,11 @@ final class ModelCluster implements AutoCloseable {
 
     @Override
     public WeighResponse weigh(SlotSet slots, Duration timeout) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public SurveyResponse survey(boolean load, Duration timeout) {
       throw new UnsupportedOperationException();
     }
 

@@ -36,7 +36,7 @@ final class DataLimitTest {
     return new GroupId(new UUID(0, number));
   }
 
-  /** A cluster whose shards are on the nodes of these letters. */
+  /** A cluster whose shards are on the nodes of these letters; the first three have slots. */
   private static ClusterView view(int level, String policy, String... shards) {
     ClusterView.Builder view =
         new ClusterView.Builder()
@@ -48,7 +48,14 @@ final class DataLimitTest {
       List<NodeId> nodes = shards[i].chars().mapToObj(DataLimitTest::node).toList();
       view.shard(
           new ClusterView.Shard(
-              new ShardId("%040x".formatted(i)), i, shard(i), nodes, null, null, 1, List.of()));
+              new ShardId("%040x".formatted(i)),
+              i,
+              shard(i),
+              nodes,
+              null,
+              null,
+              1,
+              i < 3 ? List.of(new ClusterView.SlotRange(i, i)) : List.of()));
     }
     return view.build();
   }
@@ -116,5 +123,14 @@ final class DataLimitTest {
     assertThat(limit.maxLiveHeapBytes()).isEqualTo(MAX);
     view = view(1, "allkeys-lru", "abc");
     assertThat(limit.maxLiveHeapBytes()).isEqualTo(MAX);
+  }
+
+  /** A full cache lost a quarter of its keys when a node was added. */
+  @Test
+  void aNewShardWithoutSlotsTakesNobodysPart() {
+    view = view(2, "allkeys-lru", "abc", "abc", "abc", "bcd");
+    holds(1, MAX / 3, true);
+    holds(2, MAX / 3, true);
+    assertThat(limit.allowance(shard(0), MAX)).isEqualTo(MAX / 3);
   }
 }

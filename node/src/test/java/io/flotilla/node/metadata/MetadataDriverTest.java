@@ -97,7 +97,12 @@ class MetadataDriverTest {
     log.apply(log.proposed.getLast());
     first.tick(now += MetadataDriver.PERIOD.toNanos());
     assertThat(MetadataEntry.parseFrom(log.proposed.getLast().entry()).getPutSetting())
-        .isEqualTo(PutSetting.newBuilder().setName("protected-mode").setValue("yes").build());
+        .isEqualTo(
+            PutSetting.newBuilder()
+                .setName("protected-mode")
+                .setValue("yes")
+                .addMore(PutSetting.newBuilder().setName("flotilla-rebuild-after").setValue("1800"))
+                .build());
     log.apply(log.proposed.getLast());
     PutSetting no = PutSetting.newBuilder().setName("protected-mode").setValue("no").build();
     log.apply(MetadataEntry.newBuilder().setPutSetting(no).build());

@@ -283,6 +283,11 @@ public final class SlotMoves {
     return keyspace().bytesOfSlots(slots);
   }
 
+  /** The same of one slot. */
+  public long bytesOf(int slot) {
+    return keyspace().bytesOfSlot(slot);
+  }
+
   /** The first of these slots that take at most so many bytes together, or else the first alone. */
   public SlotSet batchOf(SlotSet slots, long wishedBytes) {
     long limit = keyspace().usage().settings().maxBytes();

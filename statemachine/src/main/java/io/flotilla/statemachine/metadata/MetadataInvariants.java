@@ -84,6 +84,12 @@ public final class MetadataInvariants {
           name + " has epoch " + shard.getEpoch());
     }
 
+    for (Shard removed : state.getRemovedShardsList()) {
+      need(
+          groups.add(removed.getGroupId()) && !shards.containsKey(removed.getNumber()),
+          "removed shard " + removed.getNumber() + " has come back");
+    }
+
     int next = 0;
     for (OwnedSlots owned : state.getSlotsList()) {
       SlotRange range = owned.getRange();
@@ -151,7 +157,11 @@ public final class MetadataInvariants {
     for (Shard was : before.getShardsList()) {
       Shard is = shards.get(was.getId());
       if (is == null) {
-        throw new Broken("shard " + was.getNumber() + " has vanished");
+        need(
+            after.getRemovedShardsList().stream()
+                .anyMatch(removed -> removed.getId().equals(was.getId())),
+            "shard " + was.getNumber() + " has vanished");
+        continue;
       }
       need(
           is.getNumber() == was.getNumber() && is.getGroupId().equals(was.getGroupId()),

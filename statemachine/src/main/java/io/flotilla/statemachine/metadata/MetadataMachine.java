@@ -29,6 +29,7 @@ import io.flotilla.proto.metadata.RetireNode;
 import io.flotilla.proto.metadata.Setting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
+import io.flotilla.proto.metadata.Step;
 import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.proto.metadata.UpdateNode;
 import io.flotilla.proto.metadata.User;
@@ -41,10 +42,12 @@ import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -110,6 +113,8 @@ public final class MetadataMachine {
   private final NavigableMap<String, User> users = new TreeMap<>();
   private final LibraryTexts libraries = new LibraryTexts();
   private final Operations operations = new Operations();
+  private final List<Shard> removedShards = new ArrayList<>();
+  private final Reshapings reshapings = new Reshapings(this, operations);
 
   /** A machine before the cluster is formed, whose checks nobody hears. */
   public MetadataMachine() {
@@ -169,6 +174,7 @@ public final class MetadataMachine {
       case BEGIN_OPERATION ->
           formed() ? beginOperation(index, entry.getBeginOperation()) : unformed();
       case STOP_OPERATION -> formed() ? stopOperation(index, entry.getStopOperation()) : unformed();
+      case END_STEP -> appliedUnless(reshapings.endStep(entry.getEndStep()), index);
       case PUT_USER -> formed() ? putUser(index, entry.getPutUser()) : unformed();
       case PUT_LIBRARY -> formed() ? putLibrary(index, entry.getPutLibrary()) : unformed();
       case REPLACE_LIBRARIES ->
@@ -231,6 +237,10 @@ public final class MetadataMachine {
       return known.toBuilder().setMetadataVoter(false).build().equals(node)
           ? already()
           : conflict("node " + node.getId() + " is registered with other names or endpoints");
+    }
+    Optional<Operation> reshaping = Steps.running(operations.all());
+    if (!node.getReplaces().isEmpty() && reshaping.isPresent()) {
+      return conflict(Steps.isUnderWay(reshaping.get()));
     }
     String namesake = nodeNamed(node.getName());
     if (!node.getReplaces().isEmpty() && !nodes.containsKey(node.getReplaces())) {
@@ -344,11 +354,11 @@ public final class MetadataMachine {
     if (bad != null) {
       return invalid(bad);
     }
-    for (Shard known : shards.values()) {
+    for (Shard known : Stream.concat(shards.values().stream(), removedShards.stream()).toList()) {
       boolean sameId = known.getId().equals(shard.getId());
       boolean sameGroup = known.getGroupId().equals(shard.getGroupId());
       boolean sameNumber = known.getNumber() == shard.getNumber();
-      if (sameId && sameGroup && sameNumber) {
+      if (sameId && sameGroup && sameNumber && shards.containsKey(known.getNumber())) {
         return already();
       }
       if (sameId || sameGroup || sameNumber) {
@@ -358,9 +368,23 @@ public final class MetadataMachine {
     if (shards.size() >= MetadataLimits.MAX_SHARDS) {
       return conflict("a cluster has at most " + MetadataLimits.MAX_SHARDS + " shards");
     }
-    epoch++;
-    shards.put(shard.getNumber(), shard.toBuilder().setEpoch(epoch).build());
+    putShard(shard.toBuilder());
     return applied(index);
+  }
+
+  void putShard(Shard.Builder shard) {
+    shards.put(shard.getNumber(), shard.setEpoch(++epoch).build());
+  }
+
+  void removeShard(Shard shard) {
+    epoch++;
+    shards.remove(shard.getNumber());
+    removedShards.add(
+        Shard.newBuilder()
+            .setId(shard.getId())
+            .setNumber(shard.getNumber())
+            .setGroupId(shard.getGroupId())
+            .build());
   }
 
   private Verdict replaceReplica(long index, ReplaceReplica ask) {
@@ -586,21 +610,27 @@ public final class MetadataMachine {
   // Operations and their migrations (ARCHITECTURE §9)
 
   private Verdict beginOperation(long index, BeginOperation ask) {
+    if (operations.hasRequest(ask.getRequest())) {
+      return already();
+    }
+    if (ask.hasReshaping()) {
+      return ask.getRequest().isEmpty() || ask.getReshaping().getStepsDone() != 0
+          ? invalid("a reshaping has a request, and begins with its first step")
+          : appliedUnless(reshapings.begin(ask), index);
+    }
     MoveSlots move = ask.getMoveSlots();
     if (ask.getRequest().isEmpty()
         || move.getSlotsCount() == 0
         || move.getSlotsList().stream().anyMatch(MetadataRules::badRange)) {
       return invalid("a move names slots from 0 to " + (MetadataLimits.SLOTS - 1));
     }
-    if (operations.hasRequest(ask.getRequest())) {
-      return already();
-    }
+
     Shard to = shardOfId(move.getToShard());
     if (to == null) {
       return conflict("no shard " + move.getToShard());
     }
     SlotSet asked = SlotRanges.slots(move.getSlotsList());
-    String obstacle = operations.obstacle(asked);
+    String obstacle = operations.obstacle(Step.newBuilder().setMoveSlots(move).build());
     if (obstacle != null) {
       return conflict(obstacle);
     }
@@ -615,7 +645,11 @@ public final class MetadataMachine {
           ? already()
           : conflict("no operation " + ask.getNumber());
     }
-    operations.stop(operation, ask);
+    if (operation.hasReshaping()) {
+      reshapings.stop(operation, ask);
+    } else {
+      operations.stop(operation, ask);
+    }
     migrations.replaceAll((id, batch) ->
         batch.getOperation() == ask.getNumber()
                 && batch.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY
@@ -837,6 +871,7 @@ public final class MetadataMachine {
             .setHashKey1(hashKey1)
             .addAllNodes(nodes.values())
             .addAllShards(shards.values())
+            .addAllRemovedShards(removedShards)
             .addAllSlots(slots.ranges())
             .addAllMigrations(migrations.values())
             .addAllOperations(operations.all())
@@ -875,6 +910,7 @@ public final class MetadataMachine {
     m.settingsVersion = state.getSettingsVersion();
     state.getUsersList().forEach(u -> m.users.put(u.getName(), u));
     m.libraries.restore(state);
+    m.removedShards.addAll(state.getRemovedShardsList());
     state.getOperationsList().forEach(m.operations::put);
     m.retiredNodes.addAll(state.getRetiredNodesList());
     m.endedMigrations.addAll(state.getEndedMigrationsList());
@@ -886,6 +922,10 @@ public final class MetadataMachine {
   private Verdict applied(long index) {
     version = index;
     return new Verdict.Applied(version);
+  }
+
+  private Verdict appliedUnless(@Nullable String obstacle, long index) {
+    return obstacle == null ? applied(index) : conflict(obstacle);
   }
 
   private Verdict already() {
@@ -904,7 +944,7 @@ public final class MetadataMachine {
     return conflict("no cluster has been formed yet");
   }
 
-  private @Nullable Shard shardOfId(String id) {
+  @Nullable Shard shardOfId(String id) {
     for (Shard shard : shards.values()) {
       if (shard.getId().equals(id)) {
         return shard;
@@ -913,10 +953,10 @@ public final class MetadataMachine {
     return null;
   }
 
-  private Shard requireShard(String id) {
+  Shard requireShard(String id) {
     Shard shard = shardOfId(id);
     if (shard == null) {
-      throw new AssertionError("a migration names shard " + id + ", which is not there");
+      throw new AssertionError("an operation names shard " + id + ", which is not there");
     }
     return shard;
   }

@@ -7,6 +7,7 @@ import io.flotilla.proto.metadata.Migration;
 import io.flotilla.proto.metadata.MoveSlots;
 import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Operation.State;
+import io.flotilla.proto.metadata.Step;
 import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.statemachine.bytes.SlotSet;
 import java.util.Collection;
@@ -48,18 +49,37 @@ final class Operations {
     return operation.getState() == State.STATE_RUNNING;
   }
 
-  /** Why these slots cannot begin to move; null if they can. */
-  @Nullable String obstacle(SlotSet slots) {
+  /** Why a step cannot be taken beside the operations that run; null if it can. */
+  @Nullable String obstacle(Step step) {
+    SlotSet slots = SlotRanges.slots(step.getMoveSlots().getSlotsList());
     List<Operation> running = all().stream().filter(Operations::runs).toList();
     for (Operation other : running) {
-      SlotSet both = SlotRanges.slots(other.getMoveSlots().getSlotsList()).where(slots::has);
-      if (!both.isEmpty()) {
-        return "slot " + both.first() + " is moving already, in operation " + other.getNumber();
+      for (Step its : stepsOf(other)) {
+        SlotSet both = SlotRanges.slots(its.getMoveSlots().getSlotsList()).where(slots::has);
+        if (!both.isEmpty()) {
+          return "slot " + both.first() + " is moving already, in operation " + other.getNumber();
+        }
+        if (feeds(step, its) || feeds(its, step)) {
+          return "the shard is being changed by operation " + other.getNumber();
+        }
       }
     }
     return running.size() < MetadataLimits.MAX_OPERATIONS
         ? null
         : running.size() + " operations are under way";
+  }
+
+  private static List<Step> stepsOf(Operation operation) {
+    return operation.hasReshaping()
+        ? operation.getReshaping().getStepsList()
+        : List.of(Step.newBuilder().setMoveSlots(operation.getMoveSlots()).build());
+  }
+
+  /** Whether the one moves slots to a shard that the other adds or removes. */
+  private static boolean feeds(Step one, Step other) {
+    return one.hasMoveSlots()
+        && List.of(other.getAddShard().getId(), other.getRemoveShard())
+            .contains(one.getMoveSlots().getToShard());
   }
 
   /** Why a batch cannot begin beside those under way; null if it can. */
@@ -85,17 +105,18 @@ final class Operations {
   /** Begins to move these of the slots that were asked for. */
   void begin(BeginOperation ask, SlotSet slots) {
     put(
-        Operation.newBuilder()
-            .setNumber(byNumber.isEmpty() ? 1 : byNumber.lastKey() + 1)
-            .setRequest(ask.getRequest())
+        begin(ask)
             .setState(slots.isEmpty() ? State.STATE_DONE : State.STATE_RUNNING)
-            .setBegunMillis(ask.getNowMillis())
-            .setUpdatedMillis(ask.getNowMillis())
             .setMoveSlots(
                 ask.getMoveSlots().toBuilder().clearSlots().addAllSlots(SlotRanges.of(slots)))
             .build());
+  }
+
+  /** The record of the next operation, for which old ones make room. */
+  Operation.Builder begin(BeginOperation ask) {
+    long number = byNumber.isEmpty() ? 1 : byNumber.lastKey() + 1;
     all().stream()
-        .filter(each -> !runs(each) && each.getNumber() != byNumber.lastKey())
+        .filter(each -> !runs(each))
         .sorted(
             Comparator.comparingLong(Operation::getUpdatedMillis)
                 .thenComparingLong(Operation::getNumber)
@@ -103,6 +124,12 @@ final class Operations {
         .skip(MetadataLimits.MAX_ENDED_OPERATIONS)
         .toList()
         .forEach(old -> byNumber.remove(old.getNumber()));
+    return Operation.newBuilder()
+        .setNumber(number)
+        .setRequest(ask.getRequest())
+        .setState(State.STATE_RUNNING)
+        .setBegunMillis(ask.getNowMillis())
+        .setUpdatedMillis(ask.getNowMillis());
   }
 
   void stop(Operation operation, StopOperation ask) {
@@ -133,12 +160,12 @@ final class Operations {
             .build());
   }
 
-  /** An operation is done when both shards have followed its last batch. */
+  /** A move is done when both shards have followed its last batch. */
   void ended(Migration batch) {
     Operation operation = running(batch.getOperation());
     if (operation != null
-        && operation.getMoveSlots().getSlotsMoved()
-            >= SlotRanges.slots(operation.getMoveSlots().getSlotsList()).size()) {
+        && !operation.hasReshaping()
+        && Steps.hasMovedSlots(operation, List.of())) {
       put(operation.toBuilder().setState(State.STATE_DONE).build());
     }
   }

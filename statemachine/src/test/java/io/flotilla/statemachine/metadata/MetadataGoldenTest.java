@@ -8,6 +8,7 @@ import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.ChangeMetadataVoter;
 import io.flotilla.proto.metadata.Check;
+import io.flotilla.proto.metadata.EndStep;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataEntry.ChangeCase;
@@ -18,7 +19,9 @@ import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.RaiseFeatureLevel;
 import io.flotilla.proto.metadata.ReplaceLibraries;
+import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.SlotRange;
+import io.flotilla.proto.metadata.Step;
 import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.proto.metadata.UpdateNode;
 import java.io.IOException;
@@ -138,6 +141,34 @@ final class MetadataGoldenTest {
           MetadataEntry.newBuilder()
               .setStopOperation(StopOperation.newBuilder().setNumber(1).setNowMillis(6))
               .build());
+      Reshaping.Builder plan =
+          Reshaping.newBuilder()
+              .setWhat("grow")
+              .addSteps(Step.newBuilder().setAddShard(Clusters.shard(4, 1)))
+              .addSteps(
+                  Step.newBuilder()
+                      .setMoveReplica(
+                          Step.ReplicaMove.newBuilder()
+                              .setShard(Clusters.shardId(0))
+                              .setTo(Clusters.nodeId(4))))
+              .addSteps(Step.newBuilder().setRemoveShard(Clusters.shardId(4)));
+      h.add(
+          MetadataEntry.newBuilder()
+              .setBeginOperation(BeginOperation.newBuilder().setRequest("s").setReshaping(plan))
+              .build());
+      for (int step = 0; step < plan.getStepsCount(); step++) {
+        h.add(
+            MetadataEntry.newBuilder()
+                .setEndStep(
+                    EndStep.newBuilder()
+                        .setOperation(2)
+                        .setStep(step)
+                        .setNowMillis(7)
+                        .addVoters(Clusters.nodeId(4))
+                        .setTerm(8)
+                        .setIndex(9))
+                .build());
+      }
     }
     return h;
   }

@@ -1,0 +1,69 @@
+package io.flotilla.node.placement;
+
+import io.flotilla.node.metadata.Views;
+import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.metadata.Step;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.metadata.Steps;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Makes and removes this node's replicas, as the metadata have them; a node that was down catches
+ * up on that when it is back.
+ *
+ * <p>The local metadata may be old, most of all after a start, so each deed is decided again behind
+ * a barrier. One thread does all of them: a removal cannot overtake the opening for a later move.
+ */
+public final class ReplicaKeeper {
+  private final SlotOperations metadata;
+  private final LocalGroups groups;
+
+  public ReplicaKeeper(SlotOperations metadata, LocalGroups groups) {
+    this.metadata = metadata;
+    this.groups = groups;
+  }
+
+  /** Does what is due. */
+  public void look() {
+    Set<GroupId> held = groups.held();
+    if (next(metadata.known(), held).isPresent()) {
+      next(metadata.newest(), held).ifPresent(Runnable::run);
+    }
+  }
+
+  private Optional<Runnable> next(MetadataState state, Set<GroupId> held) {
+    String self = groups.self();
+    if (state.getFeatureLevel() <= FeatureLevel.FIRST
+        || Steps.successor(state.getNodesList()).isPresent()
+        || state.getRetiredNodesList().contains(self)) {
+      return Optional.empty();
+    }
+    Step step = Steps.current(state);
+    for (Shard shard :
+        Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
+            .toList()) {
+      GroupId group = Views.group(shard);
+      boolean comes =
+          step.getMoveReplica().getShard().equals(shard.getId())
+              && step.getMoveReplica().getTo().equals(self);
+      boolean belongs = shard.getReplicasList().contains(self);
+      if (comes && !groups.isOpen(group)) {
+        return Optional.of(() ->
+            groups.open(group, new LogPosition(shard.getSettledTerm(), shard.getSettledIndex())));
+      } else if (belongs
+          && step.getAddShard().getId().equals(shard.getId())
+          && !groups.isOpen(group)) {
+        return Optional.of(() -> groups.found(group));
+      } else if (!comes && !belongs && held.contains(group)) {
+        return Optional.of(() -> groups.discard(group));
+      }
+    }
+    return Optional.empty();
+  }
+}

@@ -1,0 +1,407 @@
+package io.flotilla.node.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.metadata.Formation;
+import io.flotilla.node.metadata.Views;
+import io.flotilla.node.migration.MoveException;
+import io.flotilla.node.migration.MoveLinks;
+import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.placement.LocalGroups.Led;
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.proto.admin.Measure;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.metadata.BeginMigration;
+import io.flotilla.proto.metadata.DecideMigration;
+import io.flotilla.proto.metadata.EndMigration;
+import io.flotilla.proto.metadata.Endpoint;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.proto.metadata.Reshaping;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.SurveyResponse;
+import io.flotilla.proto.nodes.WeighResponse;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.metadata.MetadataInvariants;
+import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.SlotRanges;
+import io.flotilla.statemachine.metadata.Steps;
+import io.flotilla.statemachine.metadata.Verdict;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.IntToLongFunction;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The real metadata machine, step takers, keepers and caretakers over groups that are only their
+ * members. It fails where a voter loses its replica, or a node becomes one without a replica.
+ */
+final class PlacedCluster implements MoveLinks, PlacementLinks {
+  static final GroupId METADATA = new GroupId(new UUID(0, 0));
+
+  final Random random;
+  final SlotOperations operations = new SlotOperations(this, () -> this.millis);
+  final Map<String, Member> members = new LinkedHashMap<>();
+  final Map<GroupId, Led> groups = new LinkedHashMap<>();
+  IntToLongFunction slotBytes = slot -> 0;
+
+  /** One call in so many fails, before or behind its effect; 0: none. */
+  int failEvery;
+
+  private final Map<GroupId, String> leaders = new HashMap<>();
+  private final List<MetadataState> history = new ArrayList<>();
+  private MetadataMachine machine = new MetadataMachine();
+  private long index;
+  private long millis;
+  private int lag;
+
+  /** One node for each letter, which is its zone. */
+  PlacedCluster(long seed, String zones, int shards, int replicas) {
+    random = new Random(seed);
+    List<Node> nodes = zones.chars().mapToObj(zone -> start(Character.toString(zone))).toList();
+    change(
+        MetadataEntry.newBuilder()
+            .setFormCluster(Formation.plan(nodes, shards, replicas, random).getCluster())
+            .build());
+    form(METADATA, ids(Node::getMetadataVoter), ids(node -> !node.getMetadataVoter()));
+    metadata()
+        .getShardsList()
+        .forEach(shard -> form(Views.group(shard), shard.getReplicasList(), List.of()));
+  }
+
+  List<String> ids(Predicate<Node> which) {
+    return metadata().getNodesList().stream().filter(which).map(Node::getId).toList();
+  }
+
+  private void form(GroupId group, List<String> voters, List<String> listeners) {
+    groups.put(group, new Led(group, 1, voters, listeners));
+    Stream.concat(voters.stream(), listeners.stream()).forEach(id -> member(id).held.add(group));
+  }
+
+  Node start(String zone) {
+    Endpoint at = Endpoint.newBuilder().setHost("h").setPort(1).build();
+    Node node =
+        Node.newBuilder()
+            .setId("%040x".formatted(members.size() + 1))
+            .setName("n" + (members.size() + 1))
+            .setZone(zone)
+            .setFeatureLevel(FeatureLevel.NEWEST)
+            .setClient(at)
+            .setRaft(at)
+            .setPeer(at)
+            .setAdmin(at)
+            .setHttp(at)
+            .build();
+    members.put(node.getId(), new Member(node));
+    return node;
+  }
+
+  Member member(String id) {
+    return Objects.requireNonNull(members.get(id));
+  }
+
+  Member member(int number) {
+    return member("%040x".formatted(number));
+  }
+
+  Led group(GroupId id) {
+    return Objects.requireNonNull(groups.get(id));
+  }
+
+  Planner planner(Measure by) {
+    return new Planner(
+        metadata(),
+        survey(members.values().stream().map(each -> each.node).toList(), by),
+        by,
+        random);
+  }
+
+  Planner planner() {
+    return planner(Measure.MEASURE_SLOTS);
+  }
+
+  void set(PlacementSetting setting, String value) {
+    change(
+        MetadataEntry.newBuilder()
+            .setPutSetting(PutSetting.newBuilder().setName(setting.key).setValue(value))
+            .build());
+  }
+
+  Operation last() {
+    return metadata().getOperationsList().getLast();
+  }
+
+  /** Begins a plan, and sees it done. */
+  void run(Reshaping plan) {
+    operations.begin(plan);
+    pass(6 * plan.getStepsCount());
+    assertThat(last().getState()).as("%s", last()).isEqualTo(Operation.State.STATE_DONE);
+  }
+
+  /** Each node that lives looks once a second. */
+  void pass(int seconds) {
+    for (int second = 0; second < seconds; second++) {
+      millis += 1000;
+      for (Member each : members.values()) {
+        if (each.alive && hasMajority(METADATA)) {
+          look(new ReplicaKeeper(operations, each)::look);
+          look(new StepTaker(operations, each, this)::look);
+          each.caretaker.look(Duration.ofSeconds(1));
+        }
+      }
+      Steps.running(metadata().getOperationsList())
+          .filter(Operation::hasMoveSlots)
+          .ifPresent(this::moveSlots);
+    }
+  }
+
+  /** Among faults, a node begins from metadata of any age. */
+  private void look(Runnable look) {
+    lag = failEvery > 0 && random.nextInt(4) == 0 ? random.nextInt(history.size()) : 0;
+    try {
+      look.run();
+    } catch (MoveException e) {
+      assertThat(e.reason()).isEqualTo("fault");
+    }
+    lag = 0;
+  }
+
+  private void moveSlots(Operation operation) {
+    for (Shard from : metadata().getShardsList()) {
+      String id = "batch " + index;
+      SlotSet slots =
+          SlotRanges.ownedBy(from, metadata()).where(SlotOperations.slotsOf(operation)::has);
+      change(
+          MetadataEntry.newBuilder()
+              .setBeginMigration(
+                  BeginMigration.newBuilder()
+                      .setId(id)
+                      .setOperation(operation.getNumber())
+                      .addAllSlots(SlotRanges.of(slots))
+                      .setFromShard(from.getId())
+                      .setToShard(operation.getMoveSlots().getToShard()))
+              .build());
+      change(
+          MetadataEntry.newBuilder()
+              .setDecideMigration(
+                  DecideMigration.newBuilder()
+                      .setId(id)
+                      .setCommit(true)
+                      .setNowMillis(millis)
+                      .setBytes(slots.stream().mapToLong(slotBytes).sum()))
+              .build());
+      change(
+          MetadataEntry.newBuilder().setEndMigration(EndMigration.newBuilder().setId(id)).build());
+    }
+  }
+
+  private boolean hasMajority(GroupId group) {
+    List<String> voters = group(group).voters();
+    return 2 * voters.stream().filter(id -> member(id).alive).count() > voters.size();
+  }
+
+  private void mayFail(Runnable effect) {
+    boolean fails = failEvery > 0 && random.nextInt(failEvery) == 0;
+    if (!fails || random.nextBoolean()) {
+      effect.run();
+    }
+    if (fails) {
+      throw new MoveException("fault", "no answer");
+    }
+  }
+
+  /** Metadata, groups and directories say the same. */
+  void assertAtRest() {
+    assertThat(Steps.running(metadata().getOperationsList())).isEmpty();
+    assertThat(group(METADATA).voters())
+        .containsExactlyInAnyOrderElementsOf(ids(Node::getMetadataVoter))
+        .hasSizeGreaterThanOrEqualTo(Formation.metadataVoters(metadata().getNodesCount()));
+    assertThat(group(METADATA).listeners())
+        .containsExactlyInAnyOrderElementsOf(ids(node -> !node.getMetadataVoter()));
+    for (Shard shard : metadata().getShardsList()) {
+      assertThat(group(Views.group(shard)).voters())
+          .containsExactlyInAnyOrderElementsOf(shard.getReplicasList());
+    }
+    for (Shard shard :
+        Stream.concat(
+                metadata().getShardsList().stream(), metadata().getRemovedShardsList().stream())
+            .toList()) {
+      assertThat(ids(node -> member(node.getId()).held.contains(Views.group(shard))))
+          .containsExactlyInAnyOrderElementsOf(shard.getReplicasList());
+    }
+  }
+
+  @Override
+  public MetadataState metadata() {
+    return history.get(history.size() - 1 - lag);
+  }
+
+  @Override
+  public Verdict change(MetadataEntry entry) {
+    lag = 0;
+    MetadataState before = machine.state();
+    Verdict verdict = machine.apply(++index, entry);
+    if (!machine.state().equals(before)) {
+      MetadataInvariants.checkStep(before, machine.state());
+      machine = MetadataMachine.of(machine.state());
+      Verdict unused = machine.apply(++index, entry); // whoever hears no answer asks again
+      history.add(machine.state());
+    }
+    return verdict;
+  }
+
+  @Override
+  public MoveStanding step(Shard shard, MoveStep step, Duration timeout) {
+    throw new UnsupportedOperationException();
+  }
+
+  @Override
+  public Map<String, WeighResponse> weigh(List<Node> nodes, SlotSet slots) {
+    return Map.of();
+  }
+
+  @Override
+  public List<SurveyResponse> survey(List<Node> nodes, Measure by) {
+    SurveyResponse.Builder slots = SurveyResponse.newBuilder();
+    IntStream.range(0, HashSlot.COUNT)
+        .mapToLong(slotBytes)
+        .forEach(bytes -> slots.addBytes(bytes).addKeys(bytes).addCommands(bytes));
+    return nodes.stream()
+        .map(node -> member(node.getId()))
+        .filter(each -> each.alive)
+        .map(each -> slots.setNodeId(each.self()).setRoomBytes(each.roomBytes).build())
+        .toList();
+  }
+
+  @Override
+  public void adopt(String node) {
+    mayFail(() -> member(node).held.add(METADATA));
+  }
+
+  @Override
+  public boolean hasReplica(String node, GroupId group) {
+    return member(node).alive && member(node).isOpen(group);
+  }
+
+  @Override
+  public boolean votes(String node, GroupId group, long applied) {
+    return hasReplica(node, group);
+  }
+
+  final class Member implements LocalGroups {
+    final Node node;
+    boolean alive = true;
+    long roomBytes = 1L << 40;
+    private final Set<GroupId> held = new HashSet<>();
+    private final Caretaker caretaker = new Caretaker(operations, this, PlacedCluster.this);
+
+    Member(Node node) {
+      this.node = node;
+    }
+
+    @Override
+    public String self() {
+      return node.getId();
+    }
+
+    @Override
+    public boolean isAlive(String other) {
+      return !other.isEmpty() && member(other).alive;
+    }
+
+    @Override
+    public GroupId metadataGroup() {
+      return METADATA;
+    }
+
+    @Override
+    public @Nullable Led led(GroupId group) {
+      if (!held.contains(group) || !group(group).voters().contains(self()) || !hasMajority(group)) {
+        return null;
+      }
+      return leaders.merge(group, self(), (old, me) -> isAlive(old) ? old : me).equals(self())
+          ? group(group)
+          : null;
+    }
+
+    /** As Raft's host does it, what leaves may have left while nobody has come yet. */
+    @Override
+    public void change(Led seen, List<String> voters, List<String> listeners) {
+      assertThat(voters).contains(self()).allMatch(id -> member(id).held.contains(seen.group()));
+      mayFail(() ->
+          groups.put(
+              seen.group(),
+              new Led(
+                  seen.group(),
+                  1,
+                  seen.voters().stream().filter(voters::contains).toList(),
+                  listeners)));
+      mayFail(() -> groups.put(seen.group(), new Led(seen.group(), 1, voters, listeners)));
+    }
+
+    @Override
+    public LogPosition confirm(Led seen) {
+      mayFail(() -> {});
+      return new LogPosition(1, index);
+    }
+
+    @Override
+    public void handOver(GroupId group, String to) {
+      assertThat(group(group).voters()).contains(to);
+      mayFail(() -> leaders.put(group, to));
+    }
+
+    @Override
+    public long bytes(GroupId group) {
+      return 0;
+    }
+
+    @Override
+    public Set<GroupId> held() {
+      return Set.copyOf(held);
+    }
+
+    @Override
+    public boolean isOpen(GroupId group) {
+      return held.contains(group);
+    }
+
+    @Override
+    public void found(GroupId group) {
+      assertThat(groups).as("a group is made once").doesNotContainKey(group);
+      mayFail(() -> form(group, List.of(self()), List.of()));
+    }
+
+    @Override
+    public void open(GroupId group, LogPosition floor) {
+      mayFail(() -> held.add(group));
+    }
+
+    @Override
+    public void discard(GroupId group) {
+      if (history.getLast().getShardsList().stream().map(Views::group).anyMatch(group::equals)) {
+        assertThat(group(group).voters()).doesNotContain(self());
+      }
+      mayFail(() -> held.remove(group));
+    }
+  }
+}
