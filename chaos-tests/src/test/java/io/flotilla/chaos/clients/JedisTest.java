@@ -51,7 +51,7 @@ final class JedisTest {
     this.jedis = client(cluster, RedisProtocol.RESP3);
   }
 
-  private static RedisClusterClient client(ProcessCluster cluster, RedisProtocol protocol) {
+  static RedisClusterClient client(ProcessCluster cluster, RedisProtocol protocol) {
     return builder(cluster, protocol).build();
   }
 

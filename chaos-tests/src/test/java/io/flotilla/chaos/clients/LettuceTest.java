@@ -51,7 +51,14 @@ final class LettuceTest {
 
   LettuceTest(ProcessCluster cluster) {
     this.cluster = cluster;
-    client =
+    client = client(cluster);
+    connection = client.connect();
+    connection.setTimeout(TIMEOUT);
+    redis = connection.sync();
+  }
+
+  static RedisClusterClient client(ProcessCluster cluster) {
+    RedisClusterClient client =
         RedisClusterClient.create(
             cluster.clients().stream()
                 .map(a -> RedisURI.create(a.getHostString(), a.getPort()))
@@ -64,9 +71,7 @@ final class LettuceTest {
                     .enablePeriodicRefresh(Duration.ofSeconds(1))
                     .build())
             .build());
-    connection = client.connect();
-    connection.setTimeout(TIMEOUT);
-    redis = connection.sync();
+    return client;
   }
 
   @BeforeEach

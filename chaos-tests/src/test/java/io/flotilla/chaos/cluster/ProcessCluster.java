@@ -50,7 +50,7 @@ public final class ProcessCluster implements AutoCloseable {
   private static final Duration CALL_PATIENCE = Duration.ofSeconds(20);
 
   private final Path directory;
-  private final int nodes;
+  private int nodes;
   private int port;
   private final Map<Integer, ManagedChannel> channels = new HashMap<>();
   private boolean failed;
@@ -74,7 +74,7 @@ public final class ProcessCluster implements AutoCloseable {
 
   private void firstUp(String... upOptions) {
     for (int attempt = 1; ; attempt++) {
-      port = FreePorts.forNodes(nodes);
+      port = FreePorts.forNodes(nodes + 1);
       String[] words =
           Stream.concat(
                   Stream.of(
@@ -104,6 +104,12 @@ public final class ProcessCluster implements AutoCloseable {
   public void up() {
     Launcher.Ended up = Launcher.run(directory, "up", "--timeout", PATIENCE.toSeconds() + "s");
     assertThat(up.exitCode()).as("flotilla up: %s", up.output()).isZero();
+  }
+
+  /** Adds one node, for which there are ports, by {@code flotilla up}. */
+  public Launcher.Ended grow() {
+    return flotilla(
+        "up", "--nodes", Integer.toString(++nodes), "--timeout", PATIENCE.toSeconds() + "s");
   }
 
   /** Stops all nodes in good order. */

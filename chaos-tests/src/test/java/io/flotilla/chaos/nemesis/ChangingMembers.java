@@ -333,7 +333,7 @@ final class ChangingMembers {
         .map(Greeting::getNode);
   }
 
-  private static boolean within(Duration patience, BooleanSupplier done) {
+  static boolean within(Duration patience, BooleanSupplier done) {
     long deadline = System.nanoTime() + patience.toNanos();
     while (!done.getAsBoolean()) {
       if (System.nanoTime() >= deadline) {

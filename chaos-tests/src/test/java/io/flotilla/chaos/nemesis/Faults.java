@@ -49,6 +49,9 @@ public final class Faults {
 
   private static final String REMOVE_NAME = "remove";
 
+  private static final String RESHAPE_NAME = "reshape";
+  private static final String LEAVE_NAME = "leave";
+  private static final String DRAIN_NAME = "drain";
   private static final String STILL_DISK_NAME = "still-disk";
 
   private static final String FAIL_POINT_NAME = "fail-point";
@@ -129,6 +132,9 @@ public final class Faults {
             new Named(REPLACE_NAME, Where.PROCESSES, ChangingMembers::replace),
             new Named(ABANDON_NAME, Where.PROCESSES, ChangingMembers::abandon),
             new Named(REMOVE_NAME, Where.PROCESSES, ChangingMembers::remove),
+            new Named(RESHAPE_NAME, Where.PROCESSES, ChangingShape::reshape),
+            new Named(LEAVE_NAME, Where.PROCESSES, ChangingShape::leave),
+            new Named(DRAIN_NAME, Where.PROCESSES, ChangingShape::drain),
             new Named(STILL_DISK_NAME, Where.PROCESSES, StillDisk::inject),
             new Named(FAIL_POINT_NAME, Where.PROCESSES, FailPoints::inject),
             new Named("clock-jump", Where.PROCESSES, Faults::clockJump),
@@ -150,25 +156,21 @@ public final class Faults {
 
   /** What is not chosen when nobody chooses, and why. */
   private static final Map<String, String> UNUSUAL =
-      Map.of(
-          PAUSE_LONG_NAME,
-          "takes over a minute each time",
-          DISK_FULL_NAME,
-          "mounts file systems, which takes root",
-          "clock-jump",
-          "runs an edition of the nodes whose clocks can be set",
-          "clock-strobe",
-          "runs an edition of the nodes whose clocks can be set",
-          STILL_DISK_NAME,
-          "runs an edition of the nodes whose disks can be held",
-          FAIL_POINT_NAME,
-          "runs an edition of the nodes whose moves of slots can be stopped at each step",
-          MOVE_NAME,
-          ALONE,
-          ABANDON_NAME,
-          ALONE,
-          REMOVE_NAME,
-          ALONE);
+      Map.ofEntries(
+          Map.entry(PAUSE_LONG_NAME, "takes over a minute each time"),
+          Map.entry(DISK_FULL_NAME, "mounts file systems, which takes root"),
+          Map.entry("clock-jump", "runs an edition of the nodes whose clocks can be set"),
+          Map.entry("clock-strobe", "runs an edition of the nodes whose clocks can be set"),
+          Map.entry(STILL_DISK_NAME, "runs an edition of the nodes whose disks can be held"),
+          Map.entry(
+              FAIL_POINT_NAME,
+              "runs an edition of the nodes whose moves of slots can be stopped at each step"),
+          Map.entry(MOVE_NAME, ALONE),
+          Map.entry(ABANDON_NAME, ALONE),
+          Map.entry(REMOVE_NAME, ALONE),
+          Map.entry(RESHAPE_NAME, ALONE),
+          Map.entry(LEAVE_NAME, ALONE),
+          Map.entry(DRAIN_NAME, ALONE));
 
   /** What is chosen when nobody chooses, for processes. */
   public static List<String> usual() {
@@ -213,7 +215,7 @@ public final class Faults {
   public static int turnToHeal(String name) {
     return switch (name) {
       case DISK_FULL_NAME, FAIL_POINT_NAME, PAUSE_NAME, PAUSE_LONG_NAME, STUTTER_NAME -> 0;
-      case REPLACE_NAME, ABANDON_NAME, REMOVE_NAME -> 2;
+      case REPLACE_NAME, ABANDON_NAME, REMOVE_NAME, RESHAPE_NAME, LEAVE_NAME -> 2;
       default -> 1;
     };
   }

@@ -18,6 +18,9 @@ public final class Stage {
   /** The node's exit code where it cannot go on. */
   private static final int HALTED = 70;
 
+  /** That of one that was removed. */
+  private static final int RETIRED = 77;
+
   private final Cluster cluster;
   private final List<RawClient> clients;
   private final Consumer<String> violations;
@@ -93,6 +96,7 @@ public final class Stage {
     return exitCode == 0
         || exitCode == Cluster.TERMINATED
         || Cluster.isKilled(exitCode)
+        || (exitCode == RETIRED && !whole)
         || (exitCode == HALTED && mayHalt.contains(node));
   }
 

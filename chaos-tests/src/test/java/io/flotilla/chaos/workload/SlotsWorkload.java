@@ -9,9 +9,11 @@ import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.CancelOperationRequest;
 import io.flotilla.proto.admin.ListOperationsRequest;
 import io.flotilla.proto.admin.ListOperationsResponse;
+import io.flotilla.proto.admin.ListShardsRequest;
 import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
+import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.SlotRange;
 import java.time.Duration;
 import java.util.List;
@@ -42,7 +44,6 @@ public final class SlotsWorkload implements Workload {
   private final History<String, Long> history;
   private final Map<Long, OperationStatus> seen = new ConcurrentHashMap<>();
   private @Nullable Cluster cluster;
-  private int shards;
 
   public SlotsWorkload(AtomicInteger processes) {
     this.history = new History<>(processes);
@@ -51,7 +52,6 @@ public final class SlotsWorkload implements Workload {
   /** Says before the run whose slots move. */
   public void moves(Cluster of) {
     cluster = of;
-    shards = of.awaitHealthy().getShardsCount();
   }
 
   @Override
@@ -72,9 +72,18 @@ public final class SlotsWorkload implements Workload {
       return;
     }
     Random random = actor.random();
+    List<ShardStatus> shards =
+        ask(admin ->
+                admin
+                    .listShards(ListShardsRequest.newBuilder().setLocalOnly(true).build())
+                    .getShardsList())
+            .orElse(List.of());
+    if (shards.isEmpty()) {
+      return;
+    }
     MoveSlotsRequest.Builder request =
         MoveSlotsRequest.newBuilder()
-            .setToShard(Integer.toString(random.nextInt(shards)))
+            .setToShard(shards.get(random.nextInt(shards.size())).getShardId())
             .setFreezeFirst(random.nextInt(5) == 0);
     random
         .ints(2, 0, BLOCKS)
@@ -99,8 +108,10 @@ public final class SlotsWorkload implements Workload {
   private Ending<RespValue> haveEnded() {
     Optional<ListOperationsResponse> all =
         ask(admin -> admin.listOperations(ListOperationsRequest.getDefaultInstance()));
-    all.ifPresent(
-        list -> list.getOperationsList().forEach(each -> seen.put(each.getNumber(), each)));
+    all.ifPresent(list ->
+        list.getOperationsList().stream()
+            .filter(OperationStatus::hasMoveSlots)
+            .forEach(each -> seen.put(each.getNumber(), each)));
     return all.isPresent() && in(OperationState.OPERATION_STATE_RUNNING).isEmpty()
         ? new Ending.Ok<>(new RespValue.Number(seen.size()))
         : new Ending.Fail<>("not yet");
