@@ -8,6 +8,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
+import io.flotilla.proto.admin.TransferLeaderRequest;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -127,7 +128,7 @@ final class FlotillaTarget implements Target {
       Map<String, String> environment) {
     Path directory = workspace.directory(name + "-" + System.nanoTime());
     return new FlotillaTarget(
-        name, launcher, nodes, shards, directory, Workspace.ports(nodes, OFFSETS), environment);
+        name, launcher, nodes, shards, directory, Workspace.ports(nodes + 1, OFFSETS), environment);
   }
 
   /** Starts what does not run, and returns when all slots are served. */
@@ -146,6 +147,39 @@ final class FlotillaTarget implements Target {
           "--timeout",
           PATIENCE.toSeconds() + "s");
     }
+  }
+
+  /** Starts one more node, which waits to be added at {@link #spareAdmin}; the caller ends it. */
+  Process startSpare() throws IOException {
+    ProcessBuilder node =
+        new ProcessBuilder(launcher.toString(), "node")
+            .redirectErrorStream(true)
+            .redirectOutput(directory.resolve("spare.log").toFile());
+    node.environment().put("FLOTILLA_SET_NODE_NAME", "n" + (nodes + 1));
+    node.environment().put("FLOTILLA_SET_NODE_DIRECTORY", directory.resolve("spare").toString());
+    List<String> listeners = List.of("CLIENT", "RAFT", "PEER", "ADMIN", "HTTP");
+    for (int i = 0; i < OFFSETS.length; i++) {
+      node.environment()
+          .put(
+              "FLOTILLA_SET_LISTEN_" + listeners.get(i),
+              "127.0.0.1:" + (firstPort + OFFSETS[i] + nodes));
+    }
+    return node.start();
+  }
+
+  String spareAdmin() {
+    return "127.0.0.1:" + (firstPort + ADMIN_OFFSET + nodes);
+  }
+
+  void transfer(int shard, int node) {
+    var unused =
+        AdminGrpc.newBlockingStub(channels.getFirst())
+            .withDeadlineAfter(CALL.toMillis(), TimeUnit.MILLISECONDS)
+            .transferLeader(
+                TransferLeaderRequest.newBuilder()
+                    .setShard("" + shard)
+                    .setToNode("n" + (node + 1))
+                    .build());
   }
 
   void down() {

@@ -25,6 +25,7 @@ import picocli.CommandLine.Mixin;
       ScriptsBenchmark.class,
       BackupBenchmark.class,
       MovesBenchmark.class,
+      NodesBenchmark.class,
       LargeValuesBenchmark.class,
       TlsBenchmark.class,
       CacheBenchmark.class,

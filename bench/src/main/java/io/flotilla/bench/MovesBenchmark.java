@@ -125,7 +125,7 @@ final class MovesBenchmark implements Callable<Integer> {
     }
   }
 
-  private static int below(int bound) {
+  static int below(int bound) {
     return ThreadLocalRandom.current().nextInt(bound);
   }
 
@@ -147,7 +147,7 @@ final class MovesBenchmark implements Callable<Integer> {
     report.figure(target.name(), what + "_errors", (double) met.errors());
   }
 
-  private static void fill(int port, int count, IntFunction<String[]> command) throws IOException {
+  static void fill(int port, int count, IntFunction<String[]> command) throws IOException {
     try (RespConnection connection = new RespConnection(port, PATIENCE)) {
       for (int first = 0; first < count; first += PIPELINE) {
         for (int i = 0; i < PIPELINE; i++) {
