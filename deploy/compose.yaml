@@ -1,0 +1,32 @@
+# Three nodes on one Docker engine, and a fourth to grow by: docs/scaling.md#compose.
+name: flotilla
+
+x-settings: &settings
+  FLOTILLA_SET_CLUSTER_MEMBERS: n1=n1:36379,n2=n2:36379,n3=n3:36379
+  FLOTILLA_SET_ADMIN_TOKEN_FILE: /run/secrets/token
+  FLOTILLA_SET_CLIENT_PASSWORD_FILE: /run/secrets/password
+
+x-node: &node
+  image: ${FLOTILLA_IMAGE:-flotilla:dev}
+  environment: *settings
+  secrets: [token, password]
+  mem_limit: ${FLOTILLA_MEMORY:-1g}
+  restart: unless-stopped
+  stop_grace_period: 30s
+
+services:
+  n1: { <<: *node, hostname: n1, volumes: ["n1:/var/lib/flotilla"] }
+  n2: { <<: *node, hostname: n2, volumes: ["n2:/var/lib/flotilla"] }
+  n3: { <<: *node, hostname: n3, volumes: ["n3:/var/lib/flotilla"] }
+  n4:
+    <<: *node
+    hostname: n4
+    volumes: ["n4:/var/lib/flotilla"]
+    profiles: [grown]
+    environment: { <<: *settings, FLOTILLA_SET_CLUSTER_MEMBERS: "" }
+
+volumes: { n1: {}, n2: {}, n3: {}, n4: {} }
+
+secrets:
+  token: { environment: FLOTILLA_TOKEN }
+  password: { environment: FLOTILLA_PASSWORD }

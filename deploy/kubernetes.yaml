@@ -1,0 +1,113 @@
+# A cluster of three nodes that can grow: docs/scaling.md#kubernetes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-nodes
+spec:
+  clusterIP: None
+  # Nodes must find one another in order to become ready.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: flotilla }
+---
+# Where clients begin; they learn the nodes' own names from there.
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla
+spec:
+  selector: { app.kubernetes.io/name: flotilla }
+  ports:
+    - { name: client, port: 6379 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: flotilla }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: flotilla
+spec:
+  serviceName: flotilla-nodes
+  replicas: 3
+  # The first pod is not ready before the others are there.
+  podManagementPolicy: Parallel
+  # One at a time: SIGTERM hands leaderships over, and a pod is ready when its replicas have caught up.
+  updateStrategy: { type: RollingUpdate }
+  minReadySeconds: 10
+  selector:
+    matchLabels: { app.kubernetes.io/name: flotilla }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: flotilla }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        fsGroup: 10001
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: flotilla }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: flotilla }
+      containers:
+        - name: node
+          image: flotilla:dev
+          # The first three pods form the cluster; later ones wait for `flotilla node add`.
+          command:
+            - bash
+            - -c
+            - '[[ $POD == flotilla-[012] ]] || unset FLOTILLA_SET_CLUSTER_MEMBERS; exec /opt/flotilla/container/entrypoint node'
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: DOMAIN, value: "flotilla-nodes.$(NAMESPACE).svc" }
+            - { name: FLOTILLA_HOST, value: "$(POD).$(DOMAIN)" }
+            - name: FLOTILLA_SET_CLUSTER_MEMBERS
+              value: flotilla-0=flotilla-0.$(DOMAIN):36379,flotilla-1=flotilla-1.$(DOMAIN):36379,flotilla-2=flotilla-2.$(DOMAIN):36379
+            - name: FLOTILLA_SET_NODE_ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - { name: FLOTILLA_SET_ADMIN_TOKEN_FILE, value: /etc/flotilla/secrets/token }
+            - { name: FLOTILLA_SET_CLIENT_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
+          ports:
+            - { name: client, containerPort: 6379 }
+            - { name: raft, containerPort: 16379 }
+            - { name: peer, containerPort: 26379 }
+            - { name: admin, containerPort: 36379 }
+            - { name: http, containerPort: 46379 }
+          resources:
+            requests: { cpu: "1", memory: 2Gi }
+            limits: { memory: 2Gi }
+          startupProbe: { httpGet: { path: /health/live, port: http }, periodSeconds: 2, failureThreshold: 60 }
+          livenessProbe: { httpGet: { path: /health/live, port: http }, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /health/ready, port: http }, periodSeconds: 2, timeoutSeconds: 2 }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/flotilla }
+            - { name: secrets, mountPath: /etc/flotilla/secrets, readOnly: true }
+      volumes:
+        - { name: secrets, secret: { secretName: flotilla } }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }
