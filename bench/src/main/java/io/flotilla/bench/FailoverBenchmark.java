@@ -31,7 +31,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class FailoverBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
   private static final int WRITERS = 12;
-  private static final double MEDIAN_AT_MOST_SECONDS = 1.3;
+  private static final double MEDIAN_AT_MOST_SECONDS = 0.4;
 
   @Mixin private Options options = new Options();
 

@@ -1,6 +1,8 @@
 package io.flotilla.node.peer;
 
 import io.flotilla.node.raft.RaftLinks;
+import io.flotilla.node.raft.RaftLinks.Subject;
+import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -9,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -17,6 +20,9 @@ import java.util.stream.Stream;
  * confirmation rounds, so that no round waits behind a full append or a piece of a snapshot.
  */
 public final class RaftFrames implements RaftLinks {
+  /** Behind the first attempt to connect again. */
+  private static final Duration LOST_AFTER = Duration.ofMillis(100);
+
   private final PeerMesh mesh;
   private final PeerCalls calls;
   private final Map<Subject, PeerCalls.Subject> subjects = new EnumMap<>(Subject.class);
@@ -59,6 +65,22 @@ public final class RaftFrames implements RaftLinks {
   public void serve(Answerer answerer) {
     subjects.forEach(
         (subject, its) -> calls.answer(its, (from, body) -> answerer.answer(from, subject, body)));
+  }
+
+  @Override
+  public void onLost(Consumer<NodeId> listener) {
+    mesh.onLinkDown(node -> {
+      if (!mesh.isClosed()) {
+        mesh.schedule(
+            () -> {
+              LinkStatus link = mesh.link(node);
+              if (link != null && link.state() != LinkStatus.State.UP) {
+                listener.accept(node);
+              }
+            },
+            LOST_AFTER.toNanos());
+      }
+    });
   }
 
   @Override

@@ -192,6 +192,11 @@ public final class RaftHost implements AutoCloseable {
       replica.attach(server.getDivision(RatisRequests.id(replica.group())));
     }
     watchdog.start();
+    RaftLinks links = options.links();
+    if (links != null) {
+      links.onLost(
+          node -> replicas.values().forEach(replica -> EarlyElection.maybeBegin(replica, node)));
+    }
     chores.execute(this::finishRemovals);
     log.info("node {}: {} groups open", self.brief(), replicas.size());
   }

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 
 /**
  * What carries Raft's messages between nodes: questions and their answers, over one connection per
@@ -53,6 +54,11 @@ public interface RaftLinks {
 
   /** Answers questions from now on. */
   void serve(Answerer answerer);
+
+  /**
+   * Hears, on any thread, of each node whose connection has broken and was not made again at once.
+   */
+  void onLost(Consumer<NodeId> listener);
 
   /** The nodes to be connected to from now on, and where they listen; any thread. */
   void peers(Map<NodeId, InetSocketAddress> addresses);

@@ -201,6 +201,11 @@ public final class RaftCluster implements AutoCloseable {
     }
 
     @Override
+    public void onLost(Consumer<NodeId> listener) {
+      links.onLost(listener);
+    }
+
+    @Override
     public void serve(Answerer answerer) {
       links.serve((from, subject, body) -> {
         if (twice && subject == Subject.APPEND) {

@@ -1,0 +1,61 @@
+package io.flotilla.node.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.statemachine.metadata.NodeId;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Objects;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Why: a leader whose process has ended is replaced without a time-out, and one follower's broken
+ * link unseats nobody.
+ */
+@Tag("cluster")
+final class EarlyElectionTest {
+  /** No time-out ends while the test runs. */
+  private static final RaftSettings PATIENT =
+      RaftCluster.quick().withElectionTimeouts(Duration.ofSeconds(50), Duration.ofSeconds(60));
+
+  @TempDir Path dir;
+
+  @Test
+  void followersStandWhenTheirLeadersLinksClose() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, PATIENT)) {
+      GroupId group = cluster.createGroup();
+      long term = cluster.write(group, "before").term();
+      NodeId leader = cluster.leader(group);
+      await()
+          .atMost(RaftCluster.PATIENCE)
+          .until(() ->
+              cluster.others(leader).stream()
+                  .allMatch(node -> cluster.log(node, group).leader() != null));
+
+      EarlyElection.maybeBegin(
+          Objects.requireNonNull(cluster.host(cluster.others(leader).getFirst()).replica(group)),
+          leader);
+      await()
+          .during(Duration.ofSeconds(1))
+          .atMost(RaftCluster.PATIENCE)
+          .until(() -> cluster.log(leader, group).isLeader());
+      assertThat(cluster.write(group, "still").term()).isEqualTo(term);
+      await()
+          .atMost(RaftCluster.PATIENCE)
+          .until(() ->
+              cluster.others(leader).stream()
+                  .allMatch(node -> cluster.log(node, group).leader() != null));
+
+      cluster.stop(leader);
+      await()
+          .atMost(RaftCluster.PATIENCE)
+          .until(() ->
+              cluster.others(leader).stream()
+                  .anyMatch(node -> cluster.log(node, group).currentTerm() > term));
+    }
+  }
+}
