@@ -8,9 +8,13 @@ package io.flotilla.bench;
  * @param pipeline how many commands a connection sends before it waits
  * @param keys how many keys there are, drawn evenly
  */
-record Load(Kind kind, int clients, int pipeline, int keys) {
-  /** Values are of this many bytes. */
+record Load(Kind kind, int clients, int pipeline, int keys, int valueBytes) {
+  /** Values are of this many bytes, unless a load says otherwise. */
   static final int VALUE_BYTES = 64;
+
+  Load(Kind kind, int clients, int pipeline, int keys) {
+    this(kind, clients, pipeline, keys, VALUE_BYTES);
+  }
 
   /** Which commands. */
   enum Kind {

@@ -26,6 +26,7 @@ import picocli.CommandLine.Mixin;
       BackupBenchmark.class,
       MovesBenchmark.class,
       NodesBenchmark.class,
+      ValuesBenchmark.class,
       LargeValuesBenchmark.class,
       TlsBenchmark.class,
       CacheBenchmark.class,

@@ -25,7 +25,7 @@ final class RedisBenchmark {
                 "-P",
                 Integer.toString(load.pipeline()),
                 "-d",
-                Integer.toString(Load.VALUE_BYTES),
+                Integer.toString(load.valueBytes()),
                 "-r",
                 Integer.toString(load.keys()),
                 "-n",

@@ -1,0 +1,82 @@
+package io.flotilla.bench;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+
+/** SET of values as people have them, and of small ones in a cluster's first seconds. */
+@Command(
+    name = "values",
+    description =
+        "SET from 64 bytes to 1 MB beside redis-server: rate, bytes written, and the first seconds after a start.")
+final class ValuesBenchmark implements Callable<Integer> {
+  private static final List<Integer> SIZES =
+      List.of(Load.VALUE_BYTES, 1_000, 4_000, 10_000, 30_000, 100_000, 1_000_000);
+
+  /** What all keys hold together: little, so that snapshots and rewrites count for little. */
+  private static final int DATA_BYTES = 2_000_000;
+
+  /** Of one run of redis-benchmark: about a second. */
+  private static final int RUN_BYTES = 100_000_000;
+
+  private static final int RUN_REQUESTS = 20_000;
+
+  @Mixin private Options options = new Options();
+
+  private record Measured(double perSecond, double writtenPerByte) {}
+
+  @Override
+  public Integer call() {
+    Report report = new Report("values", options.flags());
+    try (Workspace workspace = new Workspace();
+        RedisTarget theirs = RedisTarget.aofAlways(workspace);
+        FlotillaTarget ours = FlotillaTarget.start(workspace, 1)) {
+      double cold = measure(ours, Load.VALUE_BYTES, options.measure()).perSecond();
+      Measured unused = measure(ours, Load.VALUE_BYTES, options.warmUp());
+      report.figure(
+          ours.name(),
+          "first_seconds_of_warm",
+          cold / measure(ours, Load.VALUE_BYTES, options.measure()).perSecond());
+      for (int size : SIZES) {
+        List<Measured> rounds = new ArrayList<>();
+        List<Double> ratios = new ArrayList<>();
+        for (int round = 0; round < options.rounds(); round++) {
+          rounds.add(measure(ours, size, options.measure()));
+          ratios.add(
+              rounds.getLast().perSecond() / measure(theirs, size, options.measure()).perSecond());
+        }
+        report.figure(
+            ours.name(),
+            size + "_bytes_per_second",
+            Report.median(rounds.stream().map(Measured::perSecond).toList()));
+        report.figure(ours.name(), size + "_bytes_of_redis", Report.median(ratios));
+        report.figure(
+            ours.name(),
+            size + "_bytes_written_per_byte",
+            Report.median(rounds.stream().map(Measured::writtenPerByte).toList()));
+      }
+    }
+    report.write(options.results());
+    return 0;
+  }
+
+  private static Measured measure(Target target, int size, Duration time) {
+    Load load = new Load(Load.Kind.SET, 50, 1, DATA_BYTES / size, size);
+    int each = Math.min(RUN_REQUESTS, RUN_BYTES / size);
+    long writtenBefore = written(target);
+    double requests = 0;
+    double seconds = 0;
+    while (seconds < time.toMillis() / 1e3) {
+      requests += each;
+      seconds += each / RedisBenchmark.run(target, load, each).perSecond();
+    }
+    return new Measured(requests / seconds, (written(target) - writtenBefore) / (requests * size));
+  }
+
+  private static long written(Target target) {
+    return target.processes().stream().mapToLong(ProcessStats::writtenBytes).sum();
+  }
+}
