@@ -521,6 +521,11 @@ public final class RaftHost implements AutoCloseable {
       if (closing || replica.isClosing()) {
         return;
       }
+      RaftServer.Division division = replica.division();
+      if (division != null && division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING) {
+        removeSpent(replica); // Ratis purges no log of a replica that it takes for being filled.
+        return;
+      }
       keepSpentSegments(replica, index);
       CompletableFuture<Void> told =
           RatisRequests.answer(
