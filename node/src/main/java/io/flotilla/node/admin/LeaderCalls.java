@@ -33,7 +33,8 @@ final class LeaderCalls implements ClusterReach {
   /** For one small command: after that, its shard has another leader if that one hangs. */
   private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(3);
 
-  private static final String UNFORMED = "the node belongs to no cluster yet";
+  private static final String UNFORMED =
+      "the node belongs to no cluster yet; see 'flotilla node add'";
 
   private final LocalNode node;
   private final GrpcLinks links;

@@ -328,7 +328,7 @@ final class ClusterCommands {
         + "\r\n"
         + "cluster_slots_fail:0\r\n"
         + "cluster_known_nodes:"
-        + view.nodes().size()
+        + Math.max(1, view.nodes().size())
         + "\r\n"
         + "cluster_size:"
         + masters
