@@ -122,7 +122,12 @@ final class RunningGroups implements LocalGroups {
   @Override
   public long bytes(GroupId group) {
     ShardReplica shard = member.shards().shard(group);
-    return shard == null ? 0 : shard.size().bytes();
+    return shard == null
+        ? 0
+        : shard
+            .onLoop(machine -> machine.moves().bytesOf(shard.slots().served()))
+            .completeOnTimeout(0L, COMMIT.toMillis(), TimeUnit.MILLISECONDS)
+            .join();
   }
 
   @Override

@@ -37,7 +37,7 @@ public interface LocalGroups {
 
   void handOver(GroupId group, String to);
 
-  /** What the replica takes of the memory. */
+  /** What the replica's keys take of the memory. */
   long bytes(GroupId group);
 
   /** The groups of which the data directory has a replica. */
