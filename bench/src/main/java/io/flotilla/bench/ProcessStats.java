@@ -22,21 +22,12 @@ final class ProcessStats {
 
   /** Bytes of memory that are resident now. */
   static long residentBytes(ProcessHandle process) {
-    return field(process, "status", "VmRSS:") * 1024;
-  }
-
-  /** Bytes that it has had written to disks. */
-  static long writtenBytes(ProcessHandle process) {
-    return field(process, "io", "write_bytes:");
-  }
-
-  private static long field(ProcessHandle process, String file, String name) {
-    for (String line : read(process, file).lines().toList()) {
-      if (line.startsWith(name)) {
-        return Long.parseLong(line.replaceAll("\\D", ""));
+    for (String line : read(process, "status").lines().toList()) {
+      if (line.startsWith("VmRSS:")) {
+        return Long.parseLong(line.replaceAll("\\D", "")) * 1024;
       }
     }
-    throw new BenchException("process " + process.pid() + " tells no " + name);
+    throw new BenchException("process " + process.pid() + " tells no VmRSS");
   }
 
   private static String read(ProcessHandle process, String file) {

@@ -1,5 +1,8 @@
 package io.flotilla.bench;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,12 +27,15 @@ final class ValuesBenchmark implements Callable<Integer> {
 
   private static final int RUN_REQUESTS = 20_000;
 
+  private static final int SECTOR_BYTES = 512;
+  private static final int SECTORS_WRITTEN = 6;
+
   @Mixin private Options options = new Options();
 
   private record Measured(double perSecond, double writtenPerByte) {}
 
   @Override
-  public Integer call() {
+  public Integer call() throws IOException {
     Report report = new Report("values", options.flags());
     try (Workspace workspace = new Workspace();
         RedisTarget theirs = RedisTarget.aofAlways(workspace);
@@ -63,20 +69,29 @@ final class ValuesBenchmark implements Callable<Integer> {
     return 0;
   }
 
-  private static Measured measure(Target target, int size, Duration time) {
+  private static Measured measure(Target target, int size, Duration time) throws IOException {
     Load load = new Load(Load.Kind.SET, 50, 1, DATA_BYTES / size, size);
     int each = Math.min(RUN_REQUESTS, RUN_BYTES / size);
-    long writtenBefore = written(target);
+    long writtenBefore = written();
     double requests = 0;
     double seconds = 0;
     while (seconds < time.toMillis() / 1e3) {
       requests += each;
       seconds += each / RedisBenchmark.run(target, load, each).perSecond();
     }
-    return new Measured(requests / seconds, (written(target) - writtenBefore) / (requests * size));
+    return new Measured(requests / seconds, (written() - writtenBefore) / (requests * size));
   }
 
-  private static long written(Target target) {
-    return target.processes().stream().mapToLong(ProcessStats::writtenBytes).sum();
+  /**
+   * By the disk's own count: Linux charges a process a whole large page each time that it changes a
+   * byte of it.
+   */
+  private static long written() throws IOException {
+    Path device =
+        Path.of(Files.getFileStore(Path.of(System.getProperty("java.io.tmpdir"))).name())
+            .toRealPath();
+    String counts =
+        Files.readString(Path.of("/sys/class/block", String.valueOf(device.getFileName()), "stat"));
+    return SECTOR_BYTES * Long.parseLong(counts.strip().split(" +", -1)[SECTORS_WRITTEN]);
   }
 }
