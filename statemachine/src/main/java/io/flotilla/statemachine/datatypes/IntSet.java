@@ -127,9 +127,12 @@ final class IntSet {
     }
   }
 
-  /** The bytes that the integers take. */
+  /**
+   * The bytes that the integers need: the same on a replica that has them from a snapshot, and
+   * never had wider ones.
+   */
   int bytes() {
-    return leaf.length();
+    return size() == 0 ? 0 : size() * Math.max(widthOf(at(0)), widthOf(at(size() - 1)));
   }
 
   void show(ElementVisitor visitor) {
