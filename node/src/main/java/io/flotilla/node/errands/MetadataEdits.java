@@ -30,7 +30,10 @@ public final class MetadataEdits {
       }
       return cluster.metadata();
     } catch (MetadataUnavailableException e) {
-      throw new CommandException("CLUSTERDOWN The metadata group does not answer");
+      throw new CommandException(
+          cluster.metadata().getClusterId().isEmpty()
+              ? "CLUSTERDOWN " + e.why()
+              : "CLUSTERDOWN The metadata group does not answer");
     }
   }
 
