@@ -381,7 +381,8 @@ public final class HashValue implements Value {
   public long footprint() {
     Leaf small = small();
     long bytes = small != null ? small.footprint() : large().footprint();
-    return deadlines == null ? bytes : bytes + deadlines.footprint();
+    // Room for deadlines is made by commands that may change nothing, and then nobody weighs anew.
+    return deadlines == null || deadlines.size() == 0 ? bytes : bytes + deadlines.footprint();
   }
 
   @Override

@@ -45,6 +45,9 @@ final class MoveSimulationTest {
   private static final int SLOT = HashSlot.of(Ascii.bytes("k"));
   private static final SlotSet SLOTS = SlotSet.of(IntStream.of(SLOT));
 
+  /** A set of integers, and a hash with room for deadlines, weighed otherwise than their copies. */
+  private static final int[] ONCE_FAILED = {1994, 3156};
+
   /** What names no key, or tells of memory as it happens to lie. */
   private static final Set<String> LEFT_OUT =
       TABLE.all().stream()
@@ -58,8 +61,11 @@ final class MoveSimulationTest {
   @Test
   void aSlotThatMovesAnswersAsOneThatStays() {
     int seeds = Integer.getInteger("moves.seeds", 300);
+    int first = Integer.getInteger("moves.first", 0);
     long commits = 0;
-    for (int seed = 0; seed < seeds; seed++) {
+    for (int seed :
+        IntStream.concat(IntStream.of(ONCE_FAILED), IntStream.range(first, first + seeds))
+            .toArray()) {
       try {
         commits += new Run(seed).run();
       } catch (IOException | RuntimeException | AssertionError e) {
