@@ -5,9 +5,12 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.metadata.NodeId;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,8 +29,8 @@ final class EarlyElectionTest {
 
   @Test
   void followersStandWhenTheirLeadersLinksClose() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, PATIENT)) {
-      GroupId group = cluster.createGroup();
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, PATIENT)) {
+      GroupId group = growToThree(cluster);
       long term = cluster.write(group, "before").term();
       NodeId leader = cluster.leader(group);
       await()
@@ -57,5 +60,28 @@ final class EarlyElectionTest {
               cluster.others(leader).stream()
                   .anyMatch(node -> cluster.log(node, group).currentTerm() > term));
     }
+  }
+
+  /**
+   * One voter wins its first election for sure; a split vote of three would wait for the time-out.
+   */
+  private static GroupId growToThree(RaftCluster cluster) throws IOException {
+    GroupId group = cluster.createGroup();
+    for (int more = 0; more < 2; more++) {
+      NodeId node = cluster.addNode();
+      cluster.start(node).joinEmpty(group).join();
+      CompletableFuture<Void> added =
+          cluster
+              .host(cluster.leader(group))
+              .addMembers(group, List.of(cluster.peer(node)), List.of());
+      await()
+          .atMost(RaftCluster.PATIENCE)
+          .until(() -> {
+            cluster.write(group, "in the stead of a heartbeat");
+            return added.isDone();
+          });
+      added.join();
+    }
+    return group;
   }
 }
