@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import io.flotilla.node.errands.Patience;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.migration.MoveException;
@@ -9,7 +10,6 @@ import io.flotilla.node.migration.MoveLinks;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.proto.log.MoveStep;
-import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -31,9 +31,6 @@ import java.util.function.BooleanSupplier;
 final class MoveCalls implements MoveLinks {
   /** Several elections. */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(10);
-
-  private static final MetadataEntry BARRIER =
-      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
 
   private final LocalNode node;
   private final GrpcLinks links;
@@ -59,7 +56,7 @@ final class MoveCalls implements MoveLinks {
     BooleanSupplier follows = () -> metadata().getVersion() >= verdict.version();
     if (verdict instanceof Verdict.Applied || !follows.getAsBoolean()) {
       // Followers hear of a commit with the next entry, or else a heartbeat later.
-      var unused = leaders.cluster().client().change(BARRIER, patience.left());
+      var unused = leaders.cluster().client().change(MetadataGroup.BARRIER, patience.left());
     }
     if (!patience.until(follows)) {
       throw new MetadataUnavailableException(true, "this node is behind the metadata group");

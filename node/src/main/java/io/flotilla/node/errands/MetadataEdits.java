@@ -1,7 +1,7 @@
 package io.flotilla.node.errands;
 
+import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.MetadataUnavailableException;
-import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.command.CommandException;
@@ -13,8 +13,6 @@ import org.jspecify.annotations.Nullable;
  * with what he is told.
  */
 public final class MetadataEdits {
-  private static final MetadataEntry BARRIER =
-      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
 
   private final ClusterReach cluster;
 
@@ -25,7 +23,7 @@ public final class MetadataEdits {
   /** The metadata with every change that was acknowledged anywhere. */
   public MetadataState newest(Patience patience) {
     try {
-      if (!follows(cluster.change(BARRIER, patience.left()), patience)) {
+      if (!follows(cluster.change(MetadataGroup.BARRIER, patience.left()), patience)) {
         throw new CommandException("CLUSTERDOWN This node is behind the metadata group");
       }
       return cluster.metadata();
@@ -58,7 +56,7 @@ public final class MetadataEdits {
    */
   private void spread(Patience patience) {
     try {
-      Verdict unused = cluster.change(BARRIER, patience.left());
+      Verdict unused = cluster.change(MetadataGroup.BARRIER, patience.left());
     } catch (MetadataUnavailableException e) {
       // The change stands, and the next leader tells of it.
     }

@@ -2,7 +2,6 @@ package io.flotilla.node.metadata;
 
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.proto.identity.FormationPlan;
-import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -38,9 +37,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class MetadataDriver {
   private static final Logger log = LoggerFactory.getLogger(MetadataDriver.class);
-
-  private static final MetadataEntry BARRIER =
-      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
 
   /** How often it looks: well below a failover, so that the epoch that is shown follows soon. */
   public static final Duration PERIOD = Duration.ofMillis(200);
@@ -124,7 +120,7 @@ public final class MetadataDriver {
       }
       return;
     }
-    MetadataEntry next = unsure ? BARRIER : next(group.state());
+    MetadataEntry next = unsure ? MetadataGroup.BARRIER : next(group.state());
     if (next != null) {
       Pending proposed = new Pending(next, nowNanos);
       pending.set(proposed);

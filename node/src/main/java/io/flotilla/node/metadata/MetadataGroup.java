@@ -6,6 +6,7 @@ import io.flotilla.node.proposal.Proposal;
 import io.flotilla.node.proposal.ReplicatedMachine;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.metadata.MetadataMachine;
@@ -30,6 +31,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class MetadataGroup implements ReplicatedMachine {
   private static final Logger log = LoggerFactory.getLogger(MetadataGroup.class);
+
+  /** Changes nothing; who sees its verdict has seen all that was committed before. */
+  public static final MetadataEntry BARRIER =
+      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
 
   private final GroupId group;
   private final ShardLog raft;

@@ -1,5 +1,6 @@
 package io.flotilla.node.migration;
 
+import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.BeginMigration;
@@ -237,7 +238,7 @@ final class SlotMover {
       catchUp(batch, source.look(moves -> live.without(scripts)));
     }
     source.cutOver(() -> {
-      links.change(SlotOperations.BARRIER); // what is frozen stays so until that group answers
+      links.change(MetadataGroup.BARRIER); // what is frozen stays so until that group answers
       if (!freezeFirst) {
         catchUp(batch, live);
       }

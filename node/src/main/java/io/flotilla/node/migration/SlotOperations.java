@@ -1,6 +1,6 @@
 package io.flotilla.node.migration;
 
-import io.flotilla.proto.metadata.Barrier;
+import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.EndStep;
 import io.flotilla.proto.metadata.MetadataEntry;
@@ -20,8 +20,6 @@ import java.util.stream.Stream;
 /** Begins, shows and cancels operations, at any node. Calls block. */
 public final class SlotOperations {
   private static final int LEVEL = 2;
-  static final MetadataEntry BARRIER =
-      MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
 
   private final MoveLinks links;
   private final LongSupplier wallMillis;
@@ -38,7 +36,7 @@ public final class SlotOperations {
 
   /** The metadata with every change that was acknowledged anywhere. */
   public MetadataState newest() {
-    links.change(BARRIER);
+    links.change(MetadataGroup.BARRIER);
     return known();
   }
 
