@@ -68,6 +68,11 @@ final class BatchSlice implements Runnable {
     failure = why;
   }
 
+  /** Why none of the requests has a reply; null if they have. */
+  @Nullable Failure failure() {
+    return failure;
+  }
+
   /** Brings the outcome to the loop of the connections; on that loop, at once. */
   void goBack() {
     if (lane.loop.isOnLoop()) {

@@ -163,7 +163,7 @@ final class LoopBatcher implements Runnable {
         completed = 0;
       }
       completed++;
-      strand.completed(request);
+      strand.completed(request, share.failure());
       if (!strand.touched) {
         strand.touched = true;
         strand.lastIndex = Math.max(strand.lastIndex, share.index);
@@ -182,8 +182,7 @@ final class LoopBatcher implements Runnable {
     for (int i = 0; i < touched.size(); i++) {
       ShardStrand strand = touched.get(i);
       strand.touched = false;
-      strand.releaseHeld();
-      strand.asker.settled();
+      strand.settle();
     }
     touched.clear();
   }

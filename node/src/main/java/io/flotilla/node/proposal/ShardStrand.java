@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  *   write, too large for an entry       → held likewise, until its parcel is there
  * </pre>
  *
+ * <p>Where a read finds no leader that serves, all that waits behind it comes back with it. Else it
+ * would run if the leader served a moment later, and the read could not be tried again.
+ *
  * <p>Invariants: {@link #inRounds} and {@link #inBatches} are never both above zero. While {@link
  * #heldFirst} is set, {@code inRounds} is above zero or reads are queued or a parcel is sent: that
  * is what it waits for.
@@ -51,6 +54,9 @@ final class ShardStrand implements Strand {
 
   /** Whether the first of those that are held is going through the log in pieces. */
   private boolean sendsParcel;
+
+  /** Why a read found no leader, until what waits behind it has been refused too. */
+  private @Nullable Failure leaderless;
 
   private @Nullable Request queuedFirst;
   private @Nullable Request queuedLast;
@@ -98,7 +104,9 @@ final class ShardStrand implements Strand {
               () -> {
                 sendsParcel = false;
                 if (request.parcel == 0) {
-                  refuseHeld();
+                  refuseWaiting(ParcelPost.LOST);
+                } else if (leaderless != null) {
+                  refuseWaiting(leaderless);
                 } else {
                   releaseHeld();
                 }
@@ -166,19 +174,36 @@ final class ShardStrand implements Strand {
     return first;
   }
 
-  /** One of the requests was completed. */
-  void completed(Request request) {
+  /** One of the requests was completed: by a reply, or by this failure. */
+  void completed(Request request, @Nullable Failure failure) {
     if (request.kind == Request.Kind.STALE_READ) {
       stale--;
     } else if (request.riding) {
       inBatches--;
     } else {
       inRounds--;
+      if (failure instanceof Failure.NotReady || failure instanceof Failure.NotLeader) {
+        leaderless = failure;
+      }
     }
   }
 
-  /** After a run of completions: what was held behind reads may go, if they are answered. */
-  void releaseHeld() {
+  /** After a run of completions: what waits goes on or comes back, and the connection is told. */
+  void settle() {
+    Failure why = leaderless;
+    if (why != null && !sendsParcel) {
+      leaderless = null;
+      if (heldFirst != null || queuedFirst != null) {
+        refuseWaiting(why); // a run of completions of its own, which ends here again
+        return;
+      }
+    }
+    releaseHeld();
+    asker.settled();
+  }
+
+  /** What was held behind reads may go, if they are answered. */
+  private void releaseHeld() {
     if (heldFirst == null || sendsParcel || inRounds > 0 || queuedFirst != null) {
       return;
     }
@@ -194,21 +219,29 @@ final class ShardStrand implements Strand {
   }
 
   /**
-   * What stands behind a write that has failed comes back with it, so that all can be tried again
+   * What stands behind a request that has failed comes back with it, so that all can be tried again
    * in order.
    */
-  private void refuseHeld() {
+  private void refuseWaiting(Failure why) {
     BatchSlice refused = new BatchSlice(lane);
-    for (Request request = heldFirst; request != null; request = request.next) {
+    takeBack(queuedFirst, refused);
+    takeBack(heldFirst, refused);
+    queuedFirst = null;
+    queuedLast = null;
+    heldFirst = null;
+    heldLast = null;
+    leaderless = null;
+    refused.bytes = 0; // the shard has not counted them
+    refused.settle(why);
+    refused.goBack();
+  }
+
+  private void takeBack(@Nullable Request first, BatchSlice refused) {
+    for (Request request = first; request != null; request = request.next) {
       inBatches++;
       request.riding = true;
       refused.add(request);
     }
-    heldFirst = null;
-    heldLast = null;
-    refused.bytes = 0; // the shard has not counted them
-    refused.settle(ParcelPost.LOST);
-    refused.goBack();
   }
 
   LoopBatcher lane() {

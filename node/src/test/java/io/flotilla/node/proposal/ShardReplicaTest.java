@@ -733,6 +733,32 @@ final class ShardReplicaTest {
     assertThat(a.heard).containsExactly("GET nil", "SET OK", "GET 1");
   }
 
+  /**
+   * A new leader refuses a read, and serves a moment later. If what stood behind the read ran now,
+   * the read could not be tried again, and its client would hear CLUSTERDOWN.
+   */
+  @Test
+  void whatWaitsBehindAReadThatFindsNoLeaderIsRefusedWithIt() {
+    lead();
+    threeVoters();
+    Client a = client().get("x");
+    home.pass();
+    a.get("x"); // for the next round
+    home.pass();
+    a.set("x", "1").get("x");
+    log.applied = new LogPosition(log.term - 1, index);
+    answerRound();
+    home.pass();
+    assertThat(log.proposed).as("nothing overtakes what was refused").isEmpty();
+    assertThat(a.heard).containsExactly("GET nil", "GET NotReady", "SET NotReady", "GET NotReady");
+    assertThat(a.strand.isIdle()).isTrue();
+
+    committed();
+    a.set("x", "2");
+    home.pass();
+    assertThat(items(apply())).as("and the next one goes on").hasSize(1);
+  }
+
   @Test
   void aReadWaitsUntilItsIndexIsApplied() {
     lead();
