@@ -228,7 +228,8 @@ public final class Planner {
     trial.replicas();
     trial.leaders();
     return !trial.nodesAreEven()
-        && !Spread.isEven(layout.shards().stream().mapToDouble(layout::weight));
+        && !Spread.isEven(layout.shards().stream().mapToDouble(layout::weight))
+        && shares(numbers(layout.shards()), Long.MAX_VALUE).isNoticeable();
   }
 
   /** Replicas are placed by what their shards will weigh when the takers have got their slots. */

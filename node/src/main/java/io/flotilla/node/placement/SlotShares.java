@@ -18,6 +18,9 @@ final class SlotShares {
   /** A slot moves only if this much of it fits: more than half, or it would go back and forth. */
   private static final double FITTING_PART = 0.6;
 
+  /** Of what a shard weighs in the mean: less is not worth a move. */
+  private static final double NOTICEABLE_PART = 0.05;
+
   private final Layout layout;
   private final Map<Integer, Double> weights = new TreeMap<>();
   private final Map<Integer, BitSet> gains = new TreeMap<>();
@@ -75,6 +78,17 @@ final class SlotShares {
     weights.merge(layout.owner(slot), -layout.survey().weight(slot), Double::sum);
     weights.merge(taker, layout.survey().weight(slot), Double::sum);
     gains.computeIfAbsent(taker, first -> new BitSet()).set(slot);
+  }
+
+  /** Whether the slots that move carry something. Beside a few heavy slots they may not. */
+  boolean isNoticeable() {
+    double moved =
+        gains.values().stream()
+            .flatMapToInt(BitSet::stream)
+            .mapToDouble(layout.survey()::measured)
+            .sum();
+    double mean = weights.values().stream().mapToDouble(each -> each).average().orElseThrow();
+    return moved >= NOTICEABLE_PART * mean;
   }
 
   /** Makes steps of it. */

@@ -15,24 +15,28 @@ final class Survey {
 
   private final Map<String, Long> roomBytes = new HashMap<>();
   private final long[] bytes = new long[HashSlot.COUNT];
-  private final double[] weights = new double[HashSlot.COUNT];
+  private final double[] measured = new double[HashSlot.COUNT];
+  private final double evenWeight;
 
   Survey(Collection<SurveyResponse> answers, Measure by) {
     for (SurveyResponse answer : answers) {
       roomBytes.put(answer.getNodeId(), answer.getRoomBytes());
       for (int slot = 0; slot < answer.getBytesCount(); slot++) {
         bytes[slot] = Math.max(bytes[slot], answer.getBytes(slot));
-        weights[slot] =
+        measured[slot] =
             switch (by) {
-              case MEASURE_KEYS -> Math.max(weights[slot], (double) answer.getKeys(slot));
+              case MEASURE_KEYS -> Math.max(measured[slot], (double) answer.getKeys(slot));
               case MEASURE_BYTES -> (double) bytes[slot];
-              case MEASURE_LOAD -> weights[slot] + (double) answer.getCommands(slot);
+              case MEASURE_LOAD -> measured[slot] + (double) answer.getCommands(slot);
               default -> 0;
             };
       }
     }
-    double sum = Arrays.stream(weights).sum();
-    Arrays.setAll(weights, slot -> sum == 0 ? 1 : weights[slot] + sum * EVEN_PART / HashSlot.COUNT);
+    double sum = Arrays.stream(measured).sum();
+    if (sum == 0) {
+      Arrays.fill(measured, 1);
+    }
+    evenWeight = sum * EVEN_PART / HashSlot.COUNT;
   }
 
   /** Of the nodes that have answered, by id. */
@@ -44,8 +48,13 @@ final class Survey {
     return bytes[slot];
   }
 
+  /** What the slot has of the measure; 1 if no slot has anything. */
+  double measured(int slot) {
+    return measured[slot];
+  }
+
   /** Above 0. */
   double weight(int slot) {
-    return weights[slot];
+    return measured[slot] + evenWeight;
   }
 }

@@ -97,6 +97,15 @@ final class PlannerTest {
     }
   }
 
+  /** A few hash tags hold all data: to heap the empty slots on one shard would even out nothing. */
+  @Test
+  void slotsStayWhereMovingThemGainsNothing() {
+    PlacedCluster cluster = new PlacedCluster(1, "aaaaa", 5, 3);
+    cluster.slotBytes = slot -> slot == 1 || slot == 4000 || slot == 8000 ? 1_000_000 : 0;
+    assertThat(cluster.planner(Measure.MEASURE_BYTES).rebalance(0, Long.MAX_VALUE).getStepsList())
+        .noneMatch(Step::hasMoveSlots);
+  }
+
   @Test
   void aShardIsSplitAndMergedAndItsNumberNeverComesBack() {
     PlacedCluster cluster = new PlacedCluster(1, "aaa", 2, 3);
