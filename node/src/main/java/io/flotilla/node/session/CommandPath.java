@@ -217,7 +217,7 @@ final class CommandPath {
       return false;
     }
     if (slot < 0) {
-      return true;
+      return named || reachesAnyShard(request);
     }
     if (named && !isCovered(slot)) {
       line.add(request);
@@ -230,6 +230,16 @@ final class CommandPath {
     }
     request.goesTo(slot, local);
     return true;
+  }
+
+  /**
+   * A script without keys runs on any shard. A node that leads none sends it to the leader of the
+   * first slot; in a transaction the other commands decide.
+   */
+  private boolean reachesAnyShard(ClientRequest request) {
+    return !front.router().table().led().isEmpty()
+        || transactions.isOpen()
+        || reach(request, 0, false) != null;
   }
 
   /** Whether the slot's keys count as this node's, for this connection. */

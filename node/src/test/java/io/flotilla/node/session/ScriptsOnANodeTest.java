@@ -58,6 +58,15 @@ class ScriptsOnANodeTest {
     }
   }
 
+  /** The cluster is well, so CLUSTERDOWN would be untrue, and clients follow MOVED. */
+  @Test
+  void aNodeThatLeadsNothingSendsAScriptWithoutKeysToALeader() {
+    try (TestNode node = new TestNode(1, 0, SessionSettings.DEFAULTS);
+        RespClient client = node.connect()) {
+      client.expect("EVAL " + ONE + " 0", "(error) MOVED 0 127.0.0.1:7001");
+    }
+  }
+
   /** What a script will write is not known before it runs on every replica. */
   @Test
   void aFullNodeRunsScriptsUnlessTheyBeginByAddingData() {
