@@ -57,6 +57,7 @@ public record GroupStatus(
    *
    * @param matched the last entry that it is known to hold
    * @param silentMillis the time since its last answer
+   * @param failing whether the last call to it has failed; not known with Raft over gRPC
    */
-  public record Follower(NodeId node, long matched, long silentMillis) {}
+  public record Follower(NodeId node, long matched, long silentMillis, boolean failing) {}
 }

@@ -186,6 +186,7 @@ public final class LeaderBalancer implements AutoCloseable {
       return one.followers.stream()
           .anyMatch(f ->
               f.node().equals(to)
+                  && !f.failing()
                   && f.silentMillis() <= silenceMillisMax
                   && f.matched() >= one.committed - LAG_ENTRIES_MAX);
     }

@@ -164,6 +164,13 @@ final class LinkedAppender extends LogAppenderBase {
     }
   }
 
+  /** Whether the last call to the follower has failed. */
+  boolean isFailing() {
+    synchronized (lock) {
+      return errors > 0;
+    }
+  }
+
   // --------------------------------------------------------------------------------------------------------------- whoever appends
 
   /** An entry was appended, a commit index has changed, or a heartbeat is wanted. Any thread. */

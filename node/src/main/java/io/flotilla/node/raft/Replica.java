@@ -569,11 +569,17 @@ final class Replica implements ShardLog {
       long[] matched = d.getInfo().getFollowerMatchIndices();
       List<ServerRpcProto> infos = role.getLeaderInfo().getFollowerInfoList();
       for (int i = 0; i < infos.size(); i++) {
+        NodeId node = new NodeId(infos.get(i).getId().getId().toStringUtf8());
+        LinkedAppender appender =
+            d.getStateMachine() instanceof RatisMachine machine
+                ? machine.replica().appenders.get(node)
+                : null;
         followers.add(
             new GroupStatus.Follower(
-                new NodeId(infos.get(i).getId().getId().toStringUtf8()),
+                node,
                 matched != null && i < matched.length ? matched[i] : -1,
-                infos.get(i).getLastRpcElapsedTimeMs()));
+                infos.get(i).getLastRpcElapsedTimeMs(),
+                appender != null && appender.isFailing()));
       }
     }
     return followers;

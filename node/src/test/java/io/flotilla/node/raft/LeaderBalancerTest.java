@@ -43,7 +43,7 @@ class LeaderBalancerTest {
   }
 
   private static GroupStatus.Follower well(NodeId node) {
-    return new GroupStatus.Follower(node, 1000, 10);
+    return new GroupStatus.Follower(node, 1000, 10, false);
   }
 
   @Test
@@ -72,14 +72,24 @@ class LeaderBalancerTest {
 
   @Test
   void aNodeThatDoesNotAnswerGetsNothing() {
-    GroupStatus.Follower silent = new GroupStatus.Follower(B, 1000, SILENT + 1);
+    GroupStatus.Follower silent = new GroupStatus.Follower(B, 1000, SILENT + 1, false);
     assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, silent, well(C))), 0)).isEmpty();
+  }
+
+  /**
+   * A node that stops has just given this leadership away. To hand it back would refuse writes
+   * until the transfer's time is over.
+   */
+  @Test
+  void aNodeThatHasOnlyJustEndedGetsNothing() {
+    GroupStatus.Follower ended = new GroupStatus.Follower(B, 1000, 10, true);
+    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, ended, well(C))), 0)).isEmpty();
   }
 
   @Test
   void aNodeThatLagsGetsNothingYet() {
     GroupStatus.Follower lagging =
-        new GroupStatus.Follower(B, 1000 - LeaderBalancer.LAG_ENTRIES_MAX - 1, 10);
+        new GroupStatus.Follower(B, 1000 - LeaderBalancer.LAG_ENTRIES_MAX - 1, 10, false);
     assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, lagging, well(C))), 0)).isEmpty();
   }
 

@@ -368,6 +368,33 @@ class LeadershipTest {
     assertThat(cluster.log(node, group).isLeaderReady()).isFalse();
   }
 
+  /** By this the balancer knows a node that has ended, long before it has been silent for long. */
+  @Test
+  void aLeaderTellsWhichFollowerItsCallsFailTo() throws IOException {
+    GroupId group = cluster.createGroup();
+    NodeId follower = cluster.others(cluster.leader(group)).getFirst();
+    cluster.stop(follower);
+    try {
+      awaitFailing(group, List.of(follower));
+    } finally {
+      cluster.start(follower);
+    }
+    awaitFailing(group, List.of());
+  }
+
+  private static void awaitFailing(GroupId group, List<NodeId> expected) {
+    await()
+        .atMost(RaftCluster.PATIENCE)
+        .until(() ->
+            Objects.requireNonNull(cluster.host(cluster.leader(group)).status(group))
+                .followers()
+                .stream()
+                .filter(GroupStatus.Follower::failing)
+                .map(GroupStatus.Follower::node)
+                .toList()
+                .equals(expected));
+  }
+
   /** Whether the call fails before Ratis looks at it is up to two threads: hence several tries. */
   @Test
   void writesGoOnAfterATransferWhoseCallFailsAtOnce() {
