@@ -21,7 +21,9 @@ record Load(Kind kind, int clients, int pipeline, int keys, int valueBytes) {
     SET,
     GET,
     /** GET and SET in turn within each pipeline. */
-    MIXED
+    MIXED,
+    /** Each SET with a WAIT 1 behind it; the two count as one command. */
+    SET_AND_WAIT
   }
 
   @Override

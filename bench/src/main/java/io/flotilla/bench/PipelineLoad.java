@@ -14,7 +14,7 @@ import java.util.SplittableRandom;
 import org.HdrHistogram.Histogram;
 
 /**
- * A load that redis-benchmark cannot make: GET and SET in turn within one pipeline.
+ * Loads that redis-benchmark cannot make: GET and SET in turn within one pipeline, SET with WAIT.
  *
  * <p>One thread and one selector serve all connections, as in redis-benchmark: each sends a
  * pipeline, waits for all its answers, and sends the next. The latency is that of a whole pipeline.
@@ -27,13 +27,14 @@ final class PipelineLoad {
   private final int port;
   private final SplittableRandom random = new SplittableRandom(42);
   private final Histogram micros = new Histogram(60_000_000L, 3);
-  private final String value = "x".repeat(Load.VALUE_BYTES);
+  private final String value;
   private long left;
   private int open;
 
   private PipelineLoad(Load load, int port, long requests) {
     this.load = load;
     this.port = port;
+    this.value = "x".repeat(load.valueBytes());
     this.left = requests;
   }
 
@@ -98,7 +99,7 @@ final class PipelineLoad {
       boolean get =
           switch (load.kind()) {
             case GET -> true;
-            case SET -> false;
+            case SET, SET_AND_WAIT -> false;
             case MIXED -> i % 2 == 0;
           };
       text.append(get ? "*2\r\n$3\r\nGET\r\n$" : "*3\r\n$3\r\nSET\r\n$")
@@ -109,8 +110,15 @@ final class PipelineLoad {
       if (!get) {
         text.append('$').append(value.length()).append("\r\n").append(value).append("\r\n");
       }
+      if (waits()) {
+        text.append("WAIT 1 0\r\n");
+      }
     }
     return text.toString();
+  }
+
+  private boolean waits() {
+    return load.kind() == Load.Kind.SET_AND_WAIT;
   }
 
   /** One connection: what is to be sent, and how much of the answers is still to come. */
@@ -133,7 +141,7 @@ final class PipelineLoad {
       }
       left -= load.pipeline();
       open++;
-      answersDue = load.pipeline();
+      answersDue = load.pipeline() * (waits() ? 2 : 1);
       out = ByteBuffer.wrap(pipeline().getBytes(StandardCharsets.ISO_8859_1));
       sentAt = System.nanoTime();
       channel.write(out);

@@ -30,7 +30,12 @@ final class RedisTarget implements Target {
 
   /** One server that syncs each write to its file before it answers. */
   static RedisTarget aofAlways(Workspace workspace) {
-    return alone(workspace, "redis-aof", "--save  --appendonly yes --appendfsync always");
+    return aofAlways(workspace, "redis-aof");
+  }
+
+  /** The same, where there are several. */
+  static RedisTarget aofAlways(Workspace workspace, String name) {
+    return alone(workspace, name, "--save  --appendonly yes --appendfsync always");
   }
 
   /** One server that keeps nothing: the yardstick for reads. */
@@ -44,11 +49,11 @@ final class RedisTarget implements Target {
   }
 
   /** A replica of a server, which syncs each write too; it follows when this returns. */
-  static RedisTarget replicaOf(Workspace workspace, RedisTarget master) {
+  static RedisTarget replicaOf(Workspace workspace, String name, RedisTarget master) {
     RedisTarget replica =
         alone(
             workspace,
-            "redis-replica",
+            name,
             "--save  --appendonly yes --appendfsync always --replicaof 127.0.0.1 " + master.port);
     Workspace.await(
         "the replica follows",

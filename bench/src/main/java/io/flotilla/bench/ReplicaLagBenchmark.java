@@ -30,7 +30,7 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1);
         RedisTarget redis = RedisTarget.aofAlways(workspace);
-        RedisTarget replica = RedisTarget.replicaOf(workspace, redis)) {
+        RedisTarget replica = RedisTarget.replicaOf(workspace, "redis-replica", redis)) {
       flotilla.awaitHealthy();
       int follower = (flotilla.leaderOf(0) + 1) % flotilla.nodes();
       measure(report, flotilla, flotilla.clientPort(follower), flotilla.nodes() - 1);

@@ -27,6 +27,9 @@ final class ValuesBenchmark implements Callable<Integer> {
 
   private static final int RUN_REQUESTS = 20_000;
 
+  /** Above this the disk decides, whoever copies. */
+  private static final int REPLICATED_BYTES_MOST = 10_000;
+
   private static final int SECTOR_BYTES = 512;
   private static final int SECTORS_WRITTEN = 6;
 
@@ -64,13 +67,41 @@ final class ValuesBenchmark implements Callable<Integer> {
             size + "_bytes_written_per_byte",
             Report.median(rounds.stream().map(Measured::writtenPerByte).toList()));
       }
+      besideReplicatedRedis(workspace, ours, report);
     }
     report.write(options.results());
     return 0;
   }
 
+  /** The nearest that Redis comes to a majority on disk: two replicas, and WAIT 1 for each SET. */
+  @SuppressWarnings("try") // the replicas only have to be there
+  private void besideReplicatedRedis(Workspace workspace, Target ours, Report report) {
+    try (RedisTarget master = RedisTarget.aofAlways(workspace, "redis-master");
+        RedisTarget first = RedisTarget.replicaOf(workspace, "redis-replica-1", master);
+        RedisTarget second = RedisTarget.replicaOf(workspace, "redis-replica-2", master)) {
+      for (int size : SIZES.stream().filter(each -> each <= REPLICATED_BYTES_MOST).toList()) {
+        List<Double> ratios = new ArrayList<>();
+        for (int round = 0; round < options.rounds(); round++) {
+          ratios.add(
+              perSecond(ours, Load.Kind.SET, size)
+                  / perSecond(master, Load.Kind.SET_AND_WAIT, size));
+        }
+        report.figure(ours.name(), size + "_bytes_of_redis_with_wait", Report.median(ratios));
+      }
+    }
+  }
+
+  /** By a load of our own for both, since redis-benchmark sends no WAIT. */
+  private static double perSecond(Target target, Load.Kind kind, int size) {
+    return PipelineLoad.run(target, load(kind, size), 2L * RUN_REQUESTS).perSecond();
+  }
+
+  private static Load load(Load.Kind kind, int size) {
+    return new Load(kind, 50, 1, DATA_BYTES / size, size);
+  }
+
   private static Measured measure(Target target, int size, Duration time) throws IOException {
-    Load load = new Load(Load.Kind.SET, 50, 1, DATA_BYTES / size, size);
+    Load load = load(Load.Kind.SET, size);
     int each = Math.min(RUN_REQUESTS, RUN_BYTES / size);
     long writtenBefore = written();
     double requests = 0;
