@@ -136,23 +136,28 @@
           </archive>
         </configuration>
       </plugin>
-      <!-- Ratis' log with the JDK's CRC-32C (decision 0015): its two classes that compute one stand before lib/ in the jar. -->
+      <!-- Ratis' writer and reader of the log, with two names replaced (decision 0015): in the jar they stand before lib/. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-shade-plugin</artifactId>
         <executions>
           <execution>
-            <id>the-logs-checksum</id>
+            <id>rewrite-ratis-log</id>
             <phase>package</phase>
             <goals>
               <goal>shade</goal>
             </goals>
             <configuration>
               <createDependencyReducedPom>false</createDependencyReducedPom>
+              <outputFile>${project.build.directory}/ratis-log.jar</outputFile>
               <artifactSet>
                 <includes>
                   <include>org.apache.ratis:ratis-server</include>
                 </includes>
+                <!-- Our own classes mean the names that they say. -->
+                <excludes>
+                  <exclude>io.flotilla:node</exclude>
+                </excludes>
               </artifactSet>
               <filters>
                 <filter>
@@ -168,7 +173,29 @@
                   <pattern>org.apache.ratis.util.PureJavaCrc32C</pattern>
                   <shadedPattern>java.util.zip.CRC32C</shadedPattern>
                 </relocation>
+                <relocation>
+                  <pattern>org.apache.ratis.util.IOUtils</pattern>
+                  <shadedPattern>io.flotilla.node.raft.LogFileIo</shadedPattern>
+                </relocation>
               </relocations>
+            </configuration>
+          </execution>
+          <execution>
+            <id>package-ratis-log</id>
+            <phase>package</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <createDependencyReducedPom>false</createDependencyReducedPom>
+              <artifactSet>
+                <includes>
+                  <include>io.flotilla:node</include>
+                </includes>
+              </artifactSet>
+              <extraJars>
+                <extraJar>${project.build.directory}/ratis-log.jar</extraJar>
+              </extraJars>
             </configuration>
           </execution>
         </executions>

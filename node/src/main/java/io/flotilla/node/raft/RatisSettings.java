@@ -145,7 +145,7 @@ final class RatisSettings {
     // ones disk.
     Log.setSegmentSizeMax(p, SizeInBytes.valueOf(s.segmentBytes()));
     // Zeros written ahead, so that an append changes no file metadata in most cases; 4 MB by
-    // default, written at each roll.
+    // default, written at each roll. Large entries get none: LogGrowth.
     Log.setPreallocatedSize(p, SizeInBytes.valueOf("1MB"));
     // (C) By default six segments or 200 MB per group stay in memory, beside the open one. What is
     // not there is read from disk for a lagging follower. (M) What is held here outlives some

@@ -28,12 +28,12 @@ class LogChecksumTest {
   @Tag("cluster")
   @ParameterizedTest
   @ValueSource(strings = {"SegmentedRaftLogOutputStream", "SegmentedRaftLogReader"})
-  void ratisLogUsesTheChecksumOfTheJdk(String name) throws IOException {
+  void ratisLogUsesTheChecksumOfTheJdkAndGrowsOurWay(String name) throws IOException {
     try (InputStream code = RaftLog.class.getResourceAsStream(LOG + name + ".class")) {
       assertThat(code).isNotNull();
       assertThat(new String(code.readAllBytes(), StandardCharsets.ISO_8859_1))
-          .contains("java/util/zip/CRC32C")
-          .doesNotContain("PureJavaCrc32C");
+          .contains("java/util/zip/CRC32C", "io/flotilla/node/raft/LogFileIo")
+          .doesNotContain("PureJavaCrc32C", "IOUtils");
     }
   }
 
