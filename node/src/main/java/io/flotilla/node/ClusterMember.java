@@ -44,7 +44,7 @@ record ClusterMember(
       if (l == null || !l.isLeader()) {
         continue;
       }
-      for (NodeId other : l.voters().current()) {
+      for (NodeId other : shards.progress().caughtUpFirst(l.voters().current(), group)) {
         if (!other.equals(raft.self()) && isAlive.test(other)) {
           try {
             Groups.settled(raft.transferLeadership(group, other), HAND_OVER_TIMEOUT);

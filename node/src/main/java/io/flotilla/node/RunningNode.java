@@ -307,14 +307,20 @@ final class RunningNode implements AutoCloseable {
             });
   }
 
-  /** Who should lead each shard, as the newest view has it. */
+  /** Who should lead each shard, as the newest view has it, once its replica has caught up. */
   private Map<GroupId, NodeId> preferredLeaders() {
     Map<GroupId, NodeId> preferred = new HashMap<>();
     ClusterMember joined = member;
-    String moving = joined == null ? "" : joined.step().getMoveReplica().getShard();
+    if (joined == null) {
+      return preferred;
+    }
+    String moving = joined.step().getMoveReplica().getShard();
     for (ClusterView.Shard shard : views.get().shards()) {
-      if (shard.preferredLeader() != null && !shard.id().hex().equals(moving)) {
-        preferred.put(shard.group(), shard.preferredLeader());
+      NodeId node = shard.preferredLeader();
+      if (node != null
+          && !shard.id().hex().equals(moving)
+          && joined.shards().progress().hasCaughtUp(node, shard.group())) {
+        preferred.put(shard.group(), node);
       }
     }
     return preferred;

@@ -1,13 +1,19 @@
 package io.flotilla.node.proposal;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.proposal.ProgressReport.Progress;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.metadata.NodeId;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>A replica has <i>caught up</i> when it has applied as much as the first report of a leader
- *       said that it heard. Until then it is not read, and no node names it to clients.
+ *       said that it heard. Until then it is not read, no node names it to clients, and it is the
+ *       last to be handed a leadership.
  *   <li>A replica that is read wants <i>hurry</i>: its leader tells it of each commit at once.
  *       Where nobody reads replicas, that message an entry is saved.
  *   <li>WAIT asks for reports, and counts who has applied.
@@ -105,6 +112,18 @@ public final class ReplicaProgress {
   public boolean hasCaughtUp(NodeId node, GroupId group) {
     Progress progress = of(node, group);
     return progress == null ? neverReports(node) : progress.caughtUp();
+  }
+
+  /**
+   * These nodes, those first whose replica has caught up. One that still replays its log has all
+   * that Raft asks of a leader, and would serve nobody until it is through.
+   */
+  public List<NodeId> caughtUpFirst(Collection<NodeId> nodes, GroupId group) {
+    Map<Boolean, List<NodeId>> parts =
+        nodes.stream().collect(Collectors.partitioningBy(node -> hasCaughtUp(node, group)));
+    return Stream.of(true, false)
+        .flatMap(each -> requireNonNull(parts.get(each)).stream())
+        .toList();
   }
 
   /** The last entry that another node's replica is known to have applied; −1 for none. */

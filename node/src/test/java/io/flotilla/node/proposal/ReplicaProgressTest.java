@@ -84,6 +84,18 @@ final class ReplicaProgressTest implements ReplicaProgress.Peers {
     assertThat(progress.hasCaughtUp(OTHER, GROUP)).isFalse();
   }
 
+  /** A leadership that went to it would serve nobody for as long as it replays its log. */
+  @Test
+  void aReplicaThatStillReplaysIsTheLastToLead() {
+    NodeId third = new NodeId("c".repeat(40));
+    progress.heard(
+        third, new ProgressReport(false, Map.of(GROUP, new Progress(90, false, true, false))));
+    hear(new Progress(3, false, false, true));
+    assertThat(progress.caughtUpFirst(List.of(OTHER, third), GROUP)).containsExactly(third, OTHER);
+    hear(new Progress(90, false, true, false));
+    assertThat(progress.caughtUpFirst(List.of(OTHER, third), GROUP)).containsExactly(OTHER, third);
+  }
+
   private void apply(long index) {
     log.committed = index;
     log.applied = new LogPosition(1, index);
