@@ -154,7 +154,9 @@ public final class Main implements Callable<Integer> {
       judgeRedis(suite);
       return 0;
     }
-    SkipList skips = SkipList.read(lists.resolve("skips.txt"));
+    SkipList always = SkipList.read(lists.resolve("skips.txt"));
+    SkipList skips =
+        shards == 1 ? always : always.and(SkipList.read(lists.resolve("skips-several-shards.txt")));
     Path passingFile =
         lists.resolve(
             "passing-" + version + (shards == 1 ? "" : "-" + shards + "-shards") + ".json");
@@ -175,10 +177,10 @@ public final class Main implements Callable<Integer> {
     Score score = compare(verdicts, skips, version);
     write(verdicts, version, before, passingFile);
     if (update && score != null) {
-      writeScore(score, skips, version);
+      writeScore(score, always, version);
     }
     System.out.println(
-        "Left out by " + lists.resolve("skips.txt") + ": " + skips.lines().size() + " lines");
+        "Left out by " + lists.resolve("skips.txt") + ": " + always.lines().size() + " lines");
     if (before.size() == 0) {
       System.out.println("There is no " + passingFile + ", so nothing could be a regression.");
     } else {

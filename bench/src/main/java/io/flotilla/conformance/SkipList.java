@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The tests that are left out, each with its reason: lines of {@code unit | reason | name}.
@@ -67,6 +68,11 @@ record SkipList(List<Line> lines) {
               matcher.group(3) != null));
     }
     return new SkipList(lines);
+  }
+
+  /** These lines, and those of another list behind them. */
+  SkipList and(SkipList more) {
+    return new SkipList(Stream.concat(lines.stream(), more.lines.stream()).toList());
   }
 
   boolean coversWhole(String unit) {
