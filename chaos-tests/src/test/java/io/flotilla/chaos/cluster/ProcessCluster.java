@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -271,9 +272,22 @@ public final class ProcessCluster implements AutoCloseable {
         .until(
             this::awaitHealthy,
             s ->
-                s.getShardsList().stream()
-                    .allMatch(shard ->
-                        shard.getPreferredLeaderId().equals(shard.getGroup().getLeaderId())));
+                isSpreadEvenly(s.getShardsList())
+                    && s.getShardsList().stream()
+                        .allMatch(shard ->
+                            shard.getPreferredLeaderId().equals(shard.getGroup().getLeaderId())));
+  }
+
+  /** A node that has only just come back is preferred for nothing, and gets its share later. */
+  private boolean isSpreadEvenly(List<ShardStatus> shards) {
+    int[] led = new int[nodes()];
+    for (int node = 0; node < led.length; node++) {
+      for (ShardStatus shard : shards) {
+        led[node] += shard.getGroup().getLeaderName().equals(nameOf(node)) ? 1 : 0;
+      }
+    }
+    Arrays.sort(led);
+    return led[led.length - 1] - led[0] <= 1;
   }
 
   /** Every replica's digest at the same place in the log, by the command that operators use. */
