@@ -136,7 +136,7 @@
           </archive>
         </configuration>
       </plugin>
-      <!-- Ratis' writer and reader of the log, with two names replaced (decision 0015): in the jar they stand before lib/. -->
+      <!-- Ratis' writer and reader of the log, with three names replaced (decision 0015): in the jar they stand before lib/. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-shade-plugin</artifactId>
@@ -163,6 +163,7 @@
                 <filter>
                   <artifact>org.apache.ratis:ratis-server</artifact>
                   <includes>
+                    <include>org/apache/ratis/server/raftlog/segmented/BufferedWriteChannel*.class</include>
                     <include>org/apache/ratis/server/raftlog/segmented/SegmentedRaftLogOutputStream*.class</include>
                     <include>org/apache/ratis/server/raftlog/segmented/SegmentedRaftLogReader*.class</include>
                   </includes>
@@ -175,6 +176,10 @@
                 </relocation>
                 <relocation>
                   <pattern>org.apache.ratis.util.IOUtils</pattern>
+                  <shadedPattern>io.flotilla.node.raft.LogFileIo</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>org.apache.ratis.util.FileUtils</pattern>
                   <shadedPattern>io.flotilla.node.raft.LogFileIo</shadedPattern>
                 </relocation>
               </relocations>

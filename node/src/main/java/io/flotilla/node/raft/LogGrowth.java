@@ -12,16 +12,14 @@ import org.apache.ratis.util.IOUtils;
  * <p>To force an entry onto blocks that were written before saves the file system a write of its
  * own, but every byte then reaches the disk twice. That pays for small entries only.
  *
- * <p>Ratis does not tell an entry's size. It lets the file grow when an entry does not fit, so the
- * room that is left then is less than that entry, and anything from nothing to all of it. The most
- * that was left of late stands for the size.
+ * <p>Entries that are forced together count as one.
  */
 final class LogGrowth {
   /** Entries of 50 KB lose a third of their rate without zeros; those of 200 KB lose nothing. */
   static final long LARGE_ENTRY_BYTES = 128 << 10;
 
-  /** What was seen fades by this part with each growth, which is a megabyte. */
-  private static final int FADING = 16;
+  /** The newest entry has this part in the size that counts. */
+  private static final int FADING = 8;
 
   /** Each log has a thread of its own. */
   private static final ThreadLocal<LogGrowth> OF_THREAD = ThreadLocal.withInitial(LogGrowth::new);
@@ -32,13 +30,17 @@ final class LogGrowth {
     return OF_THREAD.get();
   }
 
+  /** So many bytes were forced to the disk at once. */
+  void forced(long bytes) {
+    entryBytes += (bytes - entryBytes) / FADING;
+  }
+
   /** Adds so many bytes behind the file's end, and leaves its position where it is. */
   long grow(FileChannel file, long bytes, ByteBuffer zeros) throws IOException {
-    long size = file.size();
-    entryBytes = Math.max(size - file.position(), entryBytes - entryBytes / FADING);
     if (entryBytes < LARGE_ENTRY_BYTES) {
       return IOUtils.preallocate(file, bytes, zeros);
     }
+    long size = file.size();
     ByteBuffer last = zeros.slice(0, 1);
     while (last.hasRemaining()) {
       file.write(last, size + bytes - 1);

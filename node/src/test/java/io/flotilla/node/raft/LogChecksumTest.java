@@ -37,6 +37,17 @@ class LogChecksumTest {
     }
   }
 
+  @Tag("cluster")
+  @Test
+  void ratisOpensOurKindOfFile() throws IOException {
+    try (InputStream code = RaftLog.class.getResourceAsStream(LOG + "BufferedWriteChannel.class")) {
+      assertThat(code).isNotNull();
+      assertThat(new String(code.readAllBytes(), StandardCharsets.ISO_8859_1))
+          .contains("io/flotilla/node/raft/LogFileIo")
+          .doesNotContain("FileUtils");
+    }
+  }
+
   @Test
   void bothChecksumsAreTheSame() {
     long seed = System.nanoTime();

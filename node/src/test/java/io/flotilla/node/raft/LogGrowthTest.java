@@ -23,47 +23,44 @@ final class LogGrowthTest {
   private static final int SMALL = 50_000;
   private static final int LARGE = 500_000;
 
-  private final LogGrowth growth = new LogGrowth();
-
   @TempDir Path directory;
 
   @Test
   void smallEntriesAreWrittenAheadOf() throws IOException {
-    assertThat(writtenAhead("small", SMALL, 16)).isEqualTo(1);
+    assertThat(writtenAhead(SMALL, 40)).isEqualTo(STEP);
   }
 
   @Test
   void largeEntriesAreNot() throws IOException {
-    assertThat(writtenAhead("first", LARGE, 8)).isLessThan(0.5);
-    assertThat(writtenAhead("next", LARGE, 16)).isLessThan(0.001);
+    assertThat(writtenAhead(LARGE, 4)).isEqualTo(1);
   }
 
   @Test
   void largeEntriesAreForgottenWhenSmallOnesFollow() throws IOException {
-    assertThat(writtenAhead("large", LARGE, 16)).isLessThan(0.5);
-    assertThat(writtenAhead("between", SMALL, 24)).isLessThan(1);
-    assertThat(writtenAhead("small", SMALL, 4)).isEqualTo(1);
+    assertThat(writtenAhead(LARGE, 8)).isEqualTo(1);
+    assertThat(writtenAhead(SMALL, 1)).isEqualTo(1);
+    assertThat(writtenAhead(SMALL, 40)).isEqualTo(STEP);
   }
 
-  /** Grows a file as Ratis does for entries of this size; the part of it that was written. */
-  private double writtenAhead(String name, int entryBytes, int steps) throws IOException {
+  /** Forces entries to a new file as Ratis does, and lets it grow; the bytes written for that. */
+  private long writtenAhead(int entryBytes, int entries) throws IOException {
     byte[] ahead = new byte[STEP];
     Arrays.fill(ahead, AHEAD);
-    Path path = directory.resolve(name);
-    try (FileChannel file = FileChannel.open(path, CREATE_NEW, WRITE)) {
-      for (long step = 1; step <= steps; step++) {
-        long position = file.size() / entryBytes * entryBytes;
-        file.position(position);
-        assertThat(growth.grow(file, STEP, ByteBuffer.wrap(ahead))).isEqualTo(STEP);
-        assertThat(file.position()).isEqualTo(position);
-        assertThat(file.size()).isEqualTo(step * STEP);
+    Path path = directory.resolve(entries + " of " + entryBytes);
+    try (FileChannel file = LogFileIo.newFileChannel(path.toFile(), CREATE_NEW, WRITE)) {
+      for (int i = 0; i < entries; i++) {
+        file.write(ByteBuffer.allocate(entryBytes));
+        file.force(false);
       }
+      long end = file.position();
+      assertThat(LogFileIo.preallocate(file, STEP, ByteBuffer.wrap(ahead))).isEqualTo(STEP);
+      assertThat(file.position()).isEqualTo(end);
+      assertThat(file.size()).isEqualTo(end + STEP);
     }
-    byte[] content = Files.readAllBytes(path);
-    double written = 0;
-    for (byte each : content) {
+    long written = 0;
+    for (byte each : Files.readAllBytes(path)) {
       written += each == AHEAD ? 1 : 0;
     }
-    return written / content.length;
+    return written;
   }
 }

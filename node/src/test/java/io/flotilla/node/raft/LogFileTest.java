@@ -1,0 +1,54 @@
+package io.flotilla.node.raft;
+
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.WRITE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Why: Ratis writes zeros from where it is told that the file ends, be there entries or not. */
+final class LogFileTest {
+  @TempDir Path directory;
+
+  @Test
+  void itsSizeIsThatOfTheFileWhateverWasDone() throws IOException {
+    long seed = System.nanoTime();
+    Random random = new Random(seed);
+    Path path = directory.resolve("log");
+    try (FileChannel file = new LogFile(FileChannel.open(path, CREATE_NEW, WRITE))) {
+      for (int step = 0; step < 2_000; step++) {
+        ByteBuffer bytes = ByteBuffer.allocate(random.nextInt(8));
+        long place = random.nextLong(Files.size(path) + 4);
+        switch (random.nextInt(6)) {
+          case 0 -> file.write(bytes, place);
+          case 1 -> file.truncate(place);
+          case 2 -> file.position(place);
+          case 3 -> file.write(new ByteBuffer[] {bytes});
+          default -> file.write(bytes);
+        }
+        assertThat(file.size()).as("seed %d, step %d", seed, step).isEqualTo(Files.size(path));
+      }
+    }
+  }
+
+  @Test
+  void theKernelIsNotAskedAfterAnEntryThatFits() throws IOException {
+    FileChannel behind = FileChannel.open(directory.resolve("log"), CREATE_NEW, WRITE);
+    try (FileChannel file = new LogFile(behind)) {
+      file.write(ByteBuffer.allocate(100), 0);
+      assertThat(file.size()).isEqualTo(100);
+      behind.write(ByteBuffer.allocate(1), 500); // shows only to whoever asks again
+      file.write(ByteBuffer.allocate(100));
+      file.force(false);
+      assertThat(file.size()).isEqualTo(100);
+    }
+    assertThat(behind.isOpen()).isFalse();
+  }
+}
