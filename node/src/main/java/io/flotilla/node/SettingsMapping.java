@@ -88,6 +88,7 @@ final class SettingsMapping {
         Duration.ofMillis(config.of(Keys.RAFT_ELECTION_MAX_MILLIS)),
         defaults.firstElectionTimeoutMin(),
         defaults.firstElectionTimeoutMax(),
+        Duration.ofMillis(config.of(Keys.RAFT_SPARE_LAG_MILLIS)),
         entryBytes,
         Math.max(defaults.segmentBytes(), 2L * entryBytes),
         Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),

@@ -405,6 +405,18 @@ public final class Keys {
               "The longest such time; each replica draws one between the two.",
               "Too narrow a span lets two replicas stand at once and split the vote."));
 
+  public static final Key<Integer> RAFT_SPARE_LAG_MILLIS =
+      key(
+          Key.integer(
+              "raft.spare-lag-millis",
+              25,
+              0,
+              100,
+              "How long a busy leader gathers small entries for the followers that its majority does without; 0: all get each entry at once."
+                  + " Nothing is gathered while replicas are read or somebody WAITs.",
+              "One append for many entries saves a quarter of what they cost. Where the quickest follower stalls, a write waits up to two"
+                  + " fifths of this before the others are sent it."));
+
   public static final Key<List<LoggedEntry>> RAFT_PASS_ENTRIES =
       key(
           Key.list(

@@ -26,6 +26,9 @@ final class EarlyElection implements Runnable {
   /** About two rounds of messages and two votes on disk. */
   private static final Duration TURN = Duration.ofMillis(70);
 
+  /** Of those who only ask in vain: one round of messages. */
+  private static final Duration FIRST_TURNS = Duration.ofMillis(25);
+
   /** Then the ordinary time-outs are near. */
   private static final int ROUNDS = 3;
 
@@ -63,7 +66,7 @@ final class EarlyElection implements Runnable {
         if (others.get(turn % others.size()).equals(replica.self())) {
           maybeStand(TURN.plusNanos(System.nanoTime() - beginNanos));
         }
-        Thread.sleep(TURN);
+        Thread.sleep(turn < others.size() / 2 ? FIRST_TURNS : TURN);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -318,6 +318,7 @@ final class GroupChanges {
         () -> {
           if (replica.isLeader() && !target.equals(host.self())) {
             checkTransfer(replica, d, to);
+            replica.spares().needAll(TRANSFER_TIMEOUT);
           }
           return transfer(group, to, TRANSFER_TIMEOUT)
               .thenApply(reply -> {

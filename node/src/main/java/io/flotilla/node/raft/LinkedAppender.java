@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.raft.RaftLinks.Subject;
+import io.flotilla.node.raft.SpareFollowers.Verdict;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
 import java.time.Duration;
@@ -56,6 +57,9 @@ import org.slf4j.event.Level;
  * follower to apply it ({@link #hurryCommits}), a heartbeat goes out early, as soon as the follower
  * has answered all: it is an ordinary one, so Raft's rules are untouched.
  *
+ * <p><b>A follower that the majority does without</b> gets its entries in bunches while the leader
+ * is busy ({@link SpareFollowers}), from this appender's own thread.
+ *
  * <p><b>Locks.</b> {@link #making} is held while an append is put together, which may read the disk
  * for a follower that is far behind; whoever appends does not wait for it but leaves the follower
  * to its own thread. {@link #lock} guards the rest, for a moment at a time. Both are taken under
@@ -92,11 +96,13 @@ final class LinkedAppender extends LogAppenderBase {
   private static final long INSTALL_LOOK_MILLIS = 50;
 
   /** How long one wish for hurry lasts; it is renewed each second. */
-  private static final Duration HURRY = Duration.ofSeconds(3);
+  static final Duration HURRY = Duration.ofSeconds(3);
 
   private final NodeId node;
   private final RaftLinks links;
   private final RetryPolicy retryPolicy;
+  private final Replica replica;
+  private final SpareFollowers spares;
 
   private final ReentrantLock making = new ReentrantLock();
   private final Object lock = new Object();
@@ -122,6 +128,8 @@ final class LinkedAppender extends LogAppenderBase {
     super(server, leader, follower);
     this.node = new NodeId(follower.getId().toString());
     this.links = links;
+    this.replica = ((RatisMachine) server.getStateMachine()).replica();
+    this.spares = replica.spares();
     RaftProperties properties = server.getRaftServer().getProperties();
     this.retryPolicy =
         RetryPolicy.parse(
@@ -177,6 +185,13 @@ final class LinkedAppender extends LogAppenderBase {
   @Override
   public void notifyLogAppender() {
     if (hasAppendEntries()) {
+      Verdict verdict = verdict();
+      if (verdict == Verdict.HOLD) {
+        return;
+      }
+      if (verdict == Verdict.SEND_AND_LOOK) {
+        super.notifyLogAppender();
+      }
       if (!isNear()) {
         super.notifyLogAppender();
         return;
@@ -198,6 +213,10 @@ final class LinkedAppender extends LogAppenderBase {
     } else if (hurryEndsNanos - System.nanoTime() > 0) {
       maybeTellCommit();
     }
+  }
+
+  private Verdict verdict() {
+    return spares.verdict(node, getFollower().getNextIndex());
   }
 
   /** Tells of each commit at once, for a while. Any thread. */
@@ -231,7 +250,7 @@ final class LinkedAppender extends LogAppenderBase {
 
   /** Makes and sends appends while there is something to send; holds {@link #making}. */
   private void sendEntries() throws RaftLogIOException {
-    while (hasAppendEntries()) {
+    while (hasAppendEntries() && verdict() != Verdict.HOLD) {
       long mine;
       long call;
       synchronized (lock) {
@@ -360,8 +379,8 @@ final class LinkedAppender extends LogAppenderBase {
         boolean advanced = follower.updateMatchIndex(reply.getMatchIndex());
         if (advanced) {
           follower.updateNextIndex(reply.getMatchIndex() + 1);
-        }
-        if (advanced) {
+          spares.answered(
+              node, reply.getMatchIndex(), sent.time.elapsedTime().toLong(TimeUnit.NANOSECONDS));
           getLeaderState().onFollowerSuccessAppendEntries(follower);
         }
       }
@@ -432,6 +451,7 @@ final class LinkedAppender extends LogAppenderBase {
       }
     }
     if (first) {
+      spares.compareAgain();
       log.info("{}: the follower does not answer: {}", this, why.getMessage());
     }
     // On its own thread: the next try waits, and whoever appends must not.
@@ -461,11 +481,6 @@ final class LinkedAppender extends LogAppenderBase {
 
   @Override
   public void run() throws InterruptedException, IOException {
-    if (!(getServer().getStateMachine() instanceof RatisMachine machine)) {
-      serve();
-      return;
-    }
-    Replica replica = machine.replica();
     replica.appenderBegan(node, this);
     try {
       serve();
@@ -476,6 +491,9 @@ final class LinkedAppender extends LogAppenderBase {
 
   private void serve() throws InterruptedException, IOException {
     while (isRunning()) {
+      RaftLog raftLog = getRaftLog();
+      boolean isSpare =
+          spares.look(node, raftLog.getNextIndex() - 1, raftLog.getLastCommittedIndex());
       if (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower())) {
         SnapshotInfo snapshot = mayInstall() ? shouldInstallSnapshot() : null;
         if (snapshot != null) {
@@ -492,7 +510,9 @@ final class LinkedAppender extends LogAppenderBase {
       beat();
       lookAgain();
       getLeaderState().checkHealth(getFollower());
-      getEventAwaitForSignal().await(pauseMillis(), TimeUnit.MILLISECONDS);
+      long pause = TimeUnit.MILLISECONDS.toNanos(pauseMillis());
+      getEventAwaitForSignal()
+          .await(isSpare ? Math.min(pause, spares.lookNanos()) : pause, TimeUnit.NANOSECONDS);
     }
   }
 

@@ -16,6 +16,8 @@ import java.time.Duration;
  *     after a start, when everybody waits
  * @param firstElectionTimeoutMax the same as {@code electionTimeoutMax} for the first election
  *     after a start
+ * @param spareLag how long a busy leader gathers entries for followers that its majority does
+ *     without; zero: all get each entry at once
  * @param entryBytesMax the largest entry; each group holds a write buffer a little larger than
  *     this; may be raised, but not lowered below what a log already holds
  * @param segmentBytes the size at which a log file is closed and the next begun: the unit of
@@ -36,6 +38,7 @@ public record RaftSettings(
     Duration electionTimeoutMax,
     Duration firstElectionTimeoutMin,
     Duration firstElectionTimeoutMax,
+    Duration spareLag,
     int entryBytesMax,
     long segmentBytes,
     long logCacheBytesMax,
@@ -81,6 +84,7 @@ public record RaftSettings(
     check(
         entryBytesMax >= ENTRY_BYTES_LEAST && entryBytesMax <= ENTRY_BYTES_MOST,
         "entry-bytes-max is not within " + ENTRY_BYTES_LEAST + " to " + ENTRY_BYTES_MOST);
+    check(!spareLag.isNegative(), "spare-lag is negative");
     check(segmentBytes >= 2L * entryBytesMax, "segment-bytes is below two entries");
     check(segmentBytes <= Integer.MAX_VALUE, "segment-bytes is above 2 GiB");
     check(logCacheBytesMax >= entryBytesMax, "log-cache-bytes-max is below one entry");
@@ -102,6 +106,7 @@ public record RaftSettings(
         Duration.ofMillis(1000),
         Duration.ofMillis(150),
         Duration.ofMillis(300),
+        Duration.ofMillis(25),
         9 * MIB,
         20L * MIB,
         32L * MIB,

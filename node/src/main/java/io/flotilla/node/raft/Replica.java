@@ -86,6 +86,7 @@ final class Replica implements ShardLog {
   private final ReplicatedMachine machine;
   private final Snapshots snapshots;
   private final NewMembers newMembers = new NewMembers();
+  private final SpareFollowers spares;
   private final int entryBytesMax;
 
   /** The ways to the followers, while this replica leads over links. */
@@ -132,6 +133,7 @@ final class Replica implements ShardLog {
     this.counters = counters;
     this.halt = halt;
     this.entryBytesMax = settings.entryBytesMax();
+    this.spares = new SpareFollowers(self, this::voters, settings.spareLag(), System::nanoTime);
     this.loop = new TurnLoop("flotilla-loop-" + group, this::taskFailed);
     this.snapshots = new Snapshots(this, settings, files, reporter, counters);
     this.machine = machines.open(group, this, loop);
@@ -157,6 +159,10 @@ final class Replica implements ShardLog {
 
   NewMembers newMembers() {
     return newMembers;
+  }
+
+  SpareFollowers spares() {
+    return spares;
   }
 
   // ---------------------------------------------------------------------------------------------------------------- proposals
@@ -211,8 +217,9 @@ final class Replica implements ShardLog {
   /** Ratis is about to append the submission at this place; called under its locks. */
   void appending(Submission submission, RaftServer.Division d) {
     inFlight.put(submission.callId, submission);
-    submission.appendingAt(
-        new LogPosition(d.getInfo().getCurrentTerm(), d.getRaftLog().getNextIndex()));
+    long index = d.getRaftLog().getNextIndex();
+    submission.appendingAt(new LogPosition(d.getInfo().getCurrentTerm(), index));
+    spares.appending(index, submission.size());
   }
 
   private void refuse(Proposal proposal, Refusal why) {
@@ -539,6 +546,7 @@ final class Replica implements ShardLog {
     if (d == null || !isLeader()) {
       return 0;
     }
+    spares.needAll(LinkedAppender.HURRY); // Who asks waits for them.
     Set<NodeId> current = voters().current();
     return (int)
         followers(d, d.getInfo().getRoleInfoProto()).stream()
@@ -550,11 +558,13 @@ final class Replica implements ShardLog {
   public void hurryCommits(NodeId follower) {
     LinkedAppender appender = appenders.get(follower);
     if (appender != null) {
+      spares.needAll(LinkedAppender.HURRY);
       appender.hurryCommits();
     }
   }
 
   void appenderBegan(NodeId follower, LinkedAppender appender) {
+    spares.compareAgain();
     appenders.put(follower, appender);
   }
 
