@@ -22,6 +22,13 @@ jvm_flags() {
       # Netty follows one buffer in 4096 to find leaks, not one in 128: each one followed costs two traces of the stack, together
       # 2 to 3 % of the thread that serves the sockets at GET with a pipeline of 16.
       echo '-Dio.netty.leakDetection.samplingInterval=4096'
+      # The second compiler copies less of what is called into its callers. That halves its work, which takes the processors from
+      # the first seconds of a load; the warm rates are the same.
+      echo '-XX:InlineSmallCode=800'
+      echo '-XX:FreqInlineSize=150'
+      echo '-XX:MaxInlineLevel=9'
+      # It gets a method after 8192 calls, not 2048: what runs for each command comes before what runs for each log entry.
+      echo '-XX:Tier2InvokeNotifyFreqLog=13'
       if grep -qs '\[madvise\]' /sys/kernel/mm/transparent_hugepage/enabled; then
         # Pages of 2 MB for the heap where Linux gives them on request. The heap grows under load, and each page that is touched
         # for the first time costs a fault. Measured at SET with a pipeline of 64 on a virtual machine: 4000 to 7000 faults a second

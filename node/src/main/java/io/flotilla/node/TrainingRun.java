@@ -3,14 +3,8 @@ package io.flotilla.node;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.Halt;
-import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
-import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,7 +20,7 @@ import java.util.stream.IntStream;
 
 /**
  * What a JVM does while it learns for the start-up cache (bin/lib/aot.sh): a whole cluster of three
- * nodes in one process, formed, asked a little of everything, loaded for a moment, and stopped.
+ * nodes in one process, formed, put under a {@link TrainingLoad}, and stopped.
  *
  * <pre>
  *   java -XX:AOTCacheOutput=FILE … io.flotilla.node.TrainingRun DIRECTORY [COMMAND …]
@@ -50,64 +44,8 @@ public final class TrainingRun {
   private static final int CLIENT = 0;
   private static final int ADMIN = 3;
 
-  /** Enough for the compilers to see what is hot; more changes nothing that a start would show. */
-  private static final long LOAD_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
-
   /** A machine on which it takes longer does without a cache. */
   private static final int SECONDS_MAX = 120;
-
-  /** The size of the benchmark's values. */
-  private static final String VALUE = "x".repeat(64);
-
-  private static final int PIPELINE = 16;
-
-  /** A reply that takes longer ends the load of that node early; the training goes on. */
-  private static final int SOCKET_TIMEOUT_MILLIS = 10_000;
-
-  /** Tried in turn until one is found whose slot a node leads. */
-  private static final int TAGS = 200;
-
-  /** A little of everything, on keys of one slot; %s is its tag. */
-  private static final List<String> COMMANDS =
-      List.of(
-          "HELLO 3",
-          "HELLO 2",
-          "CLIENT SETNAME training",
-          "CLIENT LIST",
-          "COMMAND COUNT",
-          "COMMAND",
-          "INFO",
-          "CLUSTER SLOTS",
-          "CLUSTER SHARDS",
-          "CLUSTER NODES",
-          "CLUSTER INFO",
-          "CONFIG GET maxmemory",
-          "SET {%s}s 1 EX 100",
-          "INCR {%s}s",
-          "APPEND {%s}s 1",
-          "GETRANGE {%s}s 0 -1",
-          "MSET {%s}a 1 {%s}b 2",
-          "MGET {%s}a {%s}b",
-          "HSET {%s}h f v g w",
-          "HGETALL {%s}h",
-          "RPUSH {%s}l a b c",
-          "LRANGE {%s}l 0 -1",
-          "LPOP {%s}l",
-          "SADD {%s}t a b c",
-          "SMEMBERS {%s}t",
-          "ZADD {%s}z 1 a 2 b",
-          "ZRANGE {%s}z 0 -1 WITHSCORES",
-          "EXPIRE {%s}h 100",
-          "TTL {%s}h",
-          "TYPE {%s}z",
-          "SCAN 0 COUNT 10",
-          "DBSIZE",
-          "MULTI",
-          "INCR {%s}s",
-          "EXEC",
-          "DEL {%s}h {%s}l {%s}t {%s}z",
-          "NOSUCHCOMMAND",
-          "GET");
 
   private TrainingRun() {}
 
@@ -153,7 +91,7 @@ public final class TrainingRun {
           threads.submit(() -> command.isEmpty() ? 0 : commandLine(command, ports[0][ADMIN]));
       List<Callable<Integer>> loads = new ArrayList<>();
       for (int[] port : ports) {
-        loads.add(() -> load(port[CLIENT]));
+        loads.add(() -> TrainingLoad.run(port[CLIENT]));
       }
       int served = all(threads, loads).stream().mapToInt(i -> i).sum();
       int exitCode = trained.get();
@@ -223,99 +161,5 @@ public final class TrainingRun {
     List<String> whole = new ArrayList<>(command);
     whole.add("127.0.0.1:" + adminPort);
     return new ProcessBuilder(whole).inheritIO().start().waitFor();
-  }
-
-  /**
-   * Asks a node a little of everything and then much of the same; how many replies came. On a
-   * machine that is busy a leader may be lost meanwhile; what was learnt so far is worth having.
-   */
-  private static int load(int port) {
-    int[] replies = {0};
-    try {
-      load(port, replies);
-    } catch (IOException e) {
-      System.out.println("training: the load ended early: " + e);
-    }
-    return replies[0];
-  }
-
-  private static void load(int port, int[] replies) throws IOException {
-    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
-      socket.setTcpNoDelay(true);
-      socket.setSoTimeout(SOCKET_TIMEOUT_MILLIS);
-      OutputStream out = socket.getOutputStream();
-      InputStream in = new BufferedInputStream(socket.getInputStream());
-      String tag = null;
-      for (int t = 0; t < TAGS && tag == null; t++) {
-        send(out, "SET {" + t + "}k " + VALUE + "\r\n");
-        tag = line(in).equals("+OK") ? String.valueOf(t) : null;
-      }
-      for (String command : COMMANDS) {
-        if (tag == null && command.contains("%s")) {
-          continue;
-        }
-        send(out, command.replace("%s", String.valueOf(tag)) + "\r\nPING\r\n");
-        String line = line(in);
-        while (!line.equals("+PONG")) {
-          line = line(in);
-        }
-        replies[0]++;
-      }
-      if (tag != null) {
-        hammer(in, out, "{" + tag + "}k", replies);
-      }
-    }
-  }
-
-  private static void hammer(InputStream in, OutputStream out, String key, int[] replies)
-      throws IOException {
-    String set = bulk("SET", key, VALUE);
-    String get = bulk("GET", key);
-    long until = System.nanoTime() + LOAD_NANOS;
-    while (System.nanoTime() - until < 0) {
-      for (String request : List.of(set, get)) {
-        send(out, request);
-        reply(in);
-        send(out, request.repeat(PIPELINE));
-        for (int i = 0; i < PIPELINE; i++) {
-          reply(in);
-        }
-        replies[0] += 1 + PIPELINE;
-      }
-    }
-  }
-
-  /** A line, and a second one where the first announces a value. */
-  private static void reply(InputStream in) throws IOException {
-    String first = line(in);
-    if (first.startsWith("$") && !first.startsWith("$-")) {
-      String unused = line(in);
-    }
-  }
-
-  private static String bulk(String... words) {
-    return "*"
-        + words.length
-        + "\r\n"
-        + Arrays.stream(words)
-            .map(w -> "$" + w.length() + "\r\n" + w + "\r\n")
-            .collect(Collectors.joining());
-  }
-
-  private static void send(OutputStream out, String text) throws IOException {
-    out.write(text.getBytes(StandardCharsets.US_ASCII));
-  }
-
-  private static String line(InputStream in) throws IOException {
-    StringBuilder line = new StringBuilder();
-    for (int c = in.read(); c != '\n'; c = in.read()) {
-      if (c < 0) {
-        throw new IOException("the node closed the connection");
-      }
-      if (c != '\r') {
-        line.append((char) c);
-      }
-    }
-    return line.toString();
   }
 }
