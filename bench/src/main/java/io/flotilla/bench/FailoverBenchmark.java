@@ -32,18 +32,19 @@ final class FailoverBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
   private static final int WRITERS = 12;
   private static final double MEDIAN_AT_MOST_SECONDS = 0.4;
+  private static final double WORST_AT_MOST_SECONDS = 1.5;
 
   @Mixin private Options options = new Options();
 
   @Option(
       names = "--kills",
       paramLabel = "N",
-      description = "How many kills. Default: 20, quick: 3.")
+      description = "How many kills. Default: 50, quick: 3.")
   private int kills;
 
   @Override
   public Integer call() {
-    int count = kills > 0 ? kills : options.quick() ? 3 : 20;
+    int count = kills > 0 ? kills : options.quick() ? 3 : 50;
     Report report = new Report("failover", options.flags());
     List<Double> gaps = new ArrayList<>();
     try (Workspace workspace = new Workspace();
@@ -84,12 +85,14 @@ final class FailoverBenchmark implements Callable<Integer> {
     double worst = gaps.stream().mapToDouble(Double::doubleValue).max().orElse(Double.NaN);
     System.out.printf(
         Locale.ROOT,
-        "%n%d kills: median %.3f s (at most %.1f: %s), worst %.3f s%n",
+        "%n%d kills: median %.3f s (at most %.1f: %s), worst %.3f s (at most %.1f: %s)%n",
         gaps.size(),
         median,
         MEDIAN_AT_MOST_SECONDS,
         median <= MEDIAN_AT_MOST_SECONDS ? "met" : "MISSED",
-        worst);
+        worst,
+        WORST_AT_MOST_SECONDS,
+        worst <= WORST_AT_MOST_SECONDS ? "met" : "MISSED");
     ObjectNode node = report.row();
     node.put("median_seconds", median);
     node.put("worst_seconds", worst);

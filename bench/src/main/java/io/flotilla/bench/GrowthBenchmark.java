@@ -15,16 +15,14 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Whether an operation costs the same when there is more: from ten thousand to ten million keys in
- * one shard, from one to sixteen shards, and while snapshots are written.
+ * one shard, and while snapshots are written.
  */
 @Command(
     name = "growth",
-    description =
-        "Rates and latencies as keys and shards grow, and p99 while snapshots are written.")
+    description = "Rates and latencies as keys grow, and p99 while snapshots are written.")
 final class GrowthBenchmark implements Callable<Integer> {
   private static final int CLIENTS = 50;
   private static final int FILL_DEPTH = 256;
-  private static final int SHARD_KEYS = 100_000;
   private static final double SNAPSHOT_ADDS_AT_MOST_MILLIS = 20;
 
   @Mixin private Options options = new Options();
@@ -52,8 +50,6 @@ final class GrowthBenchmark implements Callable<Integer> {
             "resident MiB"));
     List<List<String>> snapshotTable = new ArrayList<>();
     snapshotTable.add(List.of("keys", "p99 ms", "with snapshots", "adds ms", "snapshots", ""));
-    List<List<String>> shardsTable = new ArrayList<>();
-    shardsTable.add(List.of("shards", "SET P=1", "p99 ms", "SET P=16", "GET P=1", "GET P=16"));
     try (Workspace workspace = new Workspace()) {
       if (snapshotsOf > 0) {
         snapshotsOnly(workspace, report, snapshotTable);
@@ -62,14 +58,11 @@ final class GrowthBenchmark implements Callable<Integer> {
         return 0;
       }
       keys(workspace, report, keysTable, snapshotTable);
-      shards(workspace, report, shardsTable);
     }
     System.out.println("\nOne shard:");
     Report.print(keysTable);
     System.out.println("SET, c=50, P=1, beside snapshots (at most 20 ms more):");
     Report.print(snapshotTable);
-    System.out.println("100 000 keys:");
-    Report.print(shardsTable);
     report.write(options.results());
     return 0;
   }
@@ -116,30 +109,9 @@ final class GrowthBenchmark implements Callable<Integer> {
                 Report.rate(samples.get(2).perSecond()),
                 Report.rate(samples.get(3).perSecond()),
                 String.format(Locale.ROOT, "%.0f", mebibytes)));
-        file(report, "keys", size, loads(size), samples);
+        file(report, size, loads(size), samples);
         report.row().put("keys", size).put("largest_resident_mebibytes", mebibytes);
         snapshots(meter, flotilla, size, report, snapshotTable);
-      }
-    }
-  }
-
-  private void shards(Workspace workspace, Report report, List<List<String>> table) {
-    for (int shards : options.quick() ? List.of(1, 4) : List.of(1, 4, 16)) {
-      Meter meter = new Meter();
-      try (FlotillaTarget flotilla = FlotillaTarget.start(workspace, shards)) {
-        flotilla.awaitHealthy();
-        Meter.fill(flotilla, SHARD_KEYS);
-        meter.warmUp(flotilla, loads(SHARD_KEYS), options.warmUp());
-        List<Sample> samples = measure(meter, flotilla, loads(SHARD_KEYS));
-        table.add(
-            List.of(
-                Integer.toString(shards),
-                Report.rate(samples.get(0).perSecond()),
-                Report.millis(samples.get(0).p99Millis()),
-                Report.rate(samples.get(1).perSecond()),
-                Report.rate(samples.get(2).perSecond()),
-                Report.rate(samples.get(3).perSecond())));
-        file(report, "shards", shards, loads(SHARD_KEYS), samples);
       }
     }
   }
@@ -174,11 +146,10 @@ final class GrowthBenchmark implements Callable<Integer> {
     return medians;
   }
 
-  private static void file(
-      Report report, String what, int amount, List<Load> loads, List<Sample> samples) {
+  private static void file(Report report, int keys, List<Load> loads, List<Sample> samples) {
     for (int i = 0; i < loads.size(); i++) {
       ObjectNode node = report.row();
-      node.put(what, amount);
+      node.put("keys", keys);
       node.put("load", loads.get(i).toString());
       node.put("per_second", samples.get(i).perSecond());
       node.put("p50_millis", samples.get(i).p50Millis());

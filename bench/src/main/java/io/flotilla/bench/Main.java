@@ -13,10 +13,12 @@ import picocli.CommandLine.Mixin;
     subcommands = {
       AgainstBenchmark.class,
       FailoverBenchmark.class,
+      ElectionsBenchmark.class,
       ReplicaLagBenchmark.class,
       StartBenchmark.class,
       IdleBenchmark.class,
       GrowthBenchmark.class,
+      ShardsBenchmark.class,
       WalkBenchmark.class,
       FamiliesBenchmark.class,
       WaitingBenchmark.class,

@@ -19,6 +19,22 @@ final class Meter {
 
   private final Map<String, Double> rates = new HashMap<>();
 
+  private final boolean overAllSlots;
+
+  /** By redis-benchmark where that can make the load. */
+  Meter() {
+    this(false);
+  }
+
+  private Meter(boolean overAllSlots) {
+    this.overAllSlots = overAllSlots;
+  }
+
+  /** By a load of our own, whose keys are of all slots of a cluster. */
+  static Meter overAllSlots() {
+    return new Meter(true);
+  }
+
   Sample measure(Target target, Load load, Duration duration) {
     String key = target.name() + " " + load;
     @Nullable Double known = rates.get(key);
@@ -45,13 +61,13 @@ final class Meter {
    */
   static void fill(Target target, int keys) {
     Load writes = new Load(Load.Kind.SET, 50, 64, keys);
-    run(target, writes, FILLING_PER_KEY * keys * target.leaders());
+    new Meter().run(target, writes, FILLING_PER_KEY * keys * target.leaders());
   }
 
-  private static Sample run(Target target, Load load, long requests) {
+  private Sample run(Target target, Load load, long requests) {
     StolenTime before = StolenTime.now();
     Sample sample =
-        load.kind() == Load.Kind.MIXED
+        overAllSlots || load.kind() == Load.Kind.MIXED
             ? PipelineLoad.run(target, load, requests)
             : RedisBenchmark.run(target, load, requests);
     return sample.whileStolen(before.percentUntil(StolenTime.now()));

@@ -9,41 +9,40 @@ import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.Locale;
+import java.util.List;
 import java.util.SplittableRandom;
 import org.HdrHistogram.Histogram;
 
 /**
- * Loads that redis-benchmark cannot make: GET and SET in turn within one pipeline, SET with WAIT.
+ * Loads that redis-benchmark cannot make: GET and SET in turn within one pipeline, SET with WAIT,
+ * keys of all slots of a cluster.
  *
  * <p>One thread and one selector serve all connections, as in redis-benchmark: each sends a
  * pipeline, waits for all its answers, and sends the next. The latency is that of a whole pipeline.
+ * In a cluster each connection stays with one master, and draws from the keys that it serves.
  */
 final class PipelineLoad {
   private static final Duration PATIENCE = Duration.ofMinutes(9);
   private static final Duration SILENCE = Duration.ofSeconds(30);
 
   private final Load load;
-  private final int port;
+  private final List<ServedKeys> servers;
   private final SplittableRandom random = new SplittableRandom(42);
   private final Histogram micros = new Histogram(60_000_000L, 3);
   private final String value;
   private long left;
   private int open;
 
-  private PipelineLoad(Load load, int port, long requests) {
+  private PipelineLoad(Load load, List<ServedKeys> servers, long requests) {
     this.load = load;
-    this.port = port;
+    this.servers = servers;
     this.value = "x".repeat(load.valueBytes());
     this.left = requests;
   }
 
   static Sample run(Target target, Load load, long requests) {
-    if (target.clustered()) {
-      throw new BenchException("the mixed pipeline follows no slots: give it one server or shard");
-    }
     try {
-      return new PipelineLoad(load, target.port(), requests).run(requests);
+      return new PipelineLoad(load, ServedKeys.of(target, load.keys()), requests).run(requests);
     } catch (IOException e) {
       throw new BenchException(load + " against " + target.name() + ": " + e, e);
     }
@@ -54,11 +53,13 @@ final class PipelineLoad {
     left = rounded;
     try (Selector selector = Selector.open()) {
       for (int i = 0; i < load.clients(); i++) {
+        ServedKeys server = servers.get(i % servers.size());
         SocketChannel channel =
-            SocketChannel.open(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+            SocketChannel.open(
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), server.port()));
         channel.socket().setTcpNoDelay(true);
         channel.configureBlocking(false);
-        channel.register(selector, SelectionKey.OP_READ, new Connection(channel));
+        channel.register(selector, SelectionKey.OP_READ, new Connection(channel, server.keys()));
       }
       long began = System.nanoTime();
       for (SelectionKey key : selector.keys()) {
@@ -92,10 +93,10 @@ final class PipelineLoad {
     }
   }
 
-  private String pipeline() {
+  private String pipeline(List<String> keys) {
     StringBuilder text = new StringBuilder();
     for (int i = 0; i < load.pipeline(); i++) {
-      String key = String.format(Locale.ROOT, "key:%012d", random.nextInt(load.keys()));
+      String key = keys.get(random.nextInt(keys.size()));
       boolean get =
           switch (load.kind()) {
             case GET -> true;
@@ -124,13 +125,15 @@ final class PipelineLoad {
   /** One connection: what is to be sent, and how much of the answers is still to come. */
   private final class Connection {
     private final SocketChannel channel;
+    private final List<String> keys;
     private final ByteBuffer in = ByteBuffer.allocate(1 << 16);
     private ByteBuffer out = ByteBuffer.allocate(0);
     private int answersDue;
     private int bodyDue;
     private long sentAt;
 
-    Connection(SocketChannel channel) {
+    Connection(SocketChannel channel, List<String> keys) {
+      this.keys = keys;
       this.channel = channel;
       in.limit(0);
     }
@@ -142,7 +145,7 @@ final class PipelineLoad {
       left -= load.pipeline();
       open++;
       answersDue = load.pipeline() * (waits() ? 2 : 1);
-      out = ByteBuffer.wrap(pipeline().getBytes(StandardCharsets.ISO_8859_1));
+      out = ByteBuffer.wrap(pipeline(keys).getBytes(StandardCharsets.ISO_8859_1));
       sentAt = System.nanoTime();
       channel.write(out);
     }

@@ -14,7 +14,7 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "values",
     description =
-        "SET from 64 bytes to 1 MB beside redis-server: rate, bytes written, and the first seconds after a start.")
+        "SET from 64 bytes to 1 MB beside redis-server: rate, bytes written, and the first seconds after a start and a failover.")
 final class ValuesBenchmark implements Callable<Integer> {
   private static final List<Integer> SIZES =
       List.of(Load.VALUE_BYTES, 1_000, 4_000, 10_000, 30_000, 100_000, 1_000_000);
@@ -30,6 +30,8 @@ final class ValuesBenchmark implements Callable<Integer> {
   /** Above this the disk decides, whoever copies. */
   private static final int REPLICATED_BYTES_MOST = 10_000;
 
+  private static final double NEARLY_WARM = 0.8;
+
   private static final int SECTOR_BYTES = 512;
   private static final int SECTORS_WRITTEN = 6;
 
@@ -43,12 +45,7 @@ final class ValuesBenchmark implements Callable<Integer> {
     try (Workspace workspace = new Workspace();
         RedisTarget theirs = RedisTarget.aofAlways(workspace);
         FlotillaTarget ours = FlotillaTarget.start(workspace, 1)) {
-      double cold = measure(ours, Load.VALUE_BYTES, options.measure()).perSecond();
-      Measured unused = measure(ours, Load.VALUE_BYTES, options.warmUp());
-      report.figure(
-          ours.name(),
-          "first_seconds_of_warm",
-          cold / measure(ours, Load.VALUE_BYTES, options.measure()).perSecond());
+      afterStart(ours, report);
       for (int size : SIZES) {
         List<Measured> rounds = new ArrayList<>();
         List<Double> ratios = new ArrayList<>();
@@ -68,9 +65,40 @@ final class ValuesBenchmark implements Callable<Integer> {
             Report.median(rounds.stream().map(Measured::writtenPerByte).toList()));
       }
       besideReplicatedRedis(workspace, ours, report);
+      afterFailover(ours, report);
     }
     report.write(options.results());
     return 0;
+  }
+
+  private void afterStart(Target ours, Report report) throws IOException {
+    List<Double> rates = smallValues(ours, options.warmUp());
+    double warm = Report.median(smallValues(ours, options.warmUpOfRow()));
+    report.figure(ours.name(), "first_seconds_of_warm", rates.getFirst() / warm);
+    long slow = rates.stream().takeWhile(rate -> rate < NEARLY_WARM * warm).count();
+    report.figure(
+        ours.name(), "until_nearly_warm_seconds", slow * options.measure().toMillis() / 1e3);
+  }
+
+  /** The next leader has applied all, and has hardly served a client. */
+  private void afterFailover(FlotillaTarget ours, Report report) throws IOException {
+    double warm = Report.median(smallValues(ours, options.warmUpOfRow()));
+    int lost = ours.leaderOf(0);
+    ours.process(lost).destroyForcibly();
+    Workspace.await("another node leads", Duration.ofMinutes(1), () -> ours.leaderOf(0) != lost);
+    report.figure(
+        ours.name(),
+        "first_seconds_after_failover_of_warm",
+        smallValues(ours, options.measure()).getFirst() / warm);
+  }
+
+  /** The rates of measurements that follow one another for so long. */
+  private List<Double> smallValues(Target target, Duration time) throws IOException {
+    List<Double> rates = new ArrayList<>();
+    for (long i = 0; i < time.dividedBy(options.measure()); i++) {
+      rates.add(measure(target, Load.VALUE_BYTES, options.measure()).perSecond());
+    }
+    return rates;
   }
 
   /** The nearest that Redis comes to a majority on disk: two replicas, and WAIT 1 for each SET. */
