@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * Who should lead which shard, so that every usable node leads as many as any other, but for one.
  *
  * <p>Pure, and changes as little as it can: what is preferred and usable stays, orphans go to the
- * least loaded of their replicas, and then single shards move from a node to one that leads at
- * least two fewer.
+ * least loaded of their replicas (of equals to the one that leads), and then single shards move
+ * from a node to one that leads at least two fewer.
  */
 public final class PreferredLeaders {
   private PreferredLeaders() {}
@@ -94,7 +94,7 @@ public final class PreferredLeaders {
     int bestLoad = Integer.MAX_VALUE;
     for (String node : shard.getReplicasList()) {
       Integer l = load.get(node);
-      if (l != null && l < bestLoad) {
+      if (l != null && (l < bestLoad || (l == bestLoad && node.equals(shard.getLeader())))) {
         best = node;
         bestLoad = l;
       }

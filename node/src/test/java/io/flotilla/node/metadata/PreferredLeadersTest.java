@@ -63,6 +63,16 @@ final class PreferredLeadersTest {
     assertThat(load(back)).containsOnly(Map.entry("n0", 2), Map.entry("n1", 2), Map.entry("n2", 2));
   }
 
+  /** Else every second failover is followed by a transfer, which clients feel once more. */
+  @Test
+  void whoHasWonALostNodesShardKeepsItWhereThatIsAsEven() {
+    for (String winner : List.of("n1", "n2")) {
+      List<Shard> shards = shards(3, 3, 3);
+      shards.set(0, shards.getFirst().toBuilder().setLeader(winner).build());
+      assertThat(PreferredLeaders.spread(shards, Set.of("n1", "n2"))).containsEntry("s0", winner);
+    }
+  }
+
   @Test
   void aShardThatAnOperatorMovesStaysThereAndAnotherComesInExchange() {
     List<Shard> shards = shards(3, 3, 3);
