@@ -3,7 +3,6 @@ package io.flotilla.bench;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -20,7 +19,7 @@ enum DataSet {
     @Override
     void fill(Pipe pipe, int elements) throws IOException {
       for (int i = 0; i < elements; i++) {
-        pipe.send("SET", String.format(Locale.ROOT, "key:%012d", i), text(pipe.random, 64));
+        pipe.send("SET", Load.key(i), text(pipe.random, 64));
       }
     }
   },

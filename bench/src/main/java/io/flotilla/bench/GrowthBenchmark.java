@@ -216,7 +216,7 @@ final class GrowthBenchmark implements Callable<Integer> {
       for (int next = from; next < to; next += FILL_DEPTH) {
         int end = Math.min(to, next + FILL_DEPTH);
         for (int i = next; i < end; i++) {
-          connection.write("SET", String.format(Locale.ROOT, "key:%012d", i), value);
+          connection.write("SET", Load.key(i), value);
         }
         connection.flush();
         for (int i = next; i < end; i++) {

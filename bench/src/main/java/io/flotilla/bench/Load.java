@@ -1,5 +1,7 @@
 package io.flotilla.bench;
 
+import java.util.Locale;
+
 /**
  * What clients do: one row of the table.
  *
@@ -14,6 +16,11 @@ record Load(Kind kind, int clients, int pipeline, int keys, int valueBytes) {
 
   Load(Kind kind, int clients, int pipeline, int keys) {
     this(kind, clients, pipeline, keys, VALUE_BYTES);
+  }
+
+  /** As redis-benchmark names the key of this number. */
+  static String key(long number) {
+    return String.format(Locale.ROOT, "key:%012d", number);
   }
 
   /** Which commands. */

@@ -16,20 +16,15 @@ record ServedKeys(int port, List<String> keys) {
   /** In a line of CLUSTER NODES. */
   private static final int FIRST_SLOTS_WORD = 8;
 
-  /** Named as redis-benchmark names them; of a cluster one for each master that has any. */
+  /** Of a cluster one for each master that has any. */
   static List<ServedKeys> of(Target target, int count) throws IOException {
-    List<String> keys = IntStream.range(0, count).mapToObj(ServedKeys::name).toList();
+    List<String> keys = IntStream.range(0, count).mapToObj(Load::key).toList();
     if (!target.clustered()) {
       return List.of(new ServedKeys(target.port(), keys));
     }
     try (RespConnection connection = new RespConnection(target.port(), PATIENCE)) {
       return divide(connection.call("CLUSTER", "NODES"), keys);
     }
-  }
-
-  private static String name(int number) {
-    String digits = Integer.toString(number);
-    return "key:" + "0".repeat(12 - digits.length()) + digits;
   }
 
   static List<ServedKeys> divide(String clusterNodes, List<String> keys) {
