@@ -23,7 +23,7 @@ jvm_flags() {
       # 2 to 3 % of the thread that serves the sockets at GET with a pipeline of 16.
       echo '-Dio.netty.leakDetection.samplingInterval=4096'
       # The second compiler copies less of what is called into its callers. That saves a quarter to a half of its work, which takes
-      # the processors from the first seconds of a load; warm rates are within 0.05 of what they are without.
+      # the processors from the first seconds of a load; warm SET and GET are within 0.05 of what they are without.
       echo '-XX:InlineSmallCode=800'
       echo '-XX:FreqInlineSize=150'
       echo '-XX:MaxInlineLevel=9'
