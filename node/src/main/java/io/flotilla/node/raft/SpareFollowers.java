@@ -160,7 +160,10 @@ final class SpareFollowers {
 
   /** All followers get each entry for so long at least: somebody waits for them. */
   synchronized void needAll(Duration time) {
-    allNeededUntilNanos = nanoTime.getAsLong() + time.toNanos();
+    long until = nanoTime.getAsLong() + time.toNanos();
+    if (until - allNeededUntilNanos > 0) {
+      allNeededUntilNanos = until;
+    }
     compareAgain();
   }
 

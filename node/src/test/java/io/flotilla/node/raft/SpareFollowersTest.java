@@ -156,6 +156,14 @@ final class SpareFollowersTest {
   }
 
   @Test
+  void aShortNeedDoesNotEndALongerOne() {
+    spares.needAll(LAG.multipliedBy(10));
+    spares.needAll(LAG);
+    now += LAG.toNanos();
+    assertNobodyIsHeldWhileBusy();
+  }
+
+  @Test
   void aFollowerThatHasBecomeQuickerTakesTheOthersPlace() {
     becomeBusy();
     answering = List.of(FAR, NEAR);
