@@ -42,6 +42,7 @@ final class FlotillaTarget implements Target {
   private final int firstPort;
   private final Map<String, String> environment;
   private final List<ManagedChannel> channels = new ArrayList<>();
+  private boolean closed;
 
   private FlotillaTarget(
       String name,
@@ -127,12 +128,18 @@ final class FlotillaTarget implements Target {
       int shards,
       Map<String, String> environment) {
     Path directory = workspace.directory(name + "-" + System.nanoTime());
-    return new FlotillaTarget(
-        name, launcher, nodes, shards, directory, Workspace.ports(nodes + 1, OFFSETS), environment);
+    int firstPort = Workspace.ports(nodes + 1, OFFSETS);
+    FlotillaTarget target =
+        new FlotillaTarget(name, launcher, nodes, shards, directory, firstPort, environment);
+    workspace.closeOnSignal(target);
+    return target;
   }
 
   /** Starts what does not run, and returns when all slots are served. */
-  void up() {
+  synchronized void up() {
+    if (closed) {
+      throw new BenchException(name + " is closed");
+    }
     if (Files.exists(directory.resolve(".flotilla/cluster.json"))) {
       flotilla("up", "--timeout", PATIENCE.toSeconds() + "s");
     } else {
@@ -341,10 +348,11 @@ final class FlotillaTarget implements Target {
   }
 
   @Override
-  public void close() {
+  public synchronized void close() {
     channels.forEach(ManagedChannel::shutdownNow);
-    if (Files.exists(directory.resolve(".flotilla/cluster.json"))) {
+    if (!closed && Files.exists(directory.resolve(".flotilla/cluster.json"))) {
       flotilla("down", "--force");
     }
+    closed = true;
   }
 }

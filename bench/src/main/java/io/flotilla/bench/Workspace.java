@@ -8,6 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
@@ -15,7 +17,7 @@ import java.util.stream.Stream;
 
 /**
  * Directories, ports and waits of a run. The data of all targets is on one file system, so that one
- * fsync costs the same for all; it goes when the run ends.
+ * fsync costs the same for all; it goes when the run ends, also by a signal, and the targets too.
  */
 final class Workspace implements AutoCloseable {
   /** Above what services usually hold; with all offsets below Linux's outgoing ports. */
@@ -25,6 +27,8 @@ final class Workspace implements AutoCloseable {
   private static final int ATTEMPTS = 500;
 
   private final Path directory;
+  private final List<Target> detached = new CopyOnWriteArrayList<>();
+  private final Thread onSignal = new Thread(this::abandon, "bench-abandon");
 
   Workspace() {
     try {
@@ -32,6 +36,18 @@ final class Workspace implements AutoCloseable {
     } catch (IOException e) {
       throw new BenchException("no temporary directory: " + e, e);
     }
+    Runtime.getRuntime().addShutdownHook(onSignal);
+  }
+
+  /** A target whose processes are no children of this one, and so would outlive a signal. */
+  void closeOnSignal(Target target) {
+    detached.add(target);
+  }
+
+  private void abandon() {
+    ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
+    detached.forEach(Target::close);
+    removeFiles();
   }
 
   /** A directory of its own for a target. */
@@ -88,6 +104,15 @@ final class Workspace implements AutoCloseable {
 
   @Override
   public void close() {
+    try {
+      Runtime.getRuntime().removeShutdownHook(onSignal);
+    } catch (IllegalStateException e) {
+      return; // A signal has come: the hook still needs the files to find the nodes.
+    }
+    removeFiles();
+  }
+
+  private void removeFiles() {
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.deleteIfExists(file);

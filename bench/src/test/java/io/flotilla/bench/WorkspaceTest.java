@@ -1,0 +1,68 @@
+package io.flotilla.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Why: servers that outlive a benchmark which was interrupted spoil the figures of the next. */
+@Tag("slow")
+final class WorkspaceTest {
+  @Test
+  @Timeout(60)
+  void aSignalEndsTheServersAndRemovesTheirFiles(@TempDir Path folder) throws Exception {
+    Path calls = folder.resolve("calls");
+    Path launcher = folder.resolve("flotilla");
+    Files.writeString(
+        launcher,
+        "#!/bin/sh\nmkdir -p .flotilla; touch .flotilla/cluster.json; echo $1 >> '" + calls + "'");
+    Files.setPosixFilePermissions(launcher, PosixFilePermissions.fromString("rwx------"));
+    Path temporary = Files.createDirectory(folder.resolve("temporary"));
+    Process bench =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Djava.io.tmpdir=" + temporary,
+                "-cp",
+                System.getProperty("java.class.path"),
+                Endless.class.getName(),
+                launcher.toString())
+            .redirectError(folder.resolve("errors").toFile())
+            .start();
+    try (BufferedReader output = bench.inputReader()) {
+      assertThat(output.lines().anyMatch(Endless.READY::equals)).isTrue();
+      ProcessHandle child = bench.children().findAny().orElseThrow();
+
+      bench.toHandle().destroy();
+      bench.waitFor();
+
+      assertThat(Files.readAllLines(calls)).isEqualTo(List.of("up", "down"));
+      assertThat(child.onExit()).succeedsWithin(30, TimeUnit.SECONDS);
+      assertThat(temporary).isEmptyDirectory();
+    } finally {
+      bench.destroyForcibly();
+    }
+  }
+
+  /** A benchmark with a cluster and a child. */
+  static final class Endless {
+    static final String READY = "ready";
+
+    private Endless() {}
+
+    public static void main(String[] launcher) throws IOException, InterruptedException {
+      FlotillaTarget.start(new Workspace(), 1, "cluster", Path.of(launcher[0]));
+      Process child = new ProcessBuilder("sleep", "60").start();
+      System.out.println(READY);
+      child.waitFor();
+    }
+  }
+}
