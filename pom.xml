@@ -20,6 +20,7 @@
   <!-- The edges between the modules are those of docs/architecture.md; each module's pom bans the others. -->
   <modules>
     <module>proto</module>
+    <module>chaos-tests/test-support</module>
     <module>statemachine</module>
     <module>node</module>
     <module>cli</module>
@@ -67,14 +68,28 @@
     <errorprone.nullness>-Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.nullness>
 
     <!--
-      Tests are told apart by JUnit tags, not by names: untagged tests are quick and run in the test phase; the tagged
-      ones run in the integration-test phase, when the jars exist. docker is out unless asked for: bin/test asks.
+      JUnit tags select tests. Untagged tests run in the test phase. Tagged tests run in the integration-test phase, when the
+      jars exist, and tests.tier is the tag expression that selects among them: bin/test sets it for each tier.
     -->
-    <tests.slow>slow | cluster | docker</tests.slow>
-    <tests.excluded>docker</tests.excluded>
-    <tests.jvm>-XX:+UseSerialGC --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
-    <!-- 1 or 2. Most tests have one thread, or wait for elections: two JVMs run them side by side, each with ports of its own. -->
+    <tests.tagged>smoke | slow | cluster | soak | docker</tests.tagged>
+    <tests.tier>(${tests.tagged}) &amp; !docker</tests.tier>
+    <tests.seed>1</tests.seed>
+    <!-- Seconds after which a test counts as hung. -->
+    <tests.timeout>300</tests.timeout>
     <tests.forks>1</tests.forks>
+    <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
+    <!-- bin/test points this into the checkout. -->
+    <tests.tmp>${java.io.tmpdir}</tests.tmp>
+    <tests.arguments>${tests.jvm} "-Djava.io.tmpdir=${tests.tmp}" -Dtests.seed=${tests.seed} -Dtests.timeout=${tests.timeout}</tests.arguments>
+    <tests.configuration>
+      jqwik.database=
+      jqwik.reporting.onlyFailures=true
+      junit.jupiter.execution.timeout.default=${tests.timeout}s
+      junit.jupiter.execution.timeout.threaddump.enabled=true
+    </tests.configuration>
+    <skipTests>false</skipTests>
+    <!-- bin/test sets this for the tiers without unit tests. -->
+    <tests.unit.skip>${skipTests}</tests.unit.skip>
   </properties>
 
   <dependencyManagement>
@@ -92,6 +107,11 @@
       <dependency>
         <groupId>io.flotilla</groupId>
         <artifactId>node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.flotilla</groupId>
+        <artifactId>test-support</artifactId>
         <version>${project.version}</version>
       </dependency>
 
@@ -327,44 +347,7 @@
           <artifactId>maven-compiler-plugin</artifactId>
           <version>3.16.0</version>
           <configuration>
-            <fork>true</fork>
             <parameters>true</parameters>
-            <showWarnings>true</showWarnings>
-            <compilerArgs>
-              <!-- processing: JUnit's and JMH's annotations are claimed by no processor, which is as it should be. -->
-              <!-- path: Maven names target/classes also where a module has nothing but tests. -->
-              <arg>-Xlint:all,-processing,-path</arg>
-              <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-              <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.nullness}</arg>
-              <!-- A compilation is over before the second compiler and a parallel collector have earned their cost. -->
-              <arg>-J-XX:TieredStopAtLevel=1</arg>
-              <arg>-J-XX:+UseSerialGC</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-              <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-              <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-            </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
         </plugin>
 
@@ -373,14 +356,15 @@
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <excludedGroups>${tests.slow}</excludedGroups>
+            <skipTests>${tests.unit.skip}</skipTests>
+            <excludedGroups>${tests.tagged}</excludedGroups>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
             <trimStackTrace>false</trimStackTrace>
             <properties>
-              <configurationParameters>jqwik.database=target/jqwik-database</configurationParameters>
+              <configurationParameters>${tests.configuration}</configurationParameters>
             </properties>
             <forkCount>${tests.forks}</forkCount>
-            <argLine>${tests.jvm} -Dtests.fork=${surefire.forkNumber}</argLine>
+            <argLine>${tests.arguments}</argLine>
           </configuration>
         </plugin>
 
@@ -392,25 +376,24 @@
             <includes>
               <include>**/*Test.class</include>
             </includes>
-            <groups>${tests.slow}</groups>
+            <groups>${tests.tier}</groups>
             <environmentVariables>
               <!-- bin/flotilla, if a test calls it, takes the jars that this build has just packaged. -->
               <FLOTILLA_PACKAGED>true</FLOTILLA_PACKAGED>
               <!-- A test's node processes end before the second compiler has earned its cost. Those in containers keep it. -->
-              <FLOTILLA_NODE_OPTS>-XX:TieredStopAtLevel=1</FLOTILLA_NODE_OPTS>
+              <FLOTILLA_NODE_OPTS>-XX:TieredStopAtLevel=1 -XX:-UsePerfData</FLOTILLA_NODE_OPTS>
               <!-- Tests with containers remove what they made; the reaper of Testcontainers is an image that not everybody can get. -->
               <TESTCONTAINERS_RYUK_DISABLED>true</TESTCONTAINERS_RYUK_DISABLED>
               <!-- The engine has no other address for us; to find it out, Testcontainers would want an image too. -->
               <TESTCONTAINERS_HOST_OVERRIDE>localhost</TESTCONTAINERS_HOST_OVERRIDE>
             </environmentVariables>
-            <excludedGroups>${tests.excluded}</excludedGroups>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
             <trimStackTrace>false</trimStackTrace>
             <properties>
-              <configurationParameters>jqwik.database=target/jqwik-database</configurationParameters>
+              <configurationParameters>${tests.configuration}</configurationParameters>
             </properties>
             <forkCount>${tests.forks}</forkCount>
-            <argLine>${tests.jvm} -Dtests.fork=${surefire.forkNumber}</argLine>
+            <argLine>${tests.arguments}</argLine>
           </configuration>
           <executions>
             <execution>
@@ -516,6 +499,115 @@
   </build>
 
   <profiles>
+    <!-- Every build but the launcher's: warnings are errors, with Error Prone and NullAway (decision 0004). -->
+    <profile>
+      <id>static-analysis</id>
+      <activation>
+        <property>
+          <name>!launcher.build</name>
+        </property>
+      </activation>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <fork>true</fork>
+                <showWarnings>true</showWarnings>
+                <compilerArgs>
+                  <!-- processing: JUnit's and JMH's annotations are claimed by no processor, which is as it should be. -->
+                  <!-- path: Maven names target/classes also where a module has nothing but tests. -->
+                  <arg>-Xlint:all,-processing,-path</arg>
+                  <arg>-Werror</arg>
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                  <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.nullness}</arg>
+                  <!-- A compilation is over before the second compiler and a parallel collector have earned their cost. -->
+                  <arg>-J-XX:TieredStopAtLevel=1</arg>
+                  <arg>-J-XX:+UseSerialGC</arg>
+                  <arg>-J-XX:-UsePerfData</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+
+    <!--
+      The build of bin/flotilla and bin/bench: jars only, without any check. It has a directory of its own, because Maven would
+      otherwise take its classes as up to date and never run the static analysis on them.
+    -->
+    <profile>
+      <id>launcher</id>
+      <activation>
+        <property>
+          <name>launcher.build</name>
+        </property>
+      </activation>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <mdep.analyze.skip>true</mdep.analyze.skip>
+        <spotless.check.skip>true</spotless.check.skip>
+      </properties>
+      <build>
+        <directory>${project.basedir}/target/launcher</directory>
+      </build>
+    </profile>
+
+    <!-- bin/test with no-compile: runs the classes of the previous build. -->
+    <profile>
+      <id>no-compile</id>
+      <activation>
+        <property>
+          <name>compile.skip</name>
+        </property>
+      </activation>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <mdep.analyze.skip>true</mdep.analyze.skip>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <skipMain>true</skipMain>
+                <skip>true</skip>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+
     <!-- The formatter parses the sources with the JDK that Maven runs on. ./mvnw takes the newest; a Maven on 17 leaves it out. -->
     <profile>
       <id>format</id>

@@ -9,6 +9,7 @@ import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.TransferLeaderRequest;
+import io.flotilla.testing.TestPorts;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -128,7 +129,7 @@ final class FlotillaTarget implements Target {
       int shards,
       Map<String, String> environment) {
     Path directory = workspace.directory(name + "-" + System.nanoTime());
-    int firstPort = Workspace.ports(nodes + 1, OFFSETS);
+    int firstPort = TestPorts.ranges(nodes + 1, OFFSETS);
     FlotillaTarget target =
         new FlotillaTarget(name, launcher, nodes, shards, directory, firstPort, environment);
     workspace.closeOnSignal(target);

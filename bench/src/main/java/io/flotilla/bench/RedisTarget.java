@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -64,7 +65,7 @@ final class RedisTarget implements Target {
 
   /** One server with these options. */
   static RedisTarget alone(Workspace workspace, String name, String options) {
-    RedisTarget target = new RedisTarget(name, "redis-server " + options, 1, Workspace.ports(1, 0));
+    RedisTarget target = new RedisTarget(name, "redis-server " + options, 1, TestPorts.one());
     target.launch(workspace.directory(name), target.port, options);
     return target;
   }
@@ -80,7 +81,7 @@ final class RedisTarget implements Target {
   static RedisTarget cluster(Workspace workspace, int replicas) {
     int nodes = MASTERS * (1 + replicas);
     String options = "--save  --appendonly yes --appendfsync always --cluster-enabled yes";
-    int port = Workspace.ports(nodes, 0, BUS_OFFSET);
+    int port = TestPorts.ranges(nodes, 0, BUS_OFFSET);
     RedisTarget target =
         new RedisTarget(
             "redis-cluster",

@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import io.flotilla.testing.TestPorts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ final class TlsBenchmark implements Callable<Integer> {
             "accepted",
             "FLOTILLA_SET_TLS_NODES",
             "used");
-    int redisPort = Workspace.ports(1, 0);
+    int redisPort = TestPorts.one();
     String redisOptions =
         "--save  --appendonly yes --appendfsync always --tls-auth-clients no --tls-port %s --tls-cert-file %s --tls-key-file %s"
             .formatted(redisPort, certificate, key);

@@ -1,18 +1,13 @@
 package io.flotilla.bench;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -20,11 +15,6 @@ import java.util.stream.Stream;
  * fsync costs the same for all; it goes when the run ends, also by a signal, and the targets too.
  */
 final class Workspace implements AutoCloseable {
-  /** Above what services usually hold; with all offsets below Linux's outgoing ports. */
-  private static final int LOWEST_PORT = 10_000;
-
-  private static final int HIGHEST_PORT = 21_000;
-  private static final int ATTEMPTS = 500;
 
   private final Path directory;
   private final List<Target> detached = new CopyOnWriteArrayList<>();
@@ -56,29 +46,6 @@ final class Workspace implements AutoCloseable {
       return Files.createDirectories(directory.resolve(name));
     } catch (IOException e) {
       throw new BenchException("no directory for " + name + ": " + e, e);
-    }
-  }
-
-  /** A first port from which, at each of these offsets, so many ports are free. */
-  static int ports(int count, int... offsets) {
-    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-      int first = ThreadLocalRandom.current().nextInt(LOWEST_PORT, HIGHEST_PORT);
-      if (IntStream.of(offsets)
-          .flatMap(offset -> IntStream.range(first + offset, first + offset + count))
-          .allMatch(Workspace::isFree)) {
-        return first;
-      }
-    }
-    throw new BenchException("no free ports found");
-  }
-
-  private static boolean isFree(int port) {
-    try (ServerSocket socket = new ServerSocket()) {
-      socket.setReuseAddress(true);
-      socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
-      return true;
-    } catch (IOException e) {
-      return false;
     }
   }
 

@@ -1,5 +1,6 @@
 package io.flotilla.conformance;
 
+import io.flotilla.testing.TestPorts;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -9,7 +10,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -21,10 +21,7 @@ import java.util.stream.Stream;
  * are given more time than a busy machine can take from a leader.
  */
 final class JudgedCluster implements JudgedServer {
-  /** {@code flotilla up} takes these further ports for each node. */
-  private static final int[] OFFSETS = {0, 100, 200, 300, 400};
 
-  private static final int ATTEMPTS = 200;
   private static final Duration PATIENCE = Duration.ofMinutes(3);
 
   /**
@@ -55,24 +52,13 @@ final class JudgedCluster implements JudgedServer {
     try {
       Files.createDirectories(work);
       JudgedCluster cluster =
-          new JudgedCluster(Files.createTempDirectory(work, "cluster-"), nodes, freePorts(nodes));
+          new JudgedCluster(
+              Files.createTempDirectory(work, "cluster-"), nodes, TestPorts.cluster(nodes));
       cluster.up(shards);
       return cluster;
     } catch (IOException e) {
       throw new ConformanceException("no directory for the cluster: " + e, e);
     }
-  }
-
-  private static int freePorts(int nodes) {
-    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-      int first = Endpoint.freePort(0);
-      if (IntStream.of(OFFSETS)
-          .flatMap(offset -> IntStream.range(first + offset, first + offset + nodes))
-          .allMatch(Endpoint::isFree)) {
-        return first;
-      }
-    }
-    throw new ConformanceException("no free ports found");
   }
 
   private void up(int shards) {

@@ -1,5 +1,6 @@
 package io.flotilla.conformance;
 
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +23,7 @@ final class JudgedRedis implements JudgedServer {
   }
 
   static JudgedRedis start(Path work) {
-    Endpoint endpoint = new Endpoint("127.0.0.1", Endpoint.freePort(1));
+    Endpoint endpoint = new Endpoint("127.0.0.1", TestPorts.one());
     try {
       Path directory = Files.createTempDirectory(Files.createDirectories(work), "redis-");
       Files.writeString(
@@ -35,7 +36,7 @@ final class JudgedRedis implements JudgedServer {
           enable-debug-command yes
           save ""
           """
-              .formatted(endpoint.port(), endpoint.port() - 1));
+              .formatted(endpoint.port(), TestPorts.one()));
       Path log = directory.resolve("redis.log");
       JudgedRedis redis =
           new JudgedRedis(

@@ -2,6 +2,7 @@ package io.flotilla.conformance;
 
 import io.flotilla.conformance.Transcript.Event;
 import io.flotilla.conformance.Transcript.Kind;
+import io.flotilla.testing.TestPorts;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -164,7 +165,7 @@ final class Suite {
     command.addAll(OPTIONS);
     command.addAll(List.of("--clients", "1", "--timeout", Long.toString(patience.toSeconds())));
     // Where the suite looks for a port of its own.
-    command.addAll(List.of("--baseport", Integer.toString(Endpoint.freePort(PORTS))));
+    command.addAll(List.of("--baseport", Integer.toString(TestPorts.ranges(PORTS + 1, 0) + PORTS)));
     command.addAll(List.of("--skipfile", skipFile.toString(), "--single", fileOf(unit)));
     try {
       Files.createDirectories(logs);

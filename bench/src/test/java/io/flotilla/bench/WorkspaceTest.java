@@ -2,6 +2,7 @@ package io.flotilla.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestTimeouts;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,14 +12,12 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Why: servers that outlive a benchmark which was interrupted spoil the figures of the next. */
 @Tag("slow")
 final class WorkspaceTest {
   @Test
-  @Timeout(60)
   void aSignalEndsTheServersAndRemovesTheirFiles(@TempDir Path folder) throws Exception {
     Path calls = folder.resolve("calls");
     Path launcher = folder.resolve("flotilla");
@@ -45,7 +44,7 @@ final class WorkspaceTest {
       bench.waitFor();
 
       assertThat(Files.readAllLines(calls)).isEqualTo(List.of("up", "down"));
-      assertThat(child.onExit()).succeedsWithin(30, TimeUnit.SECONDS);
+      assertThat(child.onExit()).succeedsWithin(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       assertThat(temporary).isEmptyDirectory();
     } finally {
       bench.destroyForcibly();

@@ -28,6 +28,7 @@ import io.flotilla.proto.admin.TransferLeaderRequest;
 import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
+import io.flotilla.testing.TestTimeouts;
 import io.grpc.BindableService;
 import io.grpc.Metadata;
 import io.grpc.Server;
@@ -711,7 +712,9 @@ final class CommandsTest {
     } catch (IOException none) {
       return Optional.empty();
     }
-    assertThat(bash.waitFor(60, TimeUnit.SECONDS)).as("bash ends").isTrue();
+    assertThat(bash.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+        .as("bash ends")
+        .isTrue();
     return Optional.of(Files.readString(said));
   }
 }

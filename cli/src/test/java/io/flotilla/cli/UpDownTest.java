@@ -2,6 +2,7 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestPorts;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import java.io.IOException;
@@ -13,11 +14,9 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -34,7 +33,6 @@ import tools.jackson.databind.ObjectMapper;
 @Tag("slow")
 final class UpDownTest {
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir private Path directory = Path.of("");
 
@@ -55,18 +53,7 @@ final class UpDownTest {
             + "' io.flotilla.cli.FakeNode \"$@\"\n");
     assertThat(script.toFile().setExecutable(true)).isTrue();
     environment.put("FLOTILLA_LAUNCHER", script.toString());
-    port = freePort();
-  }
-
-  /** A first port whose whole plan is free. */
-  private static int freePort() {
-    for (int attempt = 0; attempt < 100; attempt++) {
-      int candidate = ThreadLocalRandom.current().nextInt(10_000, 32_000);
-      if (Ports.taken(ClusterPlan.of(3, 0, 0, candidate).nodes()).isEmpty()) {
-        return candidate;
-      }
-    }
-    throw new AssertionError("no free ports");
+    port = TestPorts.cluster(3);
   }
 
   @AfterEach
@@ -114,7 +101,7 @@ final class UpDownTest {
 
     ProcessHandle second = process(first, 1);
     second.destroyForcibly();
-    Awaitility.await().atMost(PATIENCE).until(() -> !second.isAlive());
+    Awaitility.await().until(() -> !second.isAlive());
     assertThat(execute("up", "--output", "json")).as(() -> err.toString()).isEqualTo(0);
     JsonNode again = JSON.readTree(out.toString());
     assertThat(again.at("/nodes/0/started").asBoolean()).isFalse();
@@ -130,7 +117,6 @@ final class UpDownTest {
       // What has ended is a child of this process until it is waited for.
       long pid = again.at("/nodes/" + node + "/pid").asLong();
       Awaitility.await()
-          .atMost(PATIENCE)
           .until(() -> ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isEmpty());
     }
     assertThat(execute("down")).isEqualTo(0);

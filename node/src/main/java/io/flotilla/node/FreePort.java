@@ -7,7 +7,6 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.IntPredicate;
 
 /**
  * A port for a node that lives for a moment. Not one that the system chooses: it chooses among
@@ -15,8 +14,8 @@ import java.util.function.IntPredicate;
  * up.
  */
 final class FreePort {
-  /** Above what services usually hold, below what Linux takes for outgoing connections. */
-  private static final int LOWEST = 10_000;
+  /** Above the range of the tests, which may run at the same time; below the ephemeral ports. */
+  private static final int LOWEST = 30_000;
 
   private static final int HIGHEST = 32_000;
   private static final int ATTEMPTS = 200;
@@ -29,16 +28,8 @@ final class FreePort {
 
   /** Holds a port of the loopback address that was free; it is free again when this is closed. */
   static ServerSocket hold() throws IOException {
-    return hold(port -> true);
-  }
-
-  /** The same, and touches no port but those that are wanted. */
-  static ServerSocket hold(IntPredicate wanted) throws IOException {
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
       int port = LOWEST + next.getAndIncrement() % (HIGHEST - LOWEST);
-      if (!wanted.test(port)) {
-        continue;
-      }
       ServerSocket socket = new ServerSocket();
       try {
         socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 1);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.session.RespClient;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class CacheOnAClusterTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final long MAX_BYTES = 2 << 20;
   private static final String VALUE = "x".repeat(4000);
   private static final int PIPELINE = 60;
@@ -35,11 +35,10 @@ final class CacheOnAClusterTest {
       overfill(nodes);
       nodes.stop("n3");
       overfill(nodes);
-      await().atMost(PATIENCE).until(() -> used(nodes, "n1") == used(nodes, "n2"));
+      await().until(() -> used(nodes, "n1") == used(nodes, "n2"));
 
       configure(nodes, "maxmemory-policy volatile-lru");
       await()
-          .atMost(PATIENCE)
           .until(() ->
               write(nodes).stream()
                   .allMatch(reply -> reply.contains("OOM") || reply.contains("MOVED")));
@@ -47,7 +46,7 @@ final class CacheOnAClusterTest {
       // Leaders may move meanwhile, and a cache then hears that all is void: so until it has heard
       // of the key.
       await()
-          .atMost(PATIENCE.multipliedBy(2))
+          .atMost(TestTimeouts.WAIT.multipliedBy(2))
           .ignoreExceptions()
           .untilAsserted(() -> listenToAnEviction(nodes));
       assertThat(nodes.halted()).isNull();
@@ -56,7 +55,7 @@ final class CacheOnAClusterTest {
 
   private static void configure(NodesInProcess nodes, String settings) {
     try (RespClient admin = new RespClient(nodes.port("n1", "client"))) {
-      await().atMost(PATIENCE).until(() -> admin.call("CONFIG SET " + settings).equals("OK"));
+      await().until(() -> admin.call("CONFIG SET " + settings).equals("OK"));
     }
   }
 
@@ -72,7 +71,6 @@ final class CacheOnAClusterTest {
   private void overfill(NodesInProcess nodes) {
     List<String> replies = new ArrayList<>();
     await()
-        .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(1))
         .until(() -> {
           replies.addAll(write(nodes));
@@ -81,7 +79,6 @@ final class CacheOnAClusterTest {
     assertThat(replies).noneMatch(reply -> reply.contains("OOM"));
     for (String name : running(nodes)) {
       await()
-          .atMost(PATIENCE)
           .untilAsserted(
               () -> assertThat(used(nodes, name)).isBetween(MAX_BYTES * 3 / 4, MAX_BYTES));
     }

@@ -7,6 +7,7 @@ import io.flotilla.node.config.HostPort;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
@@ -33,7 +34,6 @@ import redis.clients.jedis.HostAndPort;
  */
 @Tag("cluster")
 final class ClientsWhileLeadersMoveTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
   private static final int TRANSFERS = 6;
 
   /**
@@ -66,7 +66,7 @@ final class ClientsWhileLeadersMoveTest {
                           .collect(Collectors.toSet()))
                   .clientConfig(
                       DefaultJedisClientConfig.builder()
-                          .socketTimeoutMillis((int) PATIENCE.toMillis())
+                          .socketTimeoutMillis((int) TestTimeouts.WAIT.toMillis())
                           .build())
                   .build()) {
         for (int i = 0; i < 3; i++) {
@@ -90,7 +90,6 @@ final class ClientsWhileLeadersMoveTest {
           last = transfer(nodes, i);
           long before = operations.get();
           await("operations after " + last)
-              .atMost(PATIENCE)
               .until(() -> !errors.isEmpty() || operations.get() > before + 100);
           assertThat(errors).as("what clients saw, by the time of %s", last).isEmpty();
         }
@@ -143,13 +142,10 @@ final class ClientsWhileLeadersMoveTest {
     List<Shard> shards = any.views().get().shards();
     Shard shard = shards.get(round % shards.size());
     RunningNode old =
-        await("a leader of " + shard.number())
-            .atMost(PATIENCE)
-            .until(() -> leader(nodes, shard), Objects::nonNull);
+        await("a leader of " + shard.number()).until(() -> leader(nodes, shard), Objects::nonNull);
     int place = shard.replicas().indexOf(id(old));
     NodeId target = shard.replicas().get((place + 1) % shard.replicas().size());
     await("shard " + shard.number() + " led by " + target.brief())
-        .atMost(PATIENCE)
         .ignoreExceptions()
         .until(() -> {
           RunningNode now = leader(nodes, shard);

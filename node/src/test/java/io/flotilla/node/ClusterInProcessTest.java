@@ -7,7 +7,6 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.config.HostPort;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.Set;
@@ -22,9 +21,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Why: the whole road, wired: real nodes, real sockets, a real client. */
 @Tag("cluster")
+@Tag("smoke")
 final class ClusterInProcessTest {
-  /** Far beyond what any of this takes; a noisy machine must not fail it. */
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir Path directory;
 
@@ -45,10 +43,7 @@ final class ClusterInProcessTest {
         for (int i = 0; i < 100; i++) {
           String key = "key-" + i;
           String value = "value-" + i;
-          await()
-              .atMost(PATIENCE)
-              .ignoreExceptions()
-              .until(() -> "OK".equals(jedis.set(key, value)));
+          await().ignoreExceptions().until(() -> "OK".equals(jedis.set(key, value)));
           assertThat(jedis.get(key)).isEqualTo(value);
         }
       }
@@ -66,10 +61,7 @@ final class ClusterInProcessTest {
       nodes.startAll();
       HostPort only = nodes.client(nodes.names().getFirst());
       try (Jedis jedis = new Jedis(only.host(), only.port())) {
-        await()
-            .atMost(PATIENCE)
-            .ignoreExceptions()
-            .until(() -> "OK".equals(jedis.set("before", "1")));
+        await().ignoreExceptions().until(() -> "OK".equals(jedis.set("before", "1")));
         for (int round = 0; round < 5; round++) {
           jedis.configSet("hash-max-listpack-entries", "0");
           jedis.hset("large" + round, "field", "value");
@@ -99,11 +91,8 @@ final class ClusterInProcessTest {
         byte[] key = "large".getBytes(StandardCharsets.US_ASCII);
         byte[] value = new byte[most];
         new Random(5).nextBytes(value);
-        await().atMost(PATIENCE).ignoreExceptions().until(() -> "OK".equals(jedis.set(key, value)));
-        await()
-            .atMost(PATIENCE)
-            .ignoreExceptions()
-            .until(() -> Arrays.equals(value, jedis.get(key)));
+        await().ignoreExceptions().until(() -> "OK".equals(jedis.set(key, value)));
+        await().ignoreExceptions().until(() -> Arrays.equals(value, jedis.get(key)));
 
         assertThatThrownBy(() -> jedis.set(key, new byte[most + (2 << 20)]))
             .isInstanceOf(JedisDataException.class)

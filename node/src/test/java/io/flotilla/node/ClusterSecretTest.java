@@ -7,7 +7,6 @@ import io.flotilla.node.session.RespClient;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Tag;
@@ -18,7 +17,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A token is all that a cluster needs to keep others from its raft port, over either transport. */
 @Tag("cluster")
 final class ClusterSecretTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir Path directory;
 
@@ -29,7 +27,6 @@ final class ClusterSecretTest {
   /** Of two nodes a write needs both. */
   private static void awaitWrite(NodesInProcess nodes) {
     await()
-        .atMost(PATIENCE)
         .until(() ->
             nodes.names().stream()
                 .anyMatch(name -> {

@@ -6,9 +6,9 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.session.RespClient;
+import io.flotilla.testing.TestTimeouts;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -36,7 +36,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class CutNetworkTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
 
   @TempDir Path directory;
   private NodesInProcess nodes;
@@ -76,7 +75,6 @@ final class CutNetworkTest {
   /** Waits for a node that leads and serves, and is not this one. */
   private String leader(@Nullable String not) {
     return await("a leader other than " + not)
-        .atMost(PATIENCE)
         .until(
             () ->
                 nodes.names().stream()
@@ -89,7 +87,6 @@ final class CutNetworkTest {
   /** The answer of the leader; on a busy machine another one may be elected while it is asked. */
   private String readWhereItIsLed(String line, String not) {
     return await("an answer to " + line + " by a leader other than " + not)
-        .atMost(PATIENCE)
         .until(
             () -> {
               try (RespClient client = connect(leader(not))) {
@@ -199,7 +196,6 @@ final class CutNetworkTest {
     void awaitWrites(int more) {
       long from = acknowledged.get();
       await(more + " more acknowledged writes")
-          .atMost(PATIENCE)
           .until(() -> !wrong.isEmpty() || acknowledged.get() >= from + more);
       assertThat(wrong).isEmpty();
     }
@@ -210,7 +206,7 @@ final class CutNetworkTest {
       for (Thread thread : threads) {
         boolean ended = false;
         try {
-          ended = thread.join(PATIENCE);
+          ended = thread.join(TestTimeouts.WAIT);
         } catch (InterruptedException e) {
           Thread.currentThread().interrupt();
         }
@@ -250,11 +246,9 @@ final class CutNetworkTest {
       assertThat(readWhereItIsLed("GET y", old)).isEqualTo("nil");
       firewall.heal();
       await("the healed node follows")
-          .atMost(PATIENCE)
           .until(() -> log(old).lastApplied().index() >= log(leader(null)).committedIndex() - 100);
       try (RespClient client = connect(old)) {
         await("a redirection by the healed node, or leadership again")
-            .atMost(PATIENCE)
             .until(() -> {
               String reply = client.call("GET y");
               return reply.equals("nil") || reply.startsWith("(error) MOVED ");
@@ -338,14 +332,12 @@ final class CutNetworkTest {
       ClusterMember leading = Objects.requireNonNull(nodes.node(leader).member());
       leading.raft().takeSnapshot(shard().group()).get(60, java.util.concurrent.TimeUnit.SECONDS);
       await("a purged log")
-          .atMost(PATIENCE)
           .until(
               () -> Objects.requireNonNull(leading.raft().status(shard().group())).logFirst() > 1);
       firewall.heal();
       client.expect("WAIT 2 0", "2");
     }
     await("the follower's own state, by a snapshot")
-        .atMost(PATIENCE)
         .until(() -> {
           try (RespClient stale = connect(follower)) {
             return stale.expect("READONLY", "OK").call("GET small").equals("\"2499\"")

@@ -19,6 +19,7 @@ import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import java.io.IOException;
@@ -27,7 +28,6 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
@@ -39,7 +39,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -47,9 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
  * stays stopped, and the others serve on. A false alarm here would stop healthy nodes everywhere.
  */
 @Tag("cluster")
-@Timeout(300)
 final class DivergedReplicaTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir Path directory;
   private NodesInProcess nodes;
@@ -79,7 +76,6 @@ final class DivergedReplicaTest {
 
   private String leader() {
     return await("a leader")
-        .atMost(PATIENCE)
         .until(
             () ->
                 nodes.names().stream()
@@ -91,7 +87,6 @@ final class DivergedReplicaTest {
 
   private void write(String key) {
     await("a write")
-        .atMost(PATIENCE)
         .ignoreExceptions() // Leaders move while nodes come and go.
         .until(() -> {
           try (RespClient client = new RespClient(nodes.port(leader(), "client"))) {
@@ -105,7 +100,7 @@ final class DivergedReplicaTest {
   }
 
   private String preferred() {
-    NodeId id = await().atMost(PATIENCE).until(() -> shard().preferredLeader(), Objects::nonNull);
+    NodeId id = await().until(() -> shard().preferredLeader(), Objects::nonNull);
     return nodes.names().stream()
         .filter(n -> nodes.node(n).self().getId().equals(id.hex()))
         .findFirst()
@@ -120,13 +115,12 @@ final class DivergedReplicaTest {
     BatchId nobodys = new BatchId(new NodeId(leads.self().getId()), 1, 1);
     return replica
         .propose(stamp -> new Entry.Batch(nobodys, stamp, List.of(new Item.Single(set))))
-        .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
   }
 
   /** Has whoever leads check until it has come to this. */
   private void checkUntil(String what, BooleanSupplier done) {
     await(what)
-        .atMost(PATIENCE)
         .until(() -> {
           nodes.node(leader()).detector().checkAll();
           return done.getAsBoolean();
@@ -159,20 +153,16 @@ final class DivergedReplicaTest {
     nodes.stop(victim);
     LogPosition at =
         await("an entry")
-            .atMost(PATIENCE)
             .ignoreExceptions() // Leaders move while nodes come and go.
             .until(this::writeUnseen, Objects::nonNull);
     nodes.with("raft.pass-entries", "[\"" + group + "/" + at.term() + "/" + at.index() + "\"]");
     nodes.start(List.of(victim), nodes.names());
     RunningNode diverged = nodes.node(victim);
     await("links")
-        .atMost(PATIENCE)
         .until(() ->
             nodes.names().stream()
                 .allMatch(n -> diverged.peers().isAlive(new NodeId(nodes.node(n).self().getId()))));
-    await("the entry passed")
-        .atMost(PATIENCE)
-        .until(() -> log(victim).lastApplied().index() >= at.index());
+    await("the entry passed").until(() -> log(victim).lastApplied().index() >= at.index());
     return diverged;
   }
 
@@ -184,7 +174,6 @@ final class DivergedReplicaTest {
             .build();
     try {
       await("node " + node + " leads")
-          .atMost(PATIENCE)
           .ignoreExceptions() // Nobody can be asked while nobody leads.
           .until(() -> {
             TransferLeaderResponse unused =

@@ -16,7 +16,6 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -31,8 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
  * question a line and its answer below.
  */
 @Tag("cluster")
+@Tag("smoke")
 class EarlierDataTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir Path directory;
 
@@ -60,7 +59,7 @@ class EarlierDataTest {
       lines = new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().toList();
     }
     try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
-      await().atMost(PATIENCE).until(() -> client.call("DBSIZE").equals(lines.get(1).strip()));
+      await().until(() -> client.call("DBSIZE").equals(lines.get(1).strip()));
       for (int i = 0; i < lines.size(); i += 2) {
         client.expect(lines.get(i), lines.get(i + 1).substring(2));
       }

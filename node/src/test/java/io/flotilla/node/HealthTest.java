@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.raft.RaftHost;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
@@ -13,7 +14,6 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Future;
@@ -31,7 +31,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class HealthTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
 
   @TempDir Path directory;
   private final HttpClient http = HttpClient.newHttpClient();
@@ -54,7 +53,7 @@ final class HealthTest {
     URI uri = URI.create("http://127.0.0.1:" + nodes.port(node, "http") + path);
     HttpRequest request =
         HttpRequest.newBuilder(uri)
-            .timeout(PATIENCE)
+            .timeout(TestTimeouts.WAIT)
             .method(method, HttpRequest.BodyPublishers.noBody())
             .build();
     return http.send(request, BodyHandlers.ofString());
@@ -74,7 +73,6 @@ final class HealthTest {
 
   private void awaitReadiness(String node, String pattern) {
     await(node + " says " + pattern)
-        .atMost(PATIENCE)
         .untilAsserted(() -> assertThat(get(node, "/health/ready")).matches(pattern));
   }
 
@@ -109,7 +107,7 @@ final class HealthTest {
     nodes.startAll();
     RaftHost raft = Objects.requireNonNull(nodes.node("n1").member()).raft();
     for (GroupId group : raft.groups()) { // else it knows nothing of its cluster without a leader
-      raft.takeSnapshot(group).get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      raft.takeSnapshot(group).get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
     }
     nodes.names().forEach(nodes::stop);
     nodes.start(List.of("n1"), nodes.names()); // gives up waiting, and answers by what it has

@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.session.RespClient;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -35,8 +37,8 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
  * scrapes real nodes, and evaluates every expression in deploy/monitoring.
  */
 @Tag("cluster")
+@Tag("soak")
 final class MonitoringTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
   private static final Path ALERTS = Path.of("../deploy/monitoring/alerts.yml").toAbsolutePath();
   private static final Path DASHBOARD = ALERTS.resolveSibling("dashboard.json");
 
@@ -59,7 +61,7 @@ final class MonitoringTest {
       nodes.startAll();
       RaftHost raft = Objects.requireNonNull(nodes.node("n1").member()).raft();
       for (GroupId group : raft.groups()) {
-        raft.takeSnapshot(group).get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        raft.takeSnapshot(group).get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       }
       System.gc(); // its metrics begin with the first collection
       for (String panel : expressions(DASHBOARD)) {
@@ -98,7 +100,7 @@ final class MonitoringTest {
                 "-web.listen-address=127.0.0.1:" + port)) {
       nodes.startAll();
       try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
-        await().atMost(PATIENCE).until(() -> client.call("SET a 1").equals("OK"));
+        await().until(() -> client.call("SET a 1").equals("OK"));
         client
             .expect("CONFIG SET latency-monitor-threshold 1", "OK")
             .expect("DEBUG SLEEP 0.01", "OK")
@@ -106,7 +108,6 @@ final class MonitoringTest {
             .expect("EVAL return(redis.call('incr','a')) 1 a", "2");
         System.gc();
         await()
-            .atMost(PATIENCE)
             .ignoreExceptions()
             .untilAsserted(() ->
                 assertThat(get(port, "/metrics"))
@@ -169,7 +170,6 @@ final class MonitoringTest {
   private void awaitData(String expression) {
     String path = "/api/v1/query?query=" + URLEncoder.encode(expression, StandardCharsets.UTF_8);
     await(expression)
-        .atMost(PATIENCE)
         .pollDelay(Duration.ZERO)
         .ignoreExceptions()
         .untilAsserted(() -> assertThat(get(prometheusPort, path)).contains("\"result\":[{"));
@@ -177,7 +177,8 @@ final class MonitoringTest {
 
   private String get(int port, String path) throws IOException, InterruptedException {
     URI uri = URI.create("http://127.0.0.1:" + port + path);
-    return http.send(HttpRequest.newBuilder(uri).timeout(PATIENCE).build(), BodyHandlers.ofString())
+    return http.send(
+            HttpRequest.newBuilder(uri).timeout(TestTimeouts.WAIT).build(), BodyHandlers.ofString())
         .body();
   }
 }

@@ -6,14 +6,11 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.session.RespClient;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -21,9 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
  * that goes on, and where no majority is left that could commit where they are.
  */
 @Tag("cluster")
-@Timeout(value = 4, unit = TimeUnit.MINUTES) // a start waits for the cluster, for ever if need be
 final class MovedNodesTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   /** What nodes connect to of one another, but for the port by which a lost node is asked for. */
   private static final String[] LINKS = {"raft", "peer"};
@@ -86,15 +81,11 @@ final class MovedNodesTest {
   private void allServe() {
     String value = "value" + ++writes;
     await("a write")
-        .atMost(PATIENCE)
         .until(() -> nodes.names().stream().anyMatch(each -> "OK".equals(set(each, value))));
     for (String each : nodes.names()) {
       await(each + " to have what was written")
-          .atMost(PATIENCE)
           .until(() -> replicaOf(each).equals("\"" + value + "\""));
-      await(each + " to be ready")
-          .atMost(PATIENCE)
-          .until(() -> nodes.node(each).missing().isEmpty());
+      await(each + " to be ready").until(() -> nodes.node(each).missing().isEmpty());
     }
   }
 

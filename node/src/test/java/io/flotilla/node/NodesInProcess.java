@@ -5,8 +5,7 @@ import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.Keys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.Halt;
-import java.io.IOException;
-import java.io.UncheckedIOException;
+import io.flotilla.testing.TestPorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -64,18 +63,13 @@ final class NodesInProcess implements AutoCloseable {
     dials.put(name, dial);
   }
 
-  /** Ports that were free a moment ago. */
   private static Map<String, Integer> freePorts() {
-    try {
 
-      Map<String, Integer> free = new LinkedHashMap<>();
-      for (String listener : LISTENERS) {
-        free.put(listener, TestPorts.one());
-      }
-      return free;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    Map<String, Integer> free = new LinkedHashMap<>();
+    for (String listener : LISTENERS) {
+      free.put(listener, TestPorts.one());
     }
+    return free;
   }
 
   /** Gives a stopped node other ports for these of its listeners: from its next start on. */

@@ -65,7 +65,6 @@ class PoisonedEntryTest {
 
   private static void awaitHalts(RaftCluster cluster, int count) {
     await("halts of " + count + " replicas, so far " + cluster.halts())
-        .atMost(RaftCluster.PATIENCE)
         .until(() -> cluster.halts().size() >= count);
   }
 

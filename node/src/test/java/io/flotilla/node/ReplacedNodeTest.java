@@ -18,12 +18,10 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The operator's call that replaces a node, in whole nodes with their Raft groups. */
 @Tag("cluster")
-@Timeout(300)
 final class ReplacedNodeTest {
   @TempDir Path directory;
 

@@ -13,7 +13,6 @@ import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class TlsTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir Path directory;
   private Authority ofNodes;
@@ -57,7 +55,6 @@ final class TlsTest {
   /** Says it at each node in turn until one gives this reply. */
   private void awaitReply(NodesInProcess nodes, String line, String reply) {
     await()
-        .atMost(PATIENCE)
         .until(() ->
             nodes.names().stream()
                 .anyMatch(name -> {
@@ -118,7 +115,7 @@ final class TlsTest {
     try (client) {
       assertThatThrownBy(() -> client.call("PING")).isInstanceOf(UncheckedIOException.class);
     }
-    await().atMost(PATIENCE).until(() -> tls.rejected() > before);
+    await().until(() -> tls.rejected() > before);
   }
 
   @Test

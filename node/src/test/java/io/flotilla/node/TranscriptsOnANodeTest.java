@@ -10,7 +10,6 @@ import io.flotilla.statemachine.transcripts.Subject;
 import io.flotilla.statemachine.transcripts.Transcript;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -26,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * machine and encoder, in both protocols.
  */
 @Tag("cluster")
+@Tag("smoke")
 final class TranscriptsOnANodeTest {
   private static final Path TRANSCRIPTS =
       Path.of("..", "statemachine", "src", "test", "resources", "transcripts");
@@ -49,7 +49,6 @@ final class TranscriptsOnANodeTest {
       nodes.startAll();
       int port = nodes.port("n1", "client");
       await("a node that serves")
-          .atMost(Duration.ofSeconds(60))
           .until(() -> {
             try (RespConnection connection = new RespConnection(port)) {
               return Notation.show(connection.ask("FLUSHALL")).equals("OK");

@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.session.RespClient;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
@@ -18,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class UsersOnAllNodesTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @Test
   void whatOneNodeIsToldAllObey(@TempDir Path directory) throws Exception {
@@ -26,7 +24,7 @@ final class UsersOnAllNodesTest {
       nodes.startAll();
       try (RespClient admin = new RespClient(nodes.port("n2", "client"))) {
         for (String rules : List.of("ada on >secret +@all ~{k}mine %R~{k}theirs", "default off")) {
-          await().atMost(PATIENCE).until(() -> admin.call("ACL SETUSER " + rules).equals("OK"));
+          await().until(() -> admin.call("ACL SETUSER " + rules).equals("OK"));
         }
       }
       nodes.names().forEach(name -> asAda(nodes, name, "PING"));
@@ -34,19 +32,15 @@ final class UsersOnAllNodesTest {
       String script =
           "EVAL redis.pcall('set','{k}theirs',1);return(redis.call('set',KEYS[1],1)) 1 {k}mine";
       await()
-          .atMost(PATIENCE)
           .until(() ->
               nodes.names().stream().anyMatch(name -> asAda(nodes, name, script).equals("OK")));
       for (String name : nodes.names()) {
-        await()
-            .atMost(PATIENCE)
-            .until(() -> asAda(nodes, name, "MGET {k}mine {k}theirs").equals("[\"1\", nil]"));
+        await().until(() -> asAda(nodes, name, "MGET {k}mine {k}theirs").equals("[\"1\", nil]"));
       }
 
       nodes.names().forEach(nodes::stop);
       Future<RunningNode> alone = nodes.begin("n1", nodes.names());
       await()
-          .atMost(PATIENCE)
           .ignoreException(UncheckedIOException.class)
           .until(() -> asAda(nodes, "n1", "ACL WHOAMI").equals("\"ada\""));
       nodes.start(List.of("n2"), nodes.names());

@@ -18,13 +18,16 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * The histories of etcd and of a key-value store that come with Porcupine, with the verdicts that
- * its tests give. They are not ours to copy: {@code FLOTILLA_PORCUPINE_DATA} names the directory
- * {@code test_data} of a copy of github.com/anishathalye/porcupine.
+ * its tests give. They are not part of this repository: {@code bin/test --soak} downloads them, or
+ * {@code FLOTILLA_PORCUPINE_DATA} names the directory {@code test_data} of a copy of
+ * github.com/anishathalye/porcupine.
  */
+@Tag("soak")
 final class PorcupineVerdictsTest {
   private static final Duration BUDGET = Duration.ofMinutes(2);
   private static final long NIL = -1;
@@ -47,10 +50,11 @@ final class PorcupineVerdictsTest {
 
   @BeforeEach
   void findTheData() {
-    String directory = System.getenv("FLOTILLA_PORCUPINE_DATA");
+    String directory = System.getenv().getOrDefault("FLOTILLA_PORCUPINE_DATA", "");
     assumeTrue(
-        directory != null, "FLOTILLA_PORCUPINE_DATA does not name Porcupine's directory test_data");
-    data = Path.of(Objects.requireNonNull(directory));
+        !directory.isEmpty(),
+        "Porcupine's histories were not downloaded; set FLOTILLA_PORCUPINE_DATA to its test_data");
+    data = Path.of(directory);
   }
 
   @Test

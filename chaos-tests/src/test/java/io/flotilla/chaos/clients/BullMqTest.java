@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * dies, no job may be lost, and none run again unless BullMQ itself has called it stalled.
  */
 @Tag("cluster")
+@Tag("soak")
 final class BullMqTest {
   private static final String BULLMQ = "bullmq@5.81.6";
   private static final Path APPLICATION = Path.of("src/test/resources/bullmq/jobs.js");
@@ -75,6 +76,7 @@ final class BullMqTest {
                   "npm",
                   "install",
                   "--prefix=.",
+                  "--cache=npm-cache",
                   "--ignore-scripts",
                   "--omit=optional",
                   "--no-audit",

@@ -88,7 +88,6 @@ final class GrowingClusterTest {
     assertThat(flotilla(0, "shard", "split", "0", "--dry-run")).contains("shard 4 gets 2048 slots");
     assertThat(flotilla(0, "shard", "remove", "0")).contains("done");
     await()
-        .atMost(ProcessCluster.PATIENCE)
         .ignoreException(UncheckedIOException.class)
         .untilAsserted(() -> {
           try (Stream<Path> files = Files.walk(cluster.directory())) {
@@ -101,7 +100,6 @@ final class GrowingClusterTest {
     cluster.kill(1);
     flotilla(0, "config", "set", "flotilla-rebuild-after", "5", "--timeout", "60s");
     await()
-        .atMost(ProcessCluster.PATIENCE)
         .pollInterval(Duration.ofMillis(500))
         .untilAsserted(() ->
             assertThat(cluster.status().getNodesList())
@@ -111,7 +109,6 @@ final class GrowingClusterTest {
     assertThat(flotilla(0, "up")).contains("3 nodes and 3 shards serve");
     assertThat(cluster.log(1)).contains("its id is retired");
     await()
-        .atMost(ProcessCluster.PATIENCE)
         .until(() ->
             cluster.status().getShardsList().stream().mapToLong(ShardStatus::getKeys).sum()
                 == 2 * KEYS);

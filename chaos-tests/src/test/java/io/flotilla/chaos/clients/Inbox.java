@@ -1,6 +1,6 @@
 package io.flotilla.chaos.clients;
 
-import io.flotilla.chaos.cluster.ProcessCluster;
+import io.flotilla.testing.TestTimeouts;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -15,7 +15,7 @@ final class Inbox {
 
   /** The next thing, when it has come. */
   String next() throws InterruptedException {
-    String next = heard.poll(ProcessCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS);
+    String next = heard.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
     if (next == null) {
       throw new AssertionError("nothing was heard");
     }

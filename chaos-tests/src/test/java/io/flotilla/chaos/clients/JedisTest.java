@@ -38,6 +38,7 @@ import redis.clients.jedis.util.JedisClusterCRC16;
 
 /** Jedis' cluster client, as it comes, against node processes. */
 @Tag("cluster")
+@Tag("smoke")
 @ExtendWith(SharedCluster.class)
 final class JedisTest {
   private static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(10);
@@ -159,7 +160,6 @@ final class JedisTest {
     int victim = nodeOf(key);
     cluster.kill(victim);
     Awaitility.await("writes succeed again")
-        .atMost(ProcessCluster.PATIENCE)
         .ignoreExceptionsInstanceOf(JedisException.class)
         .until(() -> jedis.set(key, "after").equals("OK"));
     assertThat(jedis.get(key)).isEqualTo("after");
@@ -190,7 +190,7 @@ final class JedisTest {
       assertThat(List.of(caching.get(key), caching.get(key))).containsOnly("1");
       assertThat(cache.getStats().getHitCount()).isPositive();
       jedis.set(key, "2");
-      Awaitility.await().atMost(ProcessCluster.PATIENCE).until(() -> caching.get(key).equals("2"));
+      Awaitility.await().until(() -> caching.get(key).equals("2"));
       Thread.startVirtualThread(() -> inbox.add(jedis.blpop(0, queue).getLast()));
       Leaderships.awaitWaiter(cluster, queue);
 
@@ -200,7 +200,7 @@ final class JedisTest {
       assertThat(inbox.next()).isEqualTo("job");
       assertThat(jedis.blpop(0.05, queue)).isNull();
       jedis.set(key, "3");
-      Awaitility.await().atMost(ProcessCluster.PATIENCE).until(() -> caching.get(key).equals("3"));
+      Awaitility.await().until(() -> caching.get(key).equals("3"));
     }
   }
 

@@ -3,6 +3,7 @@ package io.flotilla.chaos.clients;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
+import io.flotilla.testing.TestTimeouts;
 import java.net.InetSocketAddress;
 import org.awaitility.Awaitility;
 import redis.clients.jedis.Jedis;
@@ -28,7 +29,7 @@ final class Leaderships {
   /** Returns when a client is blocked at the leader. */
   static void awaitWaiter(ProcessCluster cluster, String key) {
     Awaitility.await("a client waits")
-        .atMost(ProcessCluster.PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .ignoreExceptionsInstanceOf(JedisException.class)
         .until(() -> {
           InetSocketAddress address = cluster.client(leaderOf(cluster, key));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.cluster.SharedCluster;
+import io.flotilla.testing.TestTimeouts;
 import io.lettuce.core.LettuceFutures;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisFuture;
@@ -176,19 +177,16 @@ final class LettuceTest {
     Leaderships.awaitWaiter(cluster, queue);
     cluster.kill(victim);
     Awaitility.await("writes succeed again")
-        .atMost(ProcessCluster.PATIENCE)
         .pollInterval(50, TimeUnit.MILLISECONDS)
         .ignoreExceptionsInstanceOf(RedisException.class)
         .until(() -> redis.set(key, "after").equals("OK"));
     Awaitility.await("the client's topology names another node")
-        .atMost(ProcessCluster.PATIENCE)
         .until(() -> client.getPartitions().getPartitionBySlot(slot).getUri().getPort() != before);
     assertThat(redis.get(key)).isEqualTo("after");
     redis.rpush(queue, "job");
     cluster.up();
     cluster.awaitHealthy();
-    assertThat(
-            job.orTimeout(ProcessCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS).join().getValue())
+    assertThat(job.orTimeout(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS).join().getValue())
         .isEqualTo("job");
   }
 

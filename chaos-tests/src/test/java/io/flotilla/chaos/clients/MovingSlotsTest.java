@@ -13,6 +13,7 @@ import io.flotilla.proto.admin.ListOperationsRequest;
 import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.SlotRange;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,7 +80,6 @@ final class MovingSlotsTest {
 
   private void awaitMoves() {
     await()
-        .atMost(ProcessCluster.PATIENCE)
         .pollInterval(Duration.ofMillis(20))
         .untilAsserted(() ->
             assertThat(
@@ -95,7 +95,7 @@ final class MovingSlotsTest {
   }
 
   private RespConnection at(int shard) throws IOException {
-    return RespConnection.open("127.0.0.1", port(shard), ProcessCluster.PATIENCE);
+    return RespConnection.open("127.0.0.1", port(shard), TestTimeouts.WAIT);
   }
 
   private RespValue moved(String key, int shard) {
@@ -150,9 +150,7 @@ final class MovingSlotsTest {
   private static void waitForJobs(RespConnection worker, RespConnection other) throws IOException {
     worker.write("BLPOP", "jobs", "0");
     worker.flush();
-    await()
-        .atMost(ProcessCluster.PATIENCE)
-        .until(() -> text(other.call("INFO", "clients")).contains("blocked_clients:1"));
+    await().until(() -> text(other.call("INFO", "clients")).contains("blocked_clients:1"));
   }
 
   @Test
@@ -204,9 +202,7 @@ final class MovingSlotsTest {
       assertThat(from.call("STRLEN", key)).isEqualTo(moved(key, far));
       assertThat(to.call("STRLEN", key)).isEqualTo(new RespValue.Number(5 << 20));
       assertThat(to.call("PEXPIRE", key, "1", "XX")).isEqualTo(new RespValue.Number(1));
-      await()
-          .atMost(ProcessCluster.PATIENCE)
-          .until(() -> RespValue.number(to.call("CLUSTER", "COUNTKEYSINSLOT", slot)) == 0);
+      await().until(() -> RespValue.number(to.call("CLUSTER", "COUNTKEYSINSLOT", slot)) == 0);
     }
   }
 
@@ -242,7 +238,6 @@ final class MovingSlotsTest {
                       text(from.call("CLUSTER", "MYID")))))
           .isEqualTo("OK");
       await()
-          .atMost(ProcessCluster.PATIENCE)
           .until(() ->
               RespValue.elements(
                       RespValue.elements(to.call("CLUSTER", "GETSLOTMIGRATIONS")).getFirst())

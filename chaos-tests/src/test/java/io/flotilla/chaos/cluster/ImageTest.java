@@ -11,6 +11,7 @@ import com.github.dockerjava.api.model.HostConfig;
 import com.github.dockerjava.api.model.Volume;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** The image as its users meet it: variables, a volume, a user of its own, health, and a stop. */
 @Tag("docker")
 final class ImageTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
   private static final int STOP_SECONDS = 60;
 
   private final ContainerEngine engine =
@@ -95,14 +95,13 @@ final class ImageTest {
   }
 
   private RespValue say(String... command) throws IOException {
-    try (RespConnection connection = RespConnection.open(subnet.node(0), 6379, PATIENCE)) {
+    try (RespConnection connection = RespConnection.open(subnet.node(0), 6379, TestTimeouts.WAIT)) {
       return connection.call(command);
     }
   }
 
   private void awaitServing(String id) {
     Awaitility.await("it serves: " + engine.log(id))
-        .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
         .until(() -> RespValue.text(say("SET", "served", "yes")).equals("OK"));
@@ -126,9 +125,7 @@ final class ImageTest {
     String first = node(alone());
     awaitServing(first);
     assertThat(RespValue.text(say("SET", "kept", "of the first"))).isEqualTo("OK");
-    Awaitility.await("its health check")
-        .atMost(PATIENCE)
-        .until(() -> health(first).equals("healthy"));
+    Awaitility.await("its health check").until(() -> health(first).equals("healthy"));
     engine.run(first, "[ \"$(id -u)\" = 10001 ] && ! touch /opt/flotilla/x 2>/dev/null");
     assertThat(stop(first)).as("SIGTERM: %s", engine.log(first)).isZero();
     engine.client().removeContainerCmd(first).exec();
@@ -150,7 +147,6 @@ final class ImageTest {
   void aNodeWithoutAPasswordRefusesOtherMachines() throws Exception {
     String id = node();
     Awaitility.await("its refusal: " + engine.log(id))
-        .atMost(PATIENCE)
         .ignoreExceptions()
         .until(() ->
             say("PING") instanceof RespValue.Failure refusal

@@ -2,6 +2,7 @@ package io.flotilla.chaos.cluster;
 
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -95,7 +96,7 @@ public final class NodeProcesses implements Cluster {
         new NodeProcesses(
             directory,
             nodes,
-            FreePorts.forNodes(nodes),
+            TestPorts.cluster(nodes),
             new TreeMap<>(settings),
             Map.copyOf(environment));
     try {

@@ -1,5 +1,6 @@
 package io.flotilla.chaos.cluster;
 
+import io.flotilla.testing.TestPorts;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -58,7 +59,7 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
 
   /** Begins to relay to a port of a node; answers the port that others are to be told. */
   int relay(int node, int port) throws IOException {
-    return relay(node, port, 0);
+    return relay(node, port, TestPorts.one());
   }
 
   /** The same, at the port of a relay that has ended: an address that now is another node's. */

@@ -3,6 +3,7 @@ package io.flotilla.chaos.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.Test;
  */
 final class PeerNetworkTest {
   private static final int SILENCE_MILLIS = 150;
-  private static final int PATIENCE_MILLIS = 20_000;
+  private static final int PATIENCE_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
   private final PeerNetwork network = new PeerNetwork();
   private final ServerSocket callee;

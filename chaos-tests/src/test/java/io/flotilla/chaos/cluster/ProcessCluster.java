@@ -10,6 +10,8 @@ import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -43,10 +45,6 @@ import org.jspecify.annotations.Nullable;
 public final class ProcessCluster implements AutoCloseable {
   private static final int ADMIN_OFFSET = 300;
   private static final int LOG_LINES = 40;
-  private static final int START_ATTEMPTS = 3;
-
-  /** For a cluster to serve, on a machine that is busy with other things. */
-  public static final Duration PATIENCE = Duration.ofSeconds(90);
 
   private static final Duration CALL_PATIENCE = Duration.ofSeconds(20);
 
@@ -74,43 +72,42 @@ public final class ProcessCluster implements AutoCloseable {
   }
 
   private void firstUp(String... upOptions) {
-    for (int attempt = 1; ; attempt++) {
-      port = FreePorts.forNodes(nodes + 1);
-      String[] words =
-          Stream.concat(
-                  Stream.of(
-                      "up",
-                      "--nodes",
-                      Integer.toString(nodes),
-                      "--port",
-                      Integer.toString(port),
-                      "--timeout",
-                      PATIENCE.toSeconds() + "s"),
-                  Stream.of(upOptions))
-              .toArray(String[]::new);
-      Launcher.Ended up = Launcher.run(directory, words);
-      if (up.exitCode() == 0) {
-        return;
-      }
-      // Between the look and the start somebody else may have taken a port.
-      if (!up.output().contains("In use by another process") || attempt == START_ATTEMPTS) {
-        fail();
-        close();
-        throw new AssertionError("flotilla up: exit code " + up.exitCode() + "\n" + up.output());
-      }
+    port = TestPorts.cluster(nodes + 1);
+    String[] words =
+        Stream.concat(
+                Stream.of(
+                    "up",
+                    "--nodes",
+                    Integer.toString(nodes),
+                    "--port",
+                    Integer.toString(port),
+                    "--timeout",
+                    TestTimeouts.WAIT.toSeconds() + "s"),
+                Stream.of(upOptions))
+            .toArray(String[]::new);
+    Launcher.Ended up = Launcher.run(directory, words);
+    if (up.exitCode() != 0) {
+      fail();
+      close();
+      throw new AssertionError("flotilla up: exit code " + up.exitCode() + "\n" + up.output());
     }
   }
 
   /** Starts every node that does not run, and waits until all slots are served. */
   public void up() {
-    Launcher.Ended up = Launcher.run(directory, "up", "--timeout", PATIENCE.toSeconds() + "s");
+    Launcher.Ended up =
+        Launcher.run(directory, "up", "--timeout", TestTimeouts.WAIT.toSeconds() + "s");
     assertThat(up.exitCode()).as("flotilla up: %s", up.output()).isZero();
   }
 
   /** Adds one node, for which there are ports, by {@code flotilla up}. */
   public Launcher.Ended grow() {
     return flotilla(
-        "up", "--nodes", Integer.toString(++nodes), "--timeout", PATIENCE.toSeconds() + "s");
+        "up",
+        "--nodes",
+        Integer.toString(++nodes),
+        "--timeout",
+        TestTimeouts.WAIT.toSeconds() + "s");
   }
 
   /** Stops all nodes in good order. */
@@ -193,7 +190,7 @@ public final class ProcessCluster implements AutoCloseable {
   /** The node that leads a shard, waiting for one if it must. */
   public int leaderOf(int shardNumber) {
     return Awaitility.await("shard " + shardNumber + " has a leader")
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .until(() -> maybeLeaderOf(shardNumber), leader -> leader >= 0);
   }
 
@@ -217,7 +214,7 @@ public final class ProcessCluster implements AutoCloseable {
     List<ProcessHandle> processes = victims.stream().map(this::process).toList();
     processes.forEach(ProcessHandle::destroyForcibly);
     Awaitility.await("killed processes are gone")
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .until(() -> processes.stream().noneMatch(ProcessCluster::runs));
   }
 
@@ -237,7 +234,7 @@ public final class ProcessCluster implements AutoCloseable {
   /** Waits until nothing is amiss: all nodes reached, all shards whole. */
   public ClusterStatus awaitHealthy() {
     return Awaitility.await("the cluster is healthy")
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .pollInterval(Duration.ofMillis(200))
         .until(
             this::status,
@@ -267,7 +264,7 @@ public final class ProcessCluster implements AutoCloseable {
    */
   public void awaitSettled() {
     Awaitility.await("leaders are spread")
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .pollInterval(Duration.ofMillis(200))
         .until(
             this::awaitHealthy,
@@ -363,7 +360,7 @@ public final class ProcessCluster implements AutoCloseable {
       }
     }
     Awaitility.await("processes are gone")
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .until(() -> own.stream().noneMatch(ProcessCluster::runs));
   }
 

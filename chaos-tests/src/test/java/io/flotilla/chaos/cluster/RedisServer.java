@@ -2,6 +2,7 @@ package io.flotilla.chaos.cluster;
 
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestPorts;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -41,10 +42,7 @@ public final class RedisServer implements AutoCloseable {
 
   /** Starts one in this directory, with further words for redis-server. */
   public static RedisServer start(Path directory, String... options) throws IOException {
-    int port;
-    do {
-      port = FreePorts.forNodes(1);
-    } while (!FreePorts.isFree(port + BUS_OFFSET));
+    int port = TestPorts.ranges(1, 0, BUS_OFFSET);
     RedisServer server = new RedisServer(directory, port, List.of(options));
     server.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
     server.awaitServing();

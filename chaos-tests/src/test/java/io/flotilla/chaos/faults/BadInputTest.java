@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -27,7 +27,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("cluster")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class BadInputTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
 
   /** One node is the whole cluster: what is under test is its door. */
   private final ProcessCluster cluster = ProcessCluster.start(1);
@@ -49,7 +48,7 @@ final class BadInputTest {
 
   private RespConnection connect() throws IOException {
     InetSocketAddress address = cluster.client(0);
-    return RespConnection.open(address.getHostString(), address.getPort(), PATIENCE);
+    return RespConnection.open(address.getHostString(), address.getPort(), TestTimeouts.WAIT);
   }
 
   static Stream<Arguments> brokenRequests() {
@@ -149,7 +148,7 @@ final class BadInputTest {
       }
     }
     deaf.close();
-    assertThat(sender.join(PATIENCE)).isTrue();
+    assertThat(sender.join(TestTimeouts.WAIT)).isTrue();
   }
 
   private RespValue call(String... words) throws IOException {

@@ -6,8 +6,9 @@ import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.Loader;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.ReplicaStatus;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,7 +25,7 @@ final class FourNodesTest {
 
   @Test
   void aListenerAndAVoterMayBeKilledAndWritesGoOn() throws Exception {
-    long seed = ThreadLocalRandom.current().nextLong(1L << 40);
+    long seed = TestSeed.get();
     try (ProcessCluster cluster = ProcessCluster.start(NODES);
         Loader loader = Loader.start(cluster.clients(), seed)) {
       cluster.run(() -> {
@@ -35,13 +36,13 @@ final class FourNodesTest {
         assertThat(metadata).hasSize(NODES);
         assertThat(listeners).as("of the metadata group").hasSize(NODES - VOTERS);
         assertThat(status.getShardsList()).hasSize(NODES).allSatisfy(FourNodesTest::isWhole);
-        loader.awaitProgress(ProcessCluster.PATIENCE);
+        loader.awaitProgress(TestTimeouts.WAIT);
 
         int listener = node(listeners.getFirst());
         int voter = IntStream.range(0, NODES).filter(n -> n != listener).findAny().orElseThrow();
         for (int victim : new int[] {listener, voter}) {
           cluster.kill(victim);
-          loader.awaitProgress(ProcessCluster.PATIENCE);
+          loader.awaitProgress(TestTimeouts.WAIT);
           cluster.up();
           cluster.awaitHealthy();
         }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -24,8 +25,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class FullMemoryTest {
-  /** For what takes moments, on a machine that is busy with other things. */
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
 
   private static final RespValue OK = new RespValue.Simple("OK");
   private static final RespValue OUT_OF_MEMORY =
@@ -87,7 +86,6 @@ final class FullMemoryTest {
     assertThat(node.terminate(0).get()).hasValue(0);
     node.start(0);
     Awaitility.await("the node serves its data again")
-        .atMost(PATIENCE)
         .ignoreExceptions()
         .until(() -> ask(node, "DBSIZE"), new RespValue.Number(newer.size() + 1)::equals);
     assertThat(ask(node, "GET", newer.getLast())).isEqualTo(new RespValue.Bulk(VALUE));
@@ -96,7 +94,6 @@ final class FullMemoryTest {
 
   private static void awaitTaken(NodeProcesses node) {
     Awaitility.await("writes are taken again")
-        .atMost(PATIENCE)
         .until(() -> ask(node, "SET", "further", "x"), OK::equals);
   }
 
@@ -135,6 +132,6 @@ final class FullMemoryTest {
 
   private static RespConnection connect(NodeProcesses node) throws IOException {
     InetSocketAddress address = node.clients().getFirst();
-    return RespConnection.open(address.getHostString(), address.getPort(), PATIENCE);
+    return RespConnection.open(address.getHostString(), address.getPort(), TestTimeouts.WAIT);
   }
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.cluster.RedisServer;
+import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -65,8 +66,8 @@ final class ImportTest {
   @Test
   void whatRedisSavesArrivesWhateverIsKilled(@TempDir Path directory) throws Exception {
     assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
-    long seed = Long.getLong("import.seed", System.nanoTime());
-    System.out.println("import.seed=" + seed);
+    long seed = TestSeed.get();
+    System.out.println("-Dtests.seed=" + seed);
     Path source = Files.createDirectory(directory.resolve("source"));
     Path judge = Files.createDirectory(directory.resolve("judge"));
     try (RedisServer redis = server(source);
@@ -273,7 +274,6 @@ final class ImportTest {
     /** Waits until so many bytes of the file are acknowledged, and it is still at it. */
     void awaitAcknowledged(long bytes) {
       Awaitility.await("the import is in the middle")
-          .atMost(ProcessCluster.PATIENCE)
           .pollInterval(20, TimeUnit.MILLISECONDS)
           .until(() -> !process.isAlive() || acknowledged() >= bytes);
       assertIsInTheMiddle();

@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.Loader;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -20,12 +21,13 @@ import org.junit.jupiter.api.Test;
  * end all keys are read and judged, and every replica's digest is compared.
  */
 @Tag("cluster")
+@Tag("smoke")
 final class LedgerUnderFaultsTest {
   private static final int NODES = 3;
 
   @Test
   void nothingAcknowledgedIsMissingOrDoubled() throws Exception {
-    long seed = ThreadLocalRandom.current().nextLong(1L << 40);
+    long seed = TestSeed.get();
     // Snapshots every few hundred entries: most known faults of a Redis on Raft are where
     // snapshots, purged logs and restarts meet.
     try (ProcessCluster cluster =
@@ -36,15 +38,15 @@ final class LedgerUnderFaultsTest {
   }
 
   private static void hurt(ProcessCluster cluster, Loader loader) {
-    loader.awaitProgress(ProcessCluster.PATIENCE);
+    loader.awaitProgress(TestTimeouts.WAIT);
 
     for (int shard = 0; shard < NODES; shard++) {
       int leader = cluster.leaderOf(shard);
       step("SIGKILL of " + ProcessCluster.nameOf(leader) + ", leader of shard " + shard, loader);
       cluster.kill(leader);
-      loader.awaitProgress(ProcessCluster.PATIENCE);
+      loader.awaitProgress(TestTimeouts.WAIT);
       cluster.up();
-      loader.awaitProgress(ProcessCluster.PATIENCE);
+      loader.awaitProgress(TestTimeouts.WAIT);
       cluster.awaitHealthy();
     }
 
@@ -53,18 +55,18 @@ final class LedgerUnderFaultsTest {
     cluster.kill(leader);
     cluster.up();
     cluster.kill(leader);
-    loader.awaitProgress(ProcessCluster.PATIENCE);
+    loader.awaitProgress(TestTimeouts.WAIT);
     cluster.up();
 
     step("SIGKILL of all nodes", loader);
     cluster.kill(IntStream.range(0, NODES).boxed().toList());
     cluster.up();
-    loader.awaitProgress(ProcessCluster.PATIENCE);
+    loader.awaitProgress(TestTimeouts.WAIT);
 
     step("all nodes stopped and started in good order", loader);
     cluster.down();
     cluster.up();
-    loader.awaitProgress(ProcessCluster.PATIENCE);
+    loader.awaitProgress(TestTimeouts.WAIT);
 
     loader.stop();
     step("the end", loader);

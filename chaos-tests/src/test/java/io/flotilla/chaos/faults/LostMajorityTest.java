@@ -72,7 +72,6 @@ final class LostMajorityTest {
         for (int lost = 1; lost <= 2; lost++) {
           int node = lost;
           Awaitility.await("the dead hear that they are retired")
-              .atMost(ProcessCluster.PATIENCE)
               .until(() -> cluster.log(node).contains("retired"));
         }
       });

@@ -2,7 +2,6 @@ package io.flotilla.chaos.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.FreePorts;
 import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.Loader;
@@ -11,6 +10,9 @@ import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -18,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
@@ -36,12 +37,12 @@ final class ReplaceNodeTest {
 
   @Test
   void aLostDiskIsReplacedUnderANewIdAtTheSameAddressAndThenAtAnother() throws Exception {
-    long seed = ThreadLocalRandom.current().nextLong(1L << 40);
+    long seed = TestSeed.get();
     try (ProcessCluster cluster =
             ProcessCluster.start(NODES, "--set", "snapshot.every-entries=300");
         Loader loader = Loader.start(cluster.clients(), seed)) {
       cluster.run(() -> {
-        loader.awaitProgress(ProcessCluster.PATIENCE);
+        loader.awaitProgress(TestTimeouts.WAIT);
         sameAddress(cluster, loader);
         interrupted(cluster, loader);
         anotherAddress(cluster, loader);
@@ -74,7 +75,7 @@ final class ReplaceNodeTest {
     int other = (lost + 1) % NODES;
     step("SIGKILL of " + ProcessCluster.nameOf(other) + ": the new one has to serve", loader);
     cluster.kill(other);
-    loader.awaitProgress(ProcessCluster.PATIENCE);
+    loader.awaitProgress(TestTimeouts.WAIT);
     cluster.up();
     cluster.awaitHealthy();
   }
@@ -98,13 +99,12 @@ final class ReplaceNodeTest {
         Launcher.start(
             cluster.directory(), output, Map.of(), "node", "replace", ProcessCluster.nameOf(lost));
     Awaitility.await("the new node has been adopted")
-        .atMost(ProcessCluster.PATIENCE)
         .pollInterval(Duration.ofMillis(20))
         .until(() -> !replace.isAlive() || Files.readString(output).contains("adopted"));
     cluster.kill(leader);
     // One of three is left of the shards that had not moved yet; it needs the killed one back.
     cluster.flotilla("up", "--timeout", "90s");
-    assertThat(replace.waitFor(ProcessCluster.PATIENCE.toSeconds() * 2, TimeUnit.SECONDS)).isTrue();
+    assertThat(replace.waitFor(TestTimeouts.WAIT.toSeconds() * 2, TimeUnit.SECONDS)).isTrue();
     System.out.println("Replacement, interrupted: " + Files.readString(output));
     assertDone(cluster.flotilla("node", "replace", ProcessCluster.nameOf(lost)), oldId);
     assertReplaced(cluster, loader, oldId, cluster.identity(lost).getNodeId());
@@ -114,7 +114,7 @@ final class ReplaceNodeTest {
   private static void anotherAddress(ProcessCluster cluster, Loader loader) throws Exception {
     int old = 2;
     String oldId = cluster.identity(old).getNodeId();
-    int port = FreePorts.forNodes(1);
+    int port = TestPorts.cluster(1);
     Path directory = Files.createDirectory(cluster.directory().resolve("n4"));
     Path yaml = directory.resolve("node.yaml");
     Files.writeString(
@@ -143,15 +143,13 @@ final class ReplaceNodeTest {
       ProcessHandle replaced = cluster.process(old);
       String with = "127.0.0.1:" + (port + 300);
       Awaitility.await("n4 listens")
-          .atMost(ProcessCluster.PATIENCE)
           .until(() -> cluster.flotilla("node", "show", "--endpoint", with).exitCode() == 0);
       step("n3 is replaced by n4 while it lives", loader);
       assertDone(cluster.flotilla("node", "replace", "n3", "--with", with), oldId);
       Awaitility.await("the replaced node ends by itself")
-          .atMost(ProcessCluster.PATIENCE)
           .until(() -> !ProcessCluster.runs(replaced));
       assertThat(cluster.log(old)).contains("its id is retired for ever");
-      loader.awaitProgress(ProcessCluster.PATIENCE);
+      loader.awaitProgress(TestTimeouts.WAIT);
 
       Launcher.Ended again =
           Launcher.run(
@@ -174,7 +172,6 @@ final class ReplaceNodeTest {
 
   private static int metadataLeader(ProcessCluster cluster) {
     return Awaitility.await("the metadata group has a leader")
-        .atMost(ProcessCluster.PATIENCE)
         .until(
             () -> {
               String name = cluster.status().getMetadata().getLeaderName();
@@ -190,7 +187,7 @@ final class ReplaceNodeTest {
 
   private static void assertReplaced(
       ProcessCluster cluster, Loader loader, String oldId, String newId) throws IOException {
-    loader.awaitProgress(ProcessCluster.PATIENCE);
+    loader.awaitProgress(TestTimeouts.WAIT);
     ClusterStatus status = cluster.awaitHealthy();
     assertThat(status.getNodesList())
         .extracting(NodeStatus::getNodeId)
@@ -210,7 +207,7 @@ final class ReplaceNodeTest {
 
   private static String clusterNodes(InetSocketAddress client) throws IOException {
     try (RespConnection connection =
-        RespConnection.open(client.getHostString(), client.getPort(), ProcessCluster.PATIENCE)) {
+        RespConnection.open(client.getHostString(), client.getPort(), TestTimeouts.WAIT)) {
       return connection.call("CLUSTER", "NODES") instanceof RespValue.Bulk text
           ? text.toString()
           : "";

@@ -6,6 +6,7 @@ import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -32,8 +33,6 @@ final class ScanUnderFaultsTest {
 
   /** Keys that come and go between two steps of the walk. */
   private static final int PASSING = 100;
-
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
 
   @Test
   void everyKeyThatStaysIsReturnedWhateverHappensToTheLeader() throws Exception {
@@ -113,7 +112,6 @@ final class ScanUnderFaultsTest {
     /** Says these until one node, leading from the first to the last of them, has done them all. */
     List<RespValue> sayAll(List<String[]> commands) {
       return Awaitility.await("somebody leads and answers")
-          .atMost(ProcessCluster.PATIENCE)
           .pollDelay(Duration.ZERO)
           .until(() -> maybeSayAll(commands), Optional::isPresent)
           .orElseThrow();
@@ -122,7 +120,7 @@ final class ScanUnderFaultsTest {
     private Optional<List<RespValue>> maybeSayAll(List<String[]> commands) {
       for (InetSocketAddress node : cluster.clients()) {
         try (RespConnection connection =
-            RespConnection.open(node.getHostString(), node.getPort(), PATIENCE)) {
+            RespConnection.open(node.getHostString(), node.getPort(), TestTimeouts.WAIT)) {
           // Who does not lead has no slots to walk over, and says of a SCAN that begins that it is
           // at its end; so it must have led before and after, or what it said counts for nothing.
           connection.write("GET", "stays:0");

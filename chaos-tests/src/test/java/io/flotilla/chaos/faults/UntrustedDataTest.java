@@ -2,11 +2,12 @@ package io.flotilla.chaos.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.cluster.FreePorts;
 import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -14,7 +15,6 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +31,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class UntrustedDataTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final int UNTRUSTED_DATA = 65;
   private static final int PORT_UNAVAILABLE = 69;
   private static final int DIRECTORY_UNUSABLE = 73;
@@ -63,7 +62,7 @@ final class UntrustedDataTest {
 
   @Test
   void unknownAndContradictingKeysRefuseToStartAndAreAllNamed() throws IOException {
-    int port = FreePorts.forNodes(1);
+    int port = TestPorts.cluster(1);
     Launcher.Ended unknown =
         node(yaml("n1", directory.resolve("data"), port, "write:\n  linger-micro: 3"));
     assertThat(unknown.exitCode()).as(unknown.output()).isEqualTo(CONFIG);
@@ -89,7 +88,7 @@ final class UntrustedDataTest {
   void aPortInUseIsNamedWithItsSetting() throws IOException {
     List<String> listeners = List.of("client", "raft", "peer", "admin", "http");
     for (int i = 0; i < listeners.size(); i++) {
-      int port = FreePorts.forNodes(1);
+      int port = TestPorts.cluster(1);
       int taken = port + 100 * i;
       try (ServerSocket squatter = new ServerSocket()) {
         squatter.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), taken));
@@ -116,7 +115,7 @@ final class UntrustedDataTest {
   @Test
   void aDirectoryThatCannotBeMadeIsNamed() throws IOException {
     Path file = Files.writeString(directory.resolve("file"), "mine");
-    Launcher.Ended ended = node(yaml("n1", file.resolve("data"), FreePorts.forNodes(1), ""));
+    Launcher.Ended ended = node(yaml("n1", file.resolve("data"), TestPorts.cluster(1), ""));
     assertThat(ended.exitCode()).as(ended.output()).isEqualTo(DIRECTORY_UNUSABLE);
     assertThat(ended.output()).contains(file.toString()).contains("cannot be made or written");
     assertThat(file).hasContent("mine");
@@ -124,12 +123,12 @@ final class UntrustedDataTest {
 
   @Test
   void sigtermStopsInGoodOrderWhetherTheNodeServesOrStillWaits() throws Exception {
-    int port = FreePorts.forNodes(1);
+    int port = TestPorts.cluster(1);
     String alone = "cluster.members: [n1=127.0.0.1:%d]".formatted(port + 300);
     assertStops(
         yaml("n1", directory.resolve("served"), port, alone), "serves clients", "has stopped");
 
-    int other = FreePorts.forNodes(1);
+    int other = TestPorts.cluster(1);
     String waiting = "cluster.members: [n1=127.0.0.1:%d, n2=127.0.0.1:1]".formatted(other + 300);
     assertStops(
         yaml("n1", directory.resolve("waited"), other, waiting),
@@ -142,11 +141,9 @@ final class UntrustedDataTest {
     Path output = Files.createTempFile(directory, "stopped", ".log");
     Process node = Launcher.start(directory, output, Map.of(), "node", "--config", file.toString());
     try {
-      Awaitility.await(when)
-          .atMost(ProcessCluster.PATIENCE)
-          .until(() -> Files.readString(output).contains(when));
+      Awaitility.await(when).until(() -> Files.readString(output).contains(when));
       node.destroy(); // SIGTERM
-      assertThat(node.waitFor(ProcessCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS))
+      assertThat(node.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
           .as("it ends; it said %s", Files.readString(output))
           .isTrue();
       assertThat(node.exitValue()).as(Files.readString(output)).isZero();
@@ -160,7 +157,7 @@ final class UntrustedDataTest {
   void aDirectoryThatIsNoNodesOrAnotherNodesOrInUseIsRefused() throws Exception {
     Path strange = Files.createDirectory(directory.resolve("strange"));
     Files.writeString(strange.resolve("photos.txt"), "mine");
-    Launcher.Ended foreign = node(yaml("n1", strange, FreePorts.forNodes(1), ""));
+    Launcher.Ended foreign = node(yaml("n1", strange, TestPorts.cluster(1), ""));
     assertThat(foreign.exitCode()).as(foreign.output()).isEqualTo(DIRECTORY_UNUSABLE);
     assertThat(foreign.output()).contains("photos.txt").contains("it is not a node's directory");
     assertThat(strange.resolve("photos.txt")).hasContent("mine");
@@ -168,12 +165,12 @@ final class UntrustedDataTest {
     try (ProcessCluster cluster = ProcessCluster.start(1)) {
       cluster.run(() -> {
         Path data = cluster.directoryOf(0).resolve("data");
-        Launcher.Ended inUse = node(yaml("n1", data, FreePorts.forNodes(1), ""));
+        Launcher.Ended inUse = node(yaml("n1", data, TestPorts.cluster(1), ""));
         assertThat(inUse.exitCode()).as(inUse.output()).isEqualTo(DIRECTORY_UNUSABLE);
         assertThat(inUse.output())
             .contains("another process uses it: pid " + cluster.process(0).pid());
         cluster.down();
-        Launcher.Ended others = node(yaml("n7", data, FreePorts.forNodes(1), ""));
+        Launcher.Ended others = node(yaml("n7", data, TestPorts.cluster(1), ""));
         assertThat(others.exitCode()).as(others.output()).isEqualTo(DIRECTORY_UNUSABLE);
         assertThat(others.output()).contains("it belongs to node n1");
       });
@@ -274,7 +271,7 @@ final class UntrustedDataTest {
 
   private static RespConnection connect(ProcessCluster cluster) throws IOException {
     InetSocketAddress address = cluster.client(0);
-    return RespConnection.open(address.getHostString(), address.getPort(), PATIENCE);
+    return RespConnection.open(address.getHostString(), address.getPort(), TestTimeouts.WAIT);
   }
 
   private static RespValue call(ProcessCluster cluster, String... words) throws IOException {

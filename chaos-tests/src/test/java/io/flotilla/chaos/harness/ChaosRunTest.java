@@ -1,9 +1,9 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.ThreadLocalRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
  * bin/chaos}'s.
  */
 @Tag("cluster")
+@Tag("soak")
 final class ChaosRunTest {
   private static final Duration TIME = Duration.ofSeconds(75);
 
@@ -22,7 +23,7 @@ final class ChaosRunTest {
 
   @Test
   void nothingThatThePromiseRulesOutIsSeenUnderFaults() throws IOException {
-    long seed = ThreadLocalRandom.current().nextLong(1L << 31);
+    long seed = TestSeed.get();
     Plan plan = Plan.usual(TIME, 3, seed);
     JudgedRun.holds(plan, directory, "chaos");
   }

@@ -2,12 +2,12 @@ package io.flotilla.chaos.harness;
 
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
+import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -27,7 +27,7 @@ final class ContainerChaosTest {
 
   @Test
   void nothingThatThePromiseRulesOutIsSeenInContainers() throws IOException {
-    long seed = ThreadLocalRandom.current().nextLong(1L << 31);
+    long seed = TestSeed.get();
     Plan plan =
         new Plan(
             true,

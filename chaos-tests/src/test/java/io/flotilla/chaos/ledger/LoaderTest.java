@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.cluster.RedisServer;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -19,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class LoaderTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir private Path directory = Path.of("");
 
@@ -29,12 +28,12 @@ final class LoaderTest {
   }
 
   private List<String> violationsOverAKill(String... options) throws Exception {
-    long seed = ThreadLocalRandom.current().nextLong(1L << 40);
+    long seed = TestSeed.get();
     try (RedisServer redis = RedisServer.start(directory, options);
         Loader loader = Loader.start(List.of(redis.address()), seed)) {
-      loader.awaitProgress(PATIENCE);
+      loader.awaitProgress(TestTimeouts.WAIT);
       redis.killAndRestart();
-      loader.awaitProgress(PATIENCE);
+      loader.awaitProgress(TestTimeouts.WAIT);
       loader.stop();
       return loader.violations();
     }

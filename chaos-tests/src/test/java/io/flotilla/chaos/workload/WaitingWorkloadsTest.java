@@ -9,8 +9,9 @@ import io.flotilla.chaos.cluster.RedisServer;
 import io.flotilla.chaos.history.Ending;
 import io.flotilla.chaos.history.Operation;
 import io.flotilla.chaos.witness.Transcript;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,7 +40,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("cluster")
 final class WaitingWorkloadsTest {
   private static final int STEPS = 150;
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   @TempDir private Path directory = Path.of("");
   private @Nullable RedisServer redis;
@@ -72,7 +72,7 @@ final class WaitingWorkloadsTest {
 
   /** Runs one, and tells what it judges. */
   private Workload run(String name) throws Exception {
-    long seed = new Random().nextLong(1L << 31);
+    long seed = TestSeed.get();
     AtomicInteger processes = new AtomicInteger();
     Workload workload = Objects.requireNonNull(Workloads.all().get(name)).apply("run", processes);
     assertThat(workload.name()).isEqualTo(name);
@@ -82,7 +82,10 @@ final class WaitingWorkloadsTest {
       Random random = new Random(seed + i);
       RawClient client =
           new RawClient(
-              List.of(Objects.requireNonNull(redis).address()), PATIENCE, random, new Transcript());
+              List.of(Objects.requireNonNull(redis).address()),
+              TestTimeouts.WAIT,
+              random,
+              new Transcript());
       actors.put(i, new Actor(i, client, random, tally));
     }
     Actor first = Objects.requireNonNull(actors.get(0));
@@ -98,7 +101,7 @@ final class WaitingWorkloadsTest {
             }));
       }
       for (Future<?> each : running) {
-        each.get(10 * PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        each.get(10 * TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       }
     }
     assertThat(workload.finish(first)).isTrue();

@@ -181,7 +181,6 @@ final class AccessRulesTest {
     try (RespClient stranger = node.connect()) {
       String flood = "GET k\r\n".repeat(100_000);
       await()
-          .atMost(Duration.ofMinutes(1))
           .untilAsserted(() ->
               assertThatThrownBy(() -> stranger.raw(flood))
                   .isInstanceOf(UncheckedIOException.class));

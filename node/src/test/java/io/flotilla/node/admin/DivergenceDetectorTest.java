@@ -33,7 +33,6 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 final class DivergenceDetectorTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final GroupId GROUP = new GroupId(new UUID(2, 0));
   private static final String N1 = ModelCluster.id(1);
   private static final String N2 = ModelCluster.id(2);
@@ -176,7 +175,7 @@ final class DivergenceDetectorTest {
     Detecting n1 = on(N1);
     cluster.process(N1).digest = "d0";
     n1.detector.checkAll();
-    await().atMost(PATIENCE).until(() -> !n1.stops.isEmpty());
+    await().until(() -> !n1.stops.isEmpty());
     assertThat(n1.stops).containsExactly(N2 + " " + N3);
   }
 
@@ -204,7 +203,7 @@ final class DivergenceDetectorTest {
     Detecting n3 = on(N3);
     cluster.process(N3).digest = "d3";
     doubt(n3);
-    await().atMost(PATIENCE).until(() -> !n3.stops.isEmpty());
+    await().until(() -> !n3.stops.isEmpty());
     assertThat(n3.stops).containsExactly(N1 + " " + N2);
   }
 

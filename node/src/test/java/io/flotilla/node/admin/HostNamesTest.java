@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
@@ -32,7 +33,7 @@ final class HostNamesTest {
     try {
       assertThatThrownBy(() ->
               AdminGrpc.newBlockingStub(channel)
-                  .withDeadlineAfter(20, TimeUnit.SECONDS)
+                  .withDeadlineAfter(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)
                   .identify(IdentifyRequest.getDefaultInstance()))
           .isInstanceOf(StatusRuntimeException.class)
           .hasMessageContaining("the host no_such_host.invalid is not known");

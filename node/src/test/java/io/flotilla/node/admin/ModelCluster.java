@@ -1,6 +1,5 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.TestPorts;
 import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.backup.LocalCuts;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
@@ -39,6 +38,7 @@ import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.snapshot.Digest;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

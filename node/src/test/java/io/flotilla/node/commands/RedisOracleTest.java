@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.flotilla.node.TestPorts;
 import io.flotilla.node.config.DebugAccess;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class RedisOracleTest {
   private static final Path BINARY = Path.of("/usr/bin/redis-server");
-  private static final int START_SECONDS = 20;
 
   @TempDir static Path directory;
   private static Process redis;
@@ -59,7 +59,6 @@ class RedisOracleTest {
             .redirectOutput(directory.resolve("log").toFile())
             .start();
     await()
-        .atMost(START_SECONDS, TimeUnit.SECONDS)
         .ignoreExceptions()
         .until(() -> {
           try (RespClient client = new RespClient(port)) {
@@ -68,9 +67,7 @@ class RedisOracleTest {
         });
     try (RespClient client = new RespClient(port)) {
       client.expect("CLUSTER ADDSLOTSRANGE 0 16383", "OK");
-      await()
-          .atMost(START_SECONDS, TimeUnit.SECONDS)
-          .until(() -> client.call("CLUSTER INFO").contains("cluster_state:ok"));
+      await().until(() -> client.call("CLUSTER INFO").contains("cluster_state:ok"));
     }
   }
 
@@ -78,7 +75,7 @@ class RedisOracleTest {
   static void stop() throws InterruptedException {
     if (redis != null) {
       redis.destroyForcibly();
-      redis.waitFor(START_SECONDS, TimeUnit.SECONDS);
+      redis.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
     }
   }
 

@@ -3,7 +3,6 @@ package io.flotilla.node.guards;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -20,12 +19,12 @@ final class LiveHeapTest {
       assertThat(heap).isNotNull();
       held = new byte[LARGE];
       System.gc();
-      await().atMost(Duration.ofSeconds(30)).until(() -> left.get() >= LARGE);
+      await().until(() -> left.get() >= LARGE);
       long with = left.get();
       assertThat(held).hasSize(LARGE);
       held = new byte[0];
       System.gc();
-      await().atMost(Duration.ofSeconds(30)).until(() -> left.get() < with - LARGE / 2);
+      await().until(() -> left.get() < with - LARGE / 2);
       assertThat(held).isEmpty();
     }
   }

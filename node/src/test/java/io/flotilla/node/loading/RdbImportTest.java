@@ -26,6 +26,7 @@ import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.ShardId;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
+import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -53,7 +54,7 @@ final class RdbImportTest {
   private static final int COMMAND_BYTES = 1 << 20;
 
   private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
-  private final long seed = Long.getLong("import.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
   @AfterEach
@@ -242,7 +243,7 @@ final class RdbImportTest {
 
   @Test
   void allOfAFileArrivesWhateverTheLeadersDo() throws IOException {
-    System.out.println("import.seed=" + seed);
+    System.out.println("-Dtests.seed=" + seed);
     FaultyShard source = source();
     List<String> expected = source.content();
     byte[] file = file(source);

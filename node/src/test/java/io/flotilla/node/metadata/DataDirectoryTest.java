@@ -7,6 +7,7 @@ import io.flotilla.node.proposal.GroupId;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -78,7 +79,7 @@ final class DataDirectoryTest {
           .hasMessageContaining("pid " + holder.pid());
     } finally {
       holder.destroyForcibly();
-      assertThat(holder.waitFor(60, TimeUnit.SECONDS)).isTrue();
+      assertThat(holder.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
     }
     DataDirectory.open(directory(), "n1").close();
   }

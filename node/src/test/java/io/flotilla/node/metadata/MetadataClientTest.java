@@ -15,6 +15,7 @@ import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.testing.TestTimeouts;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -35,7 +36,6 @@ class MetadataClientTest {
   private static final NodeId SELF = new NodeId("a".repeat(40));
   private static final NodeId OTHER = new NodeId("b".repeat(40));
   private static final Endpoint OTHERS_ADMIN = new Endpoint("127.0.0.1", 7301);
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final Duration SHORT = Duration.ofMillis(300);
   private static final MetadataVerdict APPLIED =
       MetadataVerdict.newBuilder().setKind(MetadataVerdict.Kind.KIND_APPLIED).setVersion(5).build();
@@ -85,22 +85,23 @@ class MetadataClientTest {
   }
 
   private void awaitProposals(int count) {
-    await().atMost(PATIENCE).until(() -> log.proposed.size() >= count);
+    await().until(() -> log.proposed.size() >= count);
   }
 
   @Test
   void theLeaderProposesToItsOwnLog() {
     log.applies = true;
-    assertThat(client.change(form, PATIENCE).join()).isInstanceOf(Verdict.Applied.class);
-    assertThat(client.change(form, PATIENCE).join())
+    assertThat(client.change(form, TestTimeouts.WAIT).join()).isInstanceOf(Verdict.Applied.class);
+    assertThat(client.change(form, TestTimeouts.WAIT).join())
         .as("a change that stands is no second one")
         .isInstanceOf(Verdict.Already.class);
-    assertThat(client.barrier(PATIENCE).join().version()).isEqualTo(group.state().getVersion());
+    assertThat(client.barrier(TestTimeouts.WAIT).join().version())
+        .isEqualTo(group.state().getVersion());
   }
 
   @Test
   void aSilentProposalIsMadeAgainWithTheSameEntry() {
-    CompletableFuture<Verdict> verdict = client.change(form, PATIENCE);
+    CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
     awaitProposals(2);
     log.proposed.forEach(log::apply);
     assertThat(verdict.join()).isInstanceOf(Verdict.Already.class);
@@ -109,7 +110,7 @@ class MetadataClientTest {
 
   @Test
   void anUnknownOutcomeIsAskedForAgainAndARefusedProposalToo() {
-    CompletableFuture<Verdict> verdict = client.change(form, PATIENCE);
+    CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
     awaitProposals(1);
     log.proposed.getLast().unknown("leadership was lost");
     awaitProposals(2);
@@ -127,7 +128,7 @@ class MetadataClientTest {
       answers.add(CompletableFuture.failedFuture(new java.io.IOException("connection reset")));
       answers.add(CompletableFuture.completedFuture(APPLIED));
     }
-    CompletableFuture<Verdict> verdict = client.change(form, PATIENCE);
+    CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
     hints.offer(FakeLog.GROUP, new LeaderHint(3, OTHER));
     assertThat(verdict.join()).isEqualTo(new Verdict.Applied(5));
   }

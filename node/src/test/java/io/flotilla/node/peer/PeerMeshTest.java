@@ -10,6 +10,7 @@ import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -37,7 +38,6 @@ import org.junit.jupiter.api.Test;
  */
 final class PeerMeshTest {
   private static final PeerCalls.Subject ECHO = new PeerCalls.Subject(1, "echo");
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final String CLUSTER = "c".repeat(40);
   private static final FrameKind TEST = new FrameKind(200, "TEST");
   private static final FrameKind TEST_BACK = new FrameKind(201, "TEST_BACK");
@@ -93,7 +93,6 @@ final class PeerMeshTest {
 
   private static void awaitState(PeerMesh mesh, int number, LinkStatus.State state) {
     await()
-        .atMost(PATIENCE)
         .until(() -> {
           LinkStatus link = mesh.link(node(number));
           return link != null && link.state() == state;
@@ -102,7 +101,6 @@ final class PeerMeshTest {
 
   private static LinkStatus awaitTrouble(PeerMesh mesh, int number, String words) {
     return await()
-        .atMost(PATIENCE)
         .until(
             () -> mesh.link(node(number)), link -> link != null && link.trouble().contains(words));
   }
@@ -133,7 +131,7 @@ final class PeerMeshTest {
     for (int i = 0; i < 1000; i++) {
       a.send(node(2), TEST, bytes(" " + i));
     }
-    await().atMost(PATIENCE).until(() -> back.size() == 1000);
+    await().until(() -> back.size() == 1000);
     int expected = 0;
     for (String each : back) {
       assertThat(each).isEqualTo(node(1).hex() + " " + expected++);
@@ -155,12 +153,12 @@ final class PeerMeshTest {
     a.onLongestEntry(heardByA::set);
     c.onLongestEntry(heardByC::set);
     a.peers(() -> Map.of(node(2), List.of(b.address()), node(3), List.of(c.address())));
-    await().atMost(PATIENCE).until(() -> heardByA.get() == 7000);
-    await().atMost(PATIENCE).until(() -> heardByC.get() == 9000);
+    await().until(() -> heardByA.get() == 7000);
+    await().until(() -> heardByC.get() == 9000);
     a.peers(() -> Map.of(node(2), List.of(b.address())));
-    await().atMost(PATIENCE).until(() -> heardByA.get() == 8000);
+    await().until(() -> heardByA.get() == 8000);
     a.peers(Map::of);
-    await().atMost(PATIENCE).until(() -> heardByA.get() == Integer.MAX_VALUE);
+    await().until(() -> heardByA.get() == Integer.MAX_VALUE);
   }
 
   @Test
@@ -202,7 +200,7 @@ final class PeerMeshTest {
     again.handle(TEST, (from, body, back) -> heard.add(text(body)));
     awaitUp(a, 2);
     a.send(node(2), TEST, bytes("hello again"));
-    await().atMost(PATIENCE).until(() -> heard.contains("hello again"));
+    await().until(() -> heard.contains("hello again"));
     assertThat(a.counters().connects()).isEqualTo(2);
     assertThat(a.counters().disconnects()).isEqualTo(1);
   }
@@ -218,16 +216,15 @@ final class PeerMeshTest {
     moved.handle(TEST, (from, body, back) -> heard.add(text(body)));
     introduce(a, node(2), moved);
     await()
-        .atMost(PATIENCE)
         .until(() -> {
           a.send(node(2), TEST, bytes("there"));
           return !heard.isEmpty();
         });
     a.peers(Map::of);
-    await().atMost(PATIENCE).until(() -> a.links().isEmpty());
+    await().until(() -> a.links().isEmpty());
     long dropped = a.counters().framesDropped();
     a.send(node(2), TEST, bytes("nobody"));
-    await().atMost(PATIENCE).until(() -> a.counters().framesDropped() > dropped);
+    await().until(() -> a.counters().framesDropped() > dropped);
   }
 
   /**
@@ -249,7 +246,6 @@ final class PeerMeshTest {
     PeerMesh moved = mesh(2);
     a.peers(() -> Map.of(node(2), List.of(other.address(), moved.address())));
     await()
-        .atMost(PATIENCE)
         .until(() -> {
           LinkStatus link = a.link(node(2));
           return link != null
@@ -269,10 +265,10 @@ final class PeerMeshTest {
     awaitUp(a, 2);
     a.send(node(2), new FrameKind(250, "OF_A_NEWER_RELEASE"), bytes("?"));
     a.send(node(2), TEST, new byte[1 << 20]);
-    await().atMost(PATIENCE).until(() -> heard.contains(1 << 20));
+    await().until(() -> heard.contains(1 << 20));
     assertThat(b.counters().framesUnknown()).isEqualTo(1);
     a.send(node(2), TEST, new byte[5 << 20]);
-    await().atMost(PATIENCE).until(() -> a.counters().disconnects() == 1);
+    await().until(() -> a.counters().disconnects() == 1);
     assertThat(heard).hasSize(1);
     awaitUp(a, 2);
   }
@@ -286,7 +282,7 @@ final class PeerMeshTest {
             new byte[] {0, 0, 0, 3, 16, 1, 2},
             new byte[] {0, 0, 0, 3, 1, (byte) 0xff, (byte) 0xff})) {
       try (Socket socket = new Socket(b.address().getAddress(), b.address().getPort())) {
-        socket.setSoTimeout((int) PATIENCE.toMillis());
+        socket.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
         socket.getOutputStream().write(noise);
         InputStream in = socket.getInputStream();
         byte[] buffer = new byte[1024];
@@ -321,20 +317,28 @@ final class PeerMeshTest {
     answering.answer(
         refuse, (from, body) -> CompletableFuture.failedFuture(new IllegalStateException("no")));
     answering.answer(silence, (from, body) -> new CompletableFuture<>());
-    assertThatThrownBy(() -> ask(asking, ECHO, "x", PATIENCE).get())
+    assertThatThrownBy(() -> ask(asking, ECHO, "x", TestTimeouts.WAIT).get())
         .isInstanceOf(ExecutionException.class)
         .hasMessageContaining("no connection");
     introduce(a, node(2), b);
     awaitUp(a, 2);
-    assertThat(ask(asking, ECHO, "hi", PATIENCE).get(20, TimeUnit.SECONDS)).isEqualTo(bytes("hi!"));
-    assertThatThrownBy(() -> ask(asking, refuse, "hi", PATIENCE).get(20, TimeUnit.SECONDS))
+    assertThat(
+            ask(asking, ECHO, "hi", TestTimeouts.WAIT)
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+        .isEqualTo(bytes("hi!"));
+    assertThatThrownBy(() ->
+            ask(asking, refuse, "hi", TestTimeouts.WAIT)
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasCauseInstanceOf(PeerCalls.Refused.class)
         .hasMessageContaining("no");
-    assertThatThrownBy(() -> ask(asking, unknown, "hi", PATIENCE).get(20, TimeUnit.SECONDS))
+    assertThatThrownBy(() ->
+            ask(asking, unknown, "hi", TestTimeouts.WAIT)
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasCauseInstanceOf(PeerCalls.Refused.class)
         .hasMessageContaining("not known here");
-    assertThatThrownBy(
-            () -> ask(asking, silence, "hi", Duration.ofMillis(50)).get(20, TimeUnit.SECONDS))
+    assertThatThrownBy(() ->
+            ask(asking, silence, "hi", Duration.ofMillis(50))
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasMessageContaining("did not answer silence in time");
   }
 
@@ -370,15 +374,20 @@ final class PeerMeshTest {
         out -> {
           throw new OutOfMemoryError("not this");
         };
-    assertThatThrownBy(
-            () -> asking.ask(node(2), ECHO, 2, fails, PATIENCE).get(20, TimeUnit.SECONDS))
+    assertThatThrownBy(() ->
+            asking
+                .ask(node(2), ECHO, 2, fails, TestTimeouts.WAIT)
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasMessageContaining("not this");
     assertThatThrownBy(() ->
             asking
-                .ask(node(2), ECHO, 3, out -> out.put(bytes("hi")), PATIENCE)
-                .get(20, TimeUnit.SECONDS))
+                .ask(node(2), ECHO, 3, out -> out.put(bytes("hi")), TestTimeouts.WAIT)
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasMessageContaining("lacks 1");
-    assertThat(ask(asking, ECHO, "hi", PATIENCE).get(20, TimeUnit.SECONDS)).isEqualTo(bytes("hi!"));
+    assertThat(
+            ask(asking, ECHO, "hi", TestTimeouts.WAIT)
+                .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+        .isEqualTo(bytes("hi!"));
   }
 
   /** A full append arrives in many pieces of the socket. */
@@ -387,10 +396,12 @@ final class PeerMeshTest {
     PeerCalls asking = askingAnEcho();
     String first = "abcdefg".repeat(40_000);
     String second = "1234567890".repeat(30_000);
-    CompletableFuture<byte[]> one = ask(asking, ECHO, first, PATIENCE);
-    CompletableFuture<byte[]> other = ask(asking, ECHO, second, PATIENCE);
-    assertThat(one.get(20, TimeUnit.SECONDS)).isEqualTo(bytes(first + "!"));
-    assertThat(other.get(20, TimeUnit.SECONDS)).isEqualTo(bytes(second + "!"));
+    CompletableFuture<byte[]> one = ask(asking, ECHO, first, TestTimeouts.WAIT);
+    CompletableFuture<byte[]> other = ask(asking, ECHO, second, TestTimeouts.WAIT);
+    assertThat(one.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+        .isEqualTo(bytes(first + "!"));
+    assertThat(other.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+        .isEqualTo(bytes(second + "!"));
   }
 
   /** Raft sends its entries again after a failure, so it must not wait for a peer that is gone. */
@@ -411,9 +422,10 @@ final class PeerMeshTest {
     introduce(a, node(2), b);
     awaitUp(a, 2);
     CompletableFuture<byte[]> answer = ask(asking, silence, "hi", Duration.ofMinutes(5));
-    assertThat(heard.get(20, TimeUnit.SECONDS)).isEqualTo(node(1));
+    assertThat(heard.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)).isEqualTo(node(1));
     b.close();
-    assertThatThrownBy(() -> answer.get(20, TimeUnit.SECONDS)).hasMessageContaining("was lost");
+    assertThatThrownBy(() -> answer.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+        .hasMessageContaining("was lost");
   }
 
   /** Both strangers know the ids, which INFO shows. */

@@ -2,7 +2,6 @@ package io.flotilla.node.peer;
 
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.TestPorts;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.Whereabouts;
 import io.flotilla.node.metadata.Whereabouts.Place;
@@ -12,10 +11,10 @@ import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.Test;
 
 /** Nodes that have moved find one another through one that has not, without any majority. */
 final class WhereaboutsFramesTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
 
   private final EventLoops loops = new EventLoops(1);
   private final List<Met> met = new ArrayList<>();
@@ -153,11 +151,9 @@ final class WhereaboutsFramesTest {
     }
     for (Met moved : List.of(one, other)) {
       await(stayed.node.getName() + " to find " + moved.node.getName())
-          .atMost(PATIENCE)
           .until(() -> isUp(stayed.mesh, moved) && isUp(moved.mesh, stayed));
     }
     await("the two to find each other")
-        .atMost(PATIENCE)
         .until(() -> isUp(one.mesh, other) && isUp(other.mesh, one) && isUp(stayed.raft, one));
   }
 
@@ -171,7 +167,6 @@ final class WhereaboutsFramesTest {
       for (Met other : met) {
         if (!one.equals(other)) {
           await(one.node.getName() + " to find " + other.node.getName())
-              .atMost(PATIENCE)
               .until(() -> one.isLinkedTo(other));
         }
       }

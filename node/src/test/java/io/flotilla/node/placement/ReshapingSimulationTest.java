@@ -7,6 +7,7 @@ import io.flotilla.node.migration.MoveException;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Reshaping;
+import io.flotilla.testing.TestSeed;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -18,13 +19,11 @@ import org.junit.jupiter.api.Test;
 final class ReshapingSimulationTest {
   @Test
   void everyOperationComesToRest() {
-    long first = Long.getLong("reshaping.first", 0);
+    long first = TestSeed.get();
     for (long seed = first; seed < first + Long.getLong("reshaping.seeds", 40); seed++) {
       PlacedCluster cluster =
           new PlacedCluster(seed, "abcab".substring((int) (seed % 5)), 0, (int) (seed % 4));
-      assertThatCode(() -> live(cluster))
-          .as("-Dreshaping.first=%d", seed)
-          .doesNotThrowAnyException();
+      assertThatCode(() -> live(cluster)).as("-Dtests.seed=%d", seed).doesNotThrowAnyException();
     }
   }
 

@@ -118,7 +118,6 @@ class JointConfigurationTest {
       NodeId e = cluster.addNode();
       cluster.start(e).joinEmpty(group).join();
       await("a listener")
-          .atMost(RaftCluster.PATIENCE)
           .ignoreException(CompletionException.class)
           .until(() -> {
             change(cluster, group, after, after, peers(cluster, e)).join();
@@ -149,7 +148,6 @@ class JointConfigurationTest {
 
   private static void awaitVoters(ShardLog log, Set<NodeId> current, Set<NodeId> old) {
     await()
-        .atMost(RaftCluster.PATIENCE)
         .pollInterval(Duration.ofMillis(5))
         .untilAsserted(() -> assertThat(log.voters()).isEqualTo(new ShardLog.Voters(current, old)));
   }

@@ -2,6 +2,7 @@ package io.flotilla.node.proposal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestTimeouts;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -49,7 +50,7 @@ final class PressureTest {
             done.countDown();
           });
     }
-    assertThat(done.await(30, TimeUnit.SECONDS)).isTrue();
+    assertThat(done.await(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
     assertThat(pressure.bytes()).isZero();
     assertThat(pressure.isPressed()).isFalse();
   }

@@ -7,6 +7,7 @@ import io.flotilla.node.proposal.ShardJudge.Ended;
 import io.flotilla.node.proposal.ShardJudge.FaultKind;
 import io.flotilla.node.proposal.ShardJudge.Road;
 import io.flotilla.node.proposal.ShardJudge.Tally;
+import io.flotilla.testing.TestSeed;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -21,9 +22,8 @@ import org.junit.jupiter.params.provider.EnumSource;
  * ShardJudge} holds each outcome against the log.
  *
  * <p>A run is a function of its {@link Tape}. One that fails is made small by {@link Shrinker}, and
- * what is left of it is told step by step. The seeds are the same each time; {@code
- * -Dsimulation.first=S} and {@code -Dsimulation.seeds=N} take others, {@code -Dsimulation.seed=S}
- * runs one again.
+ * what is left of it is told step by step. It runs {@code -Dsimulation.seeds} consecutive seeds,
+ * starting at {@code -Dtests.seed}.
  */
 final class ShardSimulationTest {
   private static final int QUICK_SEEDS = 200;
@@ -38,10 +38,10 @@ final class ShardSimulationTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("soak")
   void everyOutcomeIsTrueAndInOrderInTenThousandRuns() {
     Tally tally = runAll(SLOW_SEEDS);
-    if (Long.getLong("simulation.seed") == null) {
+    if (Long.getLong("simulation.seeds", SLOW_SEEDS) >= SLOW_SEEDS) {
       // Every road was travelled, and not once.
       for (Road road : Road.values()) {
         assertThat(tally.of(road)).as(road.name()).isGreaterThan(SLOW_SEEDS / 1000);
@@ -50,9 +50,8 @@ final class ShardSimulationTest {
   }
 
   private static Tally runAll(int usually) {
-    Long only = Long.getLong("simulation.seed");
-    long first = only == null ? Long.getLong("simulation.first", 1) : only;
-    long seeds = only == null ? Long.getLong("simulation.seeds", usually) : 1;
+    long first = TestSeed.get();
+    long seeds = Long.getLong("simulation.seeds", usually);
     Tally tally = new Tally();
     OptionalLong failing =
         LongStream.range(first, first + seeds)
@@ -76,7 +75,7 @@ final class ShardSimulationTest {
     int[][] least = shrunk(tape.drawn(), sabotage, kind(whole), TRIES_TO_SHRINK);
     Ended small = ShardJudge.run(Tape.playing(least), sabotage, new Tally(), true);
     StringBuilder told = new StringBuilder();
-    told.append("-Dsimulation.seed=").append(seed).append(" repeats it: ").append(whole.fault());
+    told.append("-Dtests.seed=").append(seed).append(" repeats it: ").append(whole.fault());
     told.append("\n  in ").append(whole.world().size());
     told.append("\nThe least that fails: ").append(small.fault());
     told.append("\n  in ").append(small.world().size());
@@ -100,7 +99,7 @@ final class ShardSimulationTest {
   }
 
   @ParameterizedTest
-  @Tag("slow")
+  @Tag("soak")
   @EnumSource(
       value = Sabotage.class,
       mode = EnumSource.Mode.EXCLUDE,

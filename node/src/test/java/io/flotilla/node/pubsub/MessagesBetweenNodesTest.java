@@ -15,7 +15,6 @@ import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +27,6 @@ import org.junit.jupiter.api.Test;
  * if the link between them breaks; or be closed. Over real sockets, from client to client.
  */
 final class MessagesBetweenNodesTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final NodeId HERE = node(1);
   private static final NodeId THERE = node(2);
 
@@ -93,7 +91,6 @@ final class MessagesBetweenNodesTest {
     InetSocketAddress nobody = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
     links.peers(() -> Map.of(THERE, List.of(nobody)));
     await()
-        .atMost(PATIENCE)
         .until(() -> {
           LinkStatus link = links.link(THERE);
           return link != null && link.address().endsWith(":1");
@@ -102,7 +99,6 @@ final class MessagesBetweenNodesTest {
 
   private void awaitLink(LinkStatus.State state) {
     await()
-        .atMost(PATIENCE)
         .until(() -> {
           LinkStatus link = links.link(THERE);
           return link != null && link.state() == state;
@@ -170,9 +166,7 @@ final class MessagesBetweenNodesTest {
       join();
       listener.readToEnd();
       other.expect("PING", "PONG");
-      await()
-          .atMost(PATIENCE)
-          .until(() -> other.call("PUBSUB NUMSUB news").equals("[\"news\", 0]"));
+      await().until(() -> other.call("PUBSUB NUMSUB news").equals("[\"news\", 0]"));
       assertThat(there.exchange.listeningNanos()).isZero();
     }
   }

@@ -46,9 +46,7 @@ class BusyReplicaTest {
       SnapshotFiles files = cluster.snapshots(node, filled);
       synchronized (files) { // To put a snapshot in place takes this, under Ratis' lock.
         begins.complete(null);
-        await("the snapshot arrives")
-            .atMost(RaftCluster.PATIENCE)
-            .until(() -> somebodyWaitsFor(files));
+        await("the snapshot arrives").until(() -> somebodyWaitsFor(files));
         servesAlone(cluster, other, node);
       }
       cluster.awaitApplied(node, filled, last.index());
@@ -102,7 +100,6 @@ class BusyReplicaTest {
 
   private static void lead(RaftCluster cluster, GroupId group, NodeId node) {
     await(node.brief() + " leads")
-        .atMost(RaftCluster.PATIENCE)
         .until(() -> {
           NodeId leader = cluster.leader(group);
           if (!leader.equals(node)) {

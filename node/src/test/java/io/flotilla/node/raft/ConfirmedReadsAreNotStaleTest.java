@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * RatisOwnReadPathIsStaleTest}): the same scenario, on the same Ratis, through confirmation rounds.
  */
 @Tag("cluster")
+@Tag("smoke")
 class ConfirmedReadsAreNotStaleTest {
   /**
    * An old leader gives up after the longest election timeout; a busy machine may miss the moment.
@@ -75,7 +77,6 @@ class ConfirmedReadsAreNotStaleTest {
   /** The node that was cut off leads again, and reads what is newest there. */
   private void servesAgain(OwnReads reads, NodeId healed, String round) {
     await("the healed node leads again")
-        .atMost(RaftCluster.PATIENCE)
         .ignoreExceptions()
         .until(() -> {
           NodeId leader = cluster.leaderOtherThan(null);
@@ -84,9 +85,7 @@ class ConfirmedReadsAreNotStaleTest {
           }
           return cluster.log(healed).isLeaderReady();
         });
-    await("a read at the healed node")
-        .atMost(RaftCluster.PATIENCE)
-        .until(() -> (round + " after").equals(reads.read(healed)));
+    await("a read at the healed node").until(() -> (round + " after").equals(reads.read(healed)));
   }
 
   /**
@@ -145,7 +144,6 @@ class ConfirmedReadsAreNotStaleTest {
         NodeId target = cluster.nodes().get((cluster.nodes().indexOf(old) + 1) % 3);
         int before = answered.get();
         await("a transfer to " + target.brief())
-            .atMost(RaftCluster.PATIENCE)
             .ignoreExceptions()
             .until(() -> {
               NodeId leader = cluster.leaderOtherThan(null);
@@ -155,7 +153,6 @@ class ConfirmedReadsAreNotStaleTest {
               return cluster.leaderOtherThan(null).equals(target);
             });
         await("reads at the new leader")
-            .atMost(RaftCluster.PATIENCE)
             .until(() -> answeredBy.contains(target) && answered.get() > before + 20);
       }
       assertThat(led).hasSizeGreaterThan(1);
@@ -209,7 +206,7 @@ class ConfirmedReadsAreNotStaleTest {
     public boolean write(NodeId at, String value) {
       ShardCluster.Outcome outcome =
           ShardCluster.within(
-              cluster.connect(at).call("SET", "x", value), RaftCluster.PATIENCE.toMillis());
+              cluster.connect(at).call("SET", "x", value), TestTimeouts.WAIT.toMillis());
       newest = value;
       return outcome != null && outcome.isOk();
     }

@@ -34,7 +34,6 @@ final class EarlyElectionTest {
       long term = cluster.write(group, "before").term();
       NodeId leader = cluster.leader(group);
       await()
-          .atMost(RaftCluster.PATIENCE)
           .until(() ->
               cluster.others(leader).stream()
                   .allMatch(node -> cluster.log(node, group).leader() != null));
@@ -42,20 +41,15 @@ final class EarlyElectionTest {
       EarlyElection.maybeBegin(
           Objects.requireNonNull(cluster.host(cluster.others(leader).getFirst()).replica(group)),
           leader);
-      await()
-          .during(Duration.ofSeconds(1))
-          .atMost(RaftCluster.PATIENCE)
-          .until(() -> cluster.log(leader, group).isLeader());
+      await().during(Duration.ofSeconds(1)).until(() -> cluster.log(leader, group).isLeader());
       assertThat(cluster.write(group, "still").term()).isEqualTo(term);
       await()
-          .atMost(RaftCluster.PATIENCE)
           .until(() ->
               cluster.others(leader).stream()
                   .allMatch(node -> cluster.log(node, group).leader() != null));
 
       cluster.stop(leader);
       await()
-          .atMost(RaftCluster.PATIENCE)
           .until(() ->
               cluster.others(leader).stream()
                   .anyMatch(node -> cluster.log(node, group).currentTerm() > term));
@@ -75,7 +69,6 @@ final class EarlyElectionTest {
               .host(cluster.leader(group))
               .addMembers(group, List.of(cluster.peer(node)), List.of());
       await()
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> {
             cluster.write(group, "in the stead of a heartbeat");
             return added.isDone();

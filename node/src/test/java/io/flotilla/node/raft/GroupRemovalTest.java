@@ -8,6 +8,7 @@ import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -138,9 +139,8 @@ class GroupRemovalTest {
       cluster.propose(node, group, "committed, and not applied");
       ShardLog log = cluster.log(node, group);
       await("an entry that waits for the loop")
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> log.committedIndex() > log.lastApplied().index());
-      host.removeGroup(group, true).get(RaftCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      host.removeGroup(group, true).get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       assertThat(cluster.folder(node, group)).doesNotExist();
       assertThat(cluster.halts()).isEmpty();
     } finally {

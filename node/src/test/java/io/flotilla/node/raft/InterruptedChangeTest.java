@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.raft.RaftHost.Members;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -126,7 +127,7 @@ final class InterruptedChangeTest {
                           .host(leader)
                           .changeMembers(
                               group, before, new Members(peers(cluster, wanted), List.of())))
-                  .failsWithin(RaftCluster.PATIENCE);
+                  .failsWithin(TestTimeouts.WAIT);
               soon("it steps down").until(() -> !cluster.log(leader, group).isLeader());
               return leader;
             },
@@ -134,7 +135,7 @@ final class InterruptedChangeTest {
   }
 
   private static ConditionFactory soon(String what) {
-    return await(what).atMost(RaftCluster.PATIENCE).pollInterval(Duration.ofMillis(10));
+    return await(what).pollInterval(Duration.ofMillis(10));
   }
 
   private static List<NodeId> othersOf(List<NodeId> nodes, NodeId not) {

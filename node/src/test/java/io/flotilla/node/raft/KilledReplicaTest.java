@@ -7,6 +7,8 @@ import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.Proposal;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -56,7 +58,7 @@ class KilledReplicaTest {
                       "surefire.test.class.path", System.getProperty("java.class.path")),
                   Writer.class.getName(),
                   dir.resolve("node").toString(),
-                  String.valueOf(RaftCluster.freePort()))
+                  String.valueOf(TestPorts.one()))
               .redirectError(output.toFile())
               .start();
       try (BufferedReader lines =
@@ -80,13 +82,13 @@ class KilledReplicaTest {
             .isEqualTo(ACKNOWLEDGED[kill]);
       } finally {
         writer.destroyForcibly();
-        assertThat(writer.waitFor(RaftCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
+        assertThat(writer.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)).isTrue();
       }
     }
     JournalMachine[] journal = new JournalMachine[1];
-    try (RaftHost host = open(dir.resolve("node"), RaftCluster.freePort(), journal)) {
+    try (RaftHost host = open(dir.resolve("node"), TestPorts.one(), journal)) {
       ShardLog log = Objects.requireNonNull(host.log(GROUP));
-      org.awaitility.Awaitility.await().atMost(RaftCluster.PATIENCE).until(log::isLeaderReady);
+      org.awaitility.Awaitility.await().atMost(TestTimeouts.WAIT).until(log::isLeaderReady);
       List<String> entries = Objects.requireNonNull(journal[0]).entries();
       assertThat(entries).hasSizeGreaterThan((int) acknowledged);
       for (int i = 0; i < entries.size(); i++) {
@@ -129,7 +131,7 @@ class KilledReplicaTest {
       JournalMachine[] journal = new JournalMachine[1];
       RaftHost host = open(Path.of(arguments[0]), Integer.parseInt(arguments[1]), journal);
       ShardLog log = Objects.requireNonNull(host.log(GROUP));
-      org.awaitility.Awaitility.await().atMost(RaftCluster.PATIENCE).until(log::isLeaderReady);
+      org.awaitility.Awaitility.await().atMost(TestTimeouts.WAIT).until(log::isLeaderReady);
       int found = Objects.requireNonNull(journal[0]).entries().size();
       // On the loop, so that no entry is applied, and the next one proposed, in between.
       Objects.requireNonNull(host.loop(GROUP))

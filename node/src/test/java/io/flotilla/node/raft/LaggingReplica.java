@@ -33,7 +33,6 @@ final class LaggingReplica {
       cluster.awaitApplied(node, group, end.index());
       cluster.host(node).takeSnapshot(group).join();
       await("a purged log")
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 2);
     }
     return end;

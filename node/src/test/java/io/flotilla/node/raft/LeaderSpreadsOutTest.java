@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -54,7 +55,7 @@ class LeaderSpreadsOutTest {
 
   private static void awaitSpread(RaftCluster cluster, List<GroupId> groups) {
     await("three leaders on three nodes")
-        .atMost(RaftCluster.PATIENCE.multipliedBy(2))
+        .atMost(TestTimeouts.WAIT.multipliedBy(2))
         .pollInterval(Duration.ofMillis(100))
         .until(() -> {
           List<NodeId> leaders = new ArrayList<>();

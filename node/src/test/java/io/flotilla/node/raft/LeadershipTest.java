@@ -10,6 +10,7 @@ import ch.qos.logback.core.read.ListAppender;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -109,7 +110,6 @@ class LeadershipTest {
     long before = cluster.host(old).counters().watchdogStepDowns.sum();
     cluster.firewall().isolate(old, cluster.nodes());
     await("the cut-off leader steps down under writes")
-        .atMost(RaftCluster.PATIENCE)
         .pollInterval(Duration.ofMillis(5))
         .until(() -> {
           cluster.propose(old, group, "unheard");
@@ -117,7 +117,6 @@ class LeadershipTest {
         });
     assertThat(cluster.host(old).counters().watchdogStepDowns.sum()).isGreaterThan(before);
     await("its machine is told")
-        .atMost(RaftCluster.PATIENCE)
         .until(() -> cluster.journal(old, group).leaders().getLast().equals("nobody"));
   }
 
@@ -172,7 +171,6 @@ class LeadershipTest {
       cluster.firewall().isolate(others.getLast(), cluster.nodes());
       TestProposal p = cluster.propose(old, group, "held by two");
       await("it is known to wait")
-          .atMost(RaftCluster.PATIENCE)
           .pollInterval(Duration.ofMillis(5))
           .until(() -> cluster.host(old).waitsMillis(group) > 500);
       RaftCluster.awaitEvent(p, "unknown");
@@ -182,9 +180,7 @@ class LeadershipTest {
       RaftCluster.awaitEvent(p, "applied");
       assertThat(p.events()).containsExactly("unknown", "applied");
       NodeId next = cluster.leader(group);
-      await("nothing waits")
-          .atMost(RaftCluster.PATIENCE)
-          .until(() -> cluster.host(next).waitsMillis(group) == 0);
+      await("nothing waits").until(() -> cluster.host(next).waitsMillis(group) == 0);
     } finally {
       RaftServerConfigKeys.Write.setFollowerGapRatioMax(properties, -1f);
     }
@@ -209,12 +205,10 @@ class LeadershipTest {
     processor.interrupt();
     await("it ends")
         .dontCatchUncaughtExceptions() // it ends by one
-        .atMost(RaftCluster.PATIENCE)
         .until(() -> !processor.isAlive());
     TestProposal p = cluster.propose(old, group, "not looked at");
     await("a halt")
         .dontCatchUncaughtExceptions()
-        .atMost(RaftCluster.PATIENCE)
         .until(() -> cluster.halts().stream().anyMatch(h -> h.contains(group.toString())));
     assertThat(cluster.halts())
         .anySatisfy(h ->
@@ -226,7 +220,6 @@ class LeadershipTest {
 
   private static void handOver(GroupId group, NodeId target) {
     await("a transfer to " + target)
-        .atMost(RaftCluster.PATIENCE)
         .ignoreExceptions()
         .until(() -> {
           NodeId leader = cluster.leader(group);
@@ -286,7 +279,7 @@ class LeadershipTest {
             .toList();
     proposals.forEach(p -> RaftCluster.awaitEvent(p, "applied"));
     reader.join();
-    assertThat(reads.await(RaftCluster.PATIENCE.toSeconds(), java.util.concurrent.TimeUnit.SECONDS))
+    assertThat(reads.await(TestTimeouts.WAIT.toSeconds(), java.util.concurrent.TimeUnit.SECONDS))
         .isTrue();
     assertThat(cluster.journal(leader, group).entries())
         .isEqualTo(java.util.stream.IntStream.range(0, 200).mapToObj(i -> "e" + i).toList());
@@ -304,7 +297,6 @@ class LeadershipTest {
         });
     TestProposal poison = cluster.propose(leader, group, "poison");
     await("a halt")
-        .atMost(RaftCluster.PATIENCE)
         .until(() -> cluster.halts().stream().anyMatch(h -> h.contains(group.toString())));
     LogPosition place = Objects.requireNonNull(poison.position());
     assertThat(cluster.halts())
@@ -329,7 +321,6 @@ class LeadershipTest {
     NodeId node = cluster.nodes().getFirst();
     division(node, group).close();
     await("a halt")
-        .atMost(RaftCluster.PATIENCE)
         .until(() ->
             cluster.halts().stream()
                 .anyMatch(h -> h.contains(group.toString()) && h.contains("has closed it")));
@@ -346,7 +337,6 @@ class LeadershipTest {
       GroupId group = cluster.createGroup();
       division(cluster.leader(group), group).close();
       await("a halt")
-          .atMost(RaftCluster.PATIENCE)
           .until(() ->
               cluster.halts().stream()
                   .anyMatch(h -> h.contains(group.toString()) && h.contains("has closed it")));
@@ -384,7 +374,6 @@ class LeadershipTest {
 
   private static void awaitFailing(GroupId group, List<NodeId> expected) {
     await()
-        .atMost(RaftCluster.PATIENCE)
         .until(() ->
             Objects.requireNonNull(cluster.host(cluster.leader(group)).status(group))
                 .followers()

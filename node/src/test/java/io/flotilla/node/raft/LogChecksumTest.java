@@ -2,6 +2,7 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -50,7 +51,7 @@ class LogChecksumTest {
 
   @Test
   void bothChecksumsAreTheSame() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 2_000; i++) {
       byte[] bytes = new byte[random.nextInt(300)];

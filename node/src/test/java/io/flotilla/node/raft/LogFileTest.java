@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -19,7 +20,7 @@ final class LogFileTest {
 
   @Test
   void itsSizeIsThatOfTheFileWhateverWasDone() throws IOException {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     Path path = directory.resolve("log");
     try (FileChannel file = new LogFile(FileChannel.open(path, CREATE_NEW, WRITE))) {

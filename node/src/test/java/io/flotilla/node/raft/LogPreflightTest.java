@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -345,7 +346,7 @@ class LogPreflightTest {
                 RaftHostOptions.of(
                     new NodeId("a".repeat(40)),
                     "127.0.0.1",
-                    RaftCluster.freePort(),
+                    TestPorts.one(),
                     dir,
                     RaftCluster.quick().withTransport(RaftSettings.Transport.GRPC),
                     null),

@@ -88,7 +88,6 @@ class LostNewMemberTest {
       Members before = members(cluster, four, listener);
       Members wanted = members(cluster, with(four, lost), listener);
       await("a leader that begins to fill the lost one")
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> {
             try {
               RaftHost host = cluster.host(cluster.leader(group));
@@ -163,7 +162,6 @@ class LostNewMemberTest {
       Members wanted = members(cluster, with(three, listener));
       cluster.write(group, "unheard");
       await("a listener that has been silent for longer than an election takes")
-          .atMost(RaftCluster.PATIENCE)
           .until(() ->
               Objects.requireNonNull(cluster.host(leader).status(group)).followers().stream()
                   .anyMatch(f -> f.node().equals(listener) && f.silentMillis() > 2_000));

@@ -71,7 +71,6 @@ class MembershipTest {
           .containsExactlyInAnyOrderElementsOf(three.stream().map(Peer::node).toList());
       for (Peer member : three) {
         await("no link from " + member.node().brief() + " to the former member")
-            .atMost(RaftCluster.PATIENCE)
             .until(() -> !cluster.linked(member.node()).contains(lost));
         assertThat(cluster.linked(member.node())).contains(fresh);
       }
@@ -99,7 +98,6 @@ class MembershipTest {
         cluster.awaitApplied(node, group, last.index());
         cluster.host(node).takeSnapshot(group).join();
         await("a purged log")
-            .atMost(RaftCluster.PATIENCE)
             .until(() -> Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 2);
       }
       List<Peer> three = cluster.nodes().stream().map(cluster::peer).toList();
@@ -339,7 +337,6 @@ class MembershipTest {
         voters.forEach(own::stop);
         await()
             .during(RaftCluster.quick().electionTimeoutMax().multipliedBy(3))
-            .atMost(RaftCluster.PATIENCE)
             .until(() -> own.host(late).status(followed) != null);
         for (NodeId voter : voters) {
           own.start(voter);

@@ -58,9 +58,7 @@ public final class PartitionedLeader {
     NodeId old = register.leaderOtherThan(null);
     assertThat(register.write(old, before)).as("the first write at %s", old).isTrue();
     for (int i = 0; i < 3; i++) {
-      await("a read before the cut")
-          .atMost(RaftCluster.PATIENCE)
-          .until(() -> before.equals(register.read(old)));
+      await("a read before the cut").until(() -> before.equals(register.read(old)));
     }
     firewall.isolate(old, nodes);
     try {

@@ -2,7 +2,6 @@ package io.flotilla.node.raft;
 
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.TestPorts;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
 import io.flotilla.node.proposal.GroupId;
@@ -15,6 +14,8 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -40,12 +41,10 @@ import org.jspecify.annotations.Nullable;
  * Several {@link RaftHost}s in one JVM, each with a directory and a port of its own, and a {@link
  * Firewall} between them.
  *
- * <p>Every wait has a generous deadline ({@link #PATIENCE}): the machines that run the tests are
- * small and shared.
+ * <p>Every wait has a generous deadline ({@link TestTimeouts#WAIT}): the machines that run the
+ * tests are small and shared.
  */
 public final class RaftCluster implements AutoCloseable {
-  /** How long a test waits for what must come. */
-  public static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final AtomicInteger serial = new AtomicInteger();
   private static final AtomicInteger incarnations = new AtomicInteger();
@@ -104,7 +103,7 @@ public final class RaftCluster implements AutoCloseable {
   /** A new node's id and address; it is not started. */
   public NodeId addNode() throws IOException {
     NodeId node = new NodeId(String.format("%040x", 0xA000 + peers.size()));
-    peers.put(node, new Peer(node, "127.0.0.1", freePort()));
+    peers.put(node, new Peer(node, "127.0.0.1", TestPorts.one()));
     return node;
   }
 
@@ -113,10 +112,6 @@ public final class RaftCluster implements AutoCloseable {
     NodeId node = new NodeId(String.format("%040x", 0xA000 + peers.size()));
     peers.put(node, new Peer(node, peer(lost).host(), peer(lost).port()));
     return node;
-  }
-
-  static int freePort() throws IOException {
-    return TestPorts.one();
   }
 
   /** Starts a node on its directory. */
@@ -321,7 +316,7 @@ public final class RaftCluster implements AutoCloseable {
   public NodeId leaderOtherThan(GroupId group, @Nullable NodeId not) {
     List<NodeId> found = new ArrayList<>();
     await("a leader of " + group)
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(10))
         .until(() -> {
@@ -350,12 +345,12 @@ public final class RaftCluster implements AutoCloseable {
    * applied.
    */
   public LogPosition write(GroupId group, String text) {
-    long deadline = System.nanoTime() + 2 * PATIENCE.toNanos();
+    long deadline = System.nanoTime() + 2 * TestTimeouts.WAIT.toNanos();
     while (true) {
       TestProposal p = new TestProposal(text);
       log(leader(group), group).propose(p);
       await("an outcome of " + text)
-          .atMost(PATIENCE)
+          .atMost(TestTimeouts.WAIT)
           .pollDelay(Duration.ZERO)
           .pollInterval(Duration.ofMillis(1))
           .until(() -> !p.events().isEmpty());
@@ -378,7 +373,7 @@ public final class RaftCluster implements AutoCloseable {
   /** Waits until the replica on this node has applied the index. */
   public void awaitApplied(NodeId node, GroupId group, long index) {
     await(node.brief() + " applied " + index)
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(5))
         .until(() -> log(node, group).lastApplied().index() >= index);
@@ -387,7 +382,7 @@ public final class RaftCluster implements AutoCloseable {
   /** Waits until a proposal was told this last. */
   public static void awaitEvent(TestProposal p, String event) {
     await("\"" + event + "\" for a proposal that was told " + p.events())
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(1))
         .until(() -> p.events().contains(event));
@@ -413,7 +408,7 @@ public final class RaftCluster implements AutoCloseable {
   /** Tries at the leader of the moment: on a busy machine it may change under a request. */
   void changing(GroupId group, Consumer<RaftHost> change) {
     await("a change of members")
-        .atMost(PATIENCE)
+        .atMost(TestTimeouts.WAIT)
         .ignoreException(CompletionException.class)
         .until(() -> {
           change.accept(host(leader(group)));

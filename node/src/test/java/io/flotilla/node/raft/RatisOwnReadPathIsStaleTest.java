@@ -3,8 +3,9 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.TestPorts;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -48,6 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and keep confirmation rounds until somebody has proved that they are no longer needed.
  */
 @Tag("cluster")
+@Tag("soak")
 class RatisOwnReadPathIsStaleTest {
   /**
    * Seen in each of a handful of rounds with these timeouts; a busy machine may miss the moment, so
@@ -133,7 +135,6 @@ class RatisOwnReadPathIsStaleTest {
     public NodeId leaderOtherThan(@Nullable NodeId not) {
       List<NodeId> found = new ArrayList<>();
       await("a leader")
-          .atMost(RaftCluster.PATIENCE)
           .pollInterval(Duration.ofMillis(5))
           .until(() -> {
             found.clear();
@@ -152,7 +153,7 @@ class RatisOwnReadPathIsStaleTest {
 
     @Override
     public boolean write(NodeId at, String value) {
-      return ask(at, value, RaftClientRequest.writeRequestType(), RaftCluster.PATIENCE) != null;
+      return ask(at, value, RaftClientRequest.writeRequestType(), TestTimeouts.WAIT) != null;
     }
 
     @Override

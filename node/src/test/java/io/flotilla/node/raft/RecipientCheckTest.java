@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -49,7 +50,7 @@ class RecipientCheckTest {
       NodeId other = stay.get(0).equals(leader) ? stay.get(1) : stay.get(0);
       cluster.stop(other);
       TestProposal alone = cluster.propose(leader, group, "without a majority");
-      await("an outcome").atMost(RaftCluster.PATIENCE).until(() -> !alone.events().isEmpty());
+      await("an outcome").until(() -> !alone.events().isEmpty());
       assertThat(alone.events()).doesNotContain("applied");
       assertThat(cluster.log(fresh, group).lastApplied()).isEqualTo(LogPosition.NONE);
 
@@ -57,7 +58,7 @@ class RecipientCheckTest {
       List<Peer> now = List.of(cluster.peer(leader), cluster.peer(other), cluster.peer(lost));
       List<Peer> wanted = List.of(cluster.peer(leader), cluster.peer(other), cluster.peer(fresh));
       await("a change of members")
-          .atMost(RaftCluster.PATIENCE.multipliedBy(2))
+          .atMost(TestTimeouts.WAIT.multipliedBy(2))
           .pollInterval(Duration.ofMillis(200))
           .ignoreException(CompletionException.class)
           .until(() -> {

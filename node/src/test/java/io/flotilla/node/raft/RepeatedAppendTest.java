@@ -72,7 +72,6 @@ class RepeatedAppendTest {
         cluster.propose(deposed, group, "never committed");
       }
       await("entries that nobody else has")
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> status(cluster, deposed, group).flushed() >= before + 10);
       survives(
           cluster,
@@ -126,12 +125,10 @@ class RepeatedAppendTest {
 
       TestProposal write = cluster.propose(leader, group, "acknowledged");
       await("the entry is sent again and again, or acknowledged")
-          .atMost(RaftCluster.PATIENCE)
           .pollInterval(Duration.ofMillis(5))
           .until(() -> !write.events().isEmpty() || sends.getCount() == 0);
       await("no word while the follower's disk stands still")
           .during(Duration.ofMillis(500))
-          .atMost(RaftCluster.PATIENCE)
           .failFast(() -> !write.events().isEmpty())
           .until(() -> write.events().isEmpty());
       disk.goOn();

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * restarts.
  */
 @Tag("cluster")
+@Tag("smoke")
 class ReplicationTest {
   private static RaftCluster cluster;
 
@@ -72,7 +73,7 @@ class ReplicationTest {
     NodeId follower = cluster.others(leader).getFirst();
     TestProposal p = cluster.propose(follower, group, "no");
     RaftCluster.awaitEvent(p, "refused NOT_LEADER");
-    await().atMost(RaftCluster.PATIENCE).until(() -> cluster.log(follower, group).leader() != null);
+    await().until(() -> cluster.log(follower, group).leader() != null);
     assertThat(cluster.log(follower, group).leader())
         .isEqualTo(new LeaderHint(cluster.log(leader, group).currentTerm(), leader));
     assertThat(cluster.log(follower, group).voters().current())
@@ -105,7 +106,6 @@ class ReplicationTest {
     for (NodeId node : cluster.nodes()) {
       GroupFolder folder = new GroupFolder(group, Disk.parent(cluster.folder(node, group)));
       await("the vote of " + node.brief() + " is kept")
-          .atMost(RaftCluster.PATIENCE)
           .untilAsserted(() ->
               assertThat(folder.root().resolve("flotilla/vote"))
                   .hasSameTextualContentAs(folder.votes()));

@@ -26,6 +26,7 @@ import io.flotilla.statemachine.commands.Families;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -66,16 +67,15 @@ final class ShardCluster implements AutoCloseable {
             (g, log, loop) -> shardsOf(log.self()).open(log, loop, table, (of, check) -> {}));
     group = raft.createGroup();
     await("the shard's first entries")
-        .atMost(RaftCluster.PATIENCE)
         .ignoreExceptions()
         .until(() -> {
           ShardReplica leader = replica(raft.leader(group));
           leader
               .propose(stamp -> new Entry.Genesis(stamp, new SipHash(1, 2)))
-              .get(5, TimeUnit.SECONDS);
+              .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
           leader
               .propose(stamp -> new Entry.Own(stamp, List.of(new Entry.SlotRange(0, LAST_SLOT, 1))))
-              .get(5, TimeUnit.SECONDS);
+              .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
           return true;
         });
   }

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -73,11 +74,11 @@ class SnapshotTest {
               .appointSnapshot(
                   group,
                   () -> cluster.journal(node, group).entries().size() >= due.get(),
-                  RaftCluster.PATIENCE);
+                  TestTimeouts.WAIT);
       appointment.made().join();
       SnapshotAppointment second =
-          cluster.host(node).appointSnapshot(group, () -> true, RaftCluster.PATIENCE);
-      assertThat(second.made()).as("one at a time").failsWithin(RaftCluster.PATIENCE);
+          cluster.host(node).appointSnapshot(group, () -> true, TestTimeouts.WAIT);
+      assertThat(second.made()).as("one at a time").failsWithin(TestTimeouts.WAIT);
       cluster.write(group, "not yet");
       assertThat(appointment.begun()).isNotDone();
       due.set(3);
@@ -119,7 +120,6 @@ class SnapshotTest {
           cluster.awaitApplied(node, group, last.index());
           cluster.host(node).takeSnapshot(group).join();
           await("a purged log")
-              .atMost(RaftCluster.PATIENCE)
               .until(() -> Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 2);
         }
       }
@@ -157,12 +157,10 @@ class SnapshotTest {
             .isLessThan(20_000);
       }
       await("two snapshots")
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> snapshots(cluster.folder(node, group)).size() == SnapshotFiles.RETAINED);
       Path spent = cluster.folder(node, group).resolve("flotilla").resolve("spent");
       assertThat(spent).as("where segments have their second names").isDirectory();
       await("a purged log, and no spent segment under either name")
-          .atMost(RaftCluster.PATIENCE)
           .until(() ->
               Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 2
                   && Disk.list(spent).isEmpty());
@@ -181,7 +179,6 @@ class SnapshotTest {
       cluster.write(group, "last");
       cluster.host(node).takeSnapshot(group).join();
       await("a purged log")
-          .atMost(RaftCluster.PATIENCE)
           .until(() -> Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 1);
       cluster.stop(node);
       Path snapshot = snapshots(cluster.folder(node, group)).getFirst();

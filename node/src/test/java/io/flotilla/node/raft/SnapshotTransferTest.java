@@ -78,9 +78,7 @@ class SnapshotTransferTest {
     cluster.awaitApplied(lagging, group, last.index());
     assertThat(sent).hasValue((int) pieces + 3);
     assertThat(cluster.journal(lagging, group).entries()).hasSize(ENTRIES + 1);
-    await("nothing left of it")
-        .atMost(RaftCluster.PATIENCE)
-        .until(() -> Disk.list(arriving).isEmpty());
+    await("nothing left of it").until(() -> Disk.list(arriving).isEmpty());
   }
 
   /** They filled the disk of a node that was filled for long. */

@@ -40,7 +40,6 @@ final class SpareFollowerInAGroupTest {
     group = cluster.createGroup();
     spare =
         await()
-            .atMost(RaftCluster.PATIENCE)
             .pollInterval(Duration.ofMillis(1))
             .until(this::writeAndFindSpare, Optional::isPresent)
             .orElseThrow();
@@ -93,9 +92,7 @@ final class SpareFollowerInAGroupTest {
 
   @Test
   void itGetsAllWhenAClientWaitsForItsDisk() {
-    await()
-        .atMost(RaftCluster.PATIENCE)
-        .until(() -> cluster.log(leader, group).followersHolding(last) == 2);
+    await().until(() -> cluster.log(leader, group).followersHolding(last) == 2);
   }
 
   private void assertSpareHasAll() {

@@ -3,6 +3,7 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.testing.TestTimeouts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -214,7 +215,7 @@ class TurnLoopTest {
 
   private static void awaitQuietly(CountDownLatch latch) {
     try {
-      if (!latch.await(30, TimeUnit.SECONDS)) {
+      if (!latch.await(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)) {
         throw new AssertionError("the latch did not open");
       }
     } catch (InterruptedException e) {

@@ -3,7 +3,6 @@ package io.flotilla.node.replicas;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.TestPorts;
 import io.flotilla.node.admin.AdminException;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.UnusableDirectoryException;
@@ -16,6 +15,7 @@ import io.flotilla.node.raft.RaftHostOptions;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.Test;
  * connection ends.
  */
 class RespServerTest {
-  private static final int TIMEOUT_MILLIS = 20_000;
+  private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
   private final List<Echo> sessions = new CopyOnWriteArrayList<>();
   private @org.jspecify.annotations.Nullable RespServer server;

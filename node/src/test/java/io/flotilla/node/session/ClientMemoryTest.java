@@ -3,7 +3,6 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -15,7 +14,6 @@ final class ClientMemoryTest {
   private static void hold(TestNode node, RespClient client, int bytes) {
     client.raw("*2\r\n$6\r\nEXISTS\r\n$" + bytes + "\r\n" + "x".repeat(bytes));
     await()
-        .atMost(Duration.ofMinutes(1))
         .until(() ->
             node.front.clients().all().stream()
                 .anyMatch(each ->

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestTimeouts;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -170,13 +171,13 @@ class FeatureTest {
     }
 
     Session session() throws InterruptedException {
-      Session session = sessions.poll(20, TimeUnit.SECONDS);
+      Session session = sessions.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       assertThat(session).isNotNull();
       return session;
     }
 
     void endLingering(String reply) throws InterruptedException {
-      Later later = lingering.poll(20, TimeUnit.SECONDS);
+      Later later = lingering.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       assertThat(later).isNotNull();
       Session session = sessions.peek();
       assertThat(session).isNotNull();

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestTimeouts;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -19,7 +20,7 @@ import javax.net.SocketFactory;
  * A plain client: sends requests, and shows replies as text with their types, for tests to compare.
  */
 public final class RespClient implements AutoCloseable {
-  private static final int TIMEOUT_MILLIS = 20_000;
+  private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
   private final Socket socket;
   private final InputStream in;

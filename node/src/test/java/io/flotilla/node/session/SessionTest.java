@@ -7,6 +7,7 @@ import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -679,7 +680,7 @@ class SessionTest {
 
   /** What still comes to a client until its connection ends, in whichever way. */
   private static long rest(Socket socket) throws IOException {
-    socket.setSoTimeout(20_000);
+    socket.setSoTimeout(Math.toIntExact(TestTimeouts.WAIT.toMillis()));
     byte[] buffer = new byte[64 << 10];
     long bytes = 0;
     try {

@@ -7,6 +7,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.RealRedis;
 import io.flotilla.statemachine.transcripts.RespConnection;
+import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -27,7 +28,7 @@ class AgainstRealRedisTest {
 
   private static @Nullable RealRedis redis;
 
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
   @BeforeAll

@@ -120,7 +120,7 @@ class LongestCommandTest {
 
   @ParameterizedTest
   @MethodSource("shapes")
-  @Tag("slow")
+  @Tag("soak")
   void noCommandHoldsUpTheOthers(Shape shape) {
     BareMachine machine = new BareMachine(new CommandTable(Families.ALL));
     machine.watchReads(false);

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.RealRedis;
 import io.flotilla.statemachine.transcripts.RespConnection;
+import io.flotilla.testing.TestSeed;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -21,7 +22,7 @@ class ExchangeWithRedisTest {
   @Tag("slow")
   void payloadsAreExchangedBothWays() {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
-    long seed = Long.getLong("exchange.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     int exchanged = 0;
     try (RealRedis redis = RealRedis.start();

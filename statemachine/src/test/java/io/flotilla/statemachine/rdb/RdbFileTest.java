@@ -12,6 +12,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.RealRedis;
 import io.flotilla.statemachine.transcripts.RespConnection;
+import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,8 +80,8 @@ class RdbFileTest {
   @Tag("slow")
   void whatARealRedisSavesIsRead() throws IOException {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
-    long seed = Long.getLong("exchange.seed", System.nanoTime());
-    System.out.println("What a real Redis saves: seed " + seed + " (-Dexchange.seed)");
+    long seed = TestSeed.get();
+    System.out.println("What a real Redis saves: seed " + seed + " (-Dtests.seed)");
     Random random = new Random(seed);
     for (String policy : List.of("noeviction", "allkeys-lru", "allkeys-lfu")) {
       Map<String, List<String>> expected = new HashMap<>();

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -76,7 +77,7 @@ class RdbFileWriterTest {
 
   @Test
   void whatSeveralHaveWrittenIsOneFile() throws IOException {
-    long seed = Long.getLong("rdb.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     Map<String, Value> values = new HashMap<>();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -104,7 +105,7 @@ class RdbFileWriterTest {
     assertThat(found.values.keySet()).isEqualTo(values.keySet());
     values.forEach((key, value) ->
         assertThat(DumpPayloadTest.content(requireNonNull(found.values.get(key))))
-            .as("key %s, -Drdb.seed=%s", key, seed)
+            .as("key %s, -Dtests.seed=%s", key, seed)
             .isEqualTo(DumpPayloadTest.content(value)));
     assertThat(found.deadlines)
         .containsEntry("1:3", 4_000_000_000_003L)

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Why: replicas run the same scripts while their JVMs have compiled other methods and collected at
  * other moments.
  */
-@Tag("slow")
+@Tag("soak")
 final class SameOnEveryJvmTest {
   private static final long SEED = 20;
   private static final String HERE = ScriptLog.replay(SEED);

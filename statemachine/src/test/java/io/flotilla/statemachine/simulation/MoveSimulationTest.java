@@ -19,6 +19,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -31,6 +32,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -46,7 +48,7 @@ final class MoveSimulationTest {
   private static final SlotSet SLOTS = SlotSet.of(IntStream.of(SLOT));
 
   /** A set of integers, and a hash with room for deadlines, weighed otherwise than their copies. */
-  private static final int[] ONCE_FAILED = {1994, 3156};
+  private static final long[] ONCE_FAILED = {1994, 3156};
 
   /** What names no key, or tells of memory as it happens to lie. */
   private static final Set<String> LEFT_OUT =
@@ -61,15 +63,15 @@ final class MoveSimulationTest {
   @Test
   void aSlotThatMovesAnswersAsOneThatStays() {
     int seeds = Integer.getInteger("moves.seeds", 300);
-    int first = Integer.getInteger("moves.first", 0);
+    long first = TestSeed.get();
     long commits = 0;
-    for (int seed :
-        IntStream.concat(IntStream.of(ONCE_FAILED), IntStream.range(first, first + seeds))
+    for (long seed :
+        LongStream.concat(LongStream.of(ONCE_FAILED), LongStream.range(first, first + seeds))
             .toArray()) {
       try {
         commits += new Run(seed).run();
       } catch (IOException | RuntimeException | AssertionError e) {
-        throw new AssertionError("seed " + seed + ": " + e, e);
+        throw new AssertionError("-Dtests.seed=" + seed + ": " + e, e);
       }
     }
     assertThat(commits).isGreaterThan(seeds);
@@ -86,7 +88,7 @@ final class MoveSimulationTest {
     private long index;
     private long epoch = 1;
 
-    Run(int seed) {
+    Run(long seed) {
       random = new Random(seed);
       history = new RandomHistory(TABLE, random, LEFT_OUT);
       large = seed % 50 == 1;

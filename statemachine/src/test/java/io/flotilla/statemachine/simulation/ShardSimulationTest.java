@@ -11,6 +11,7 @@ import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestSeed;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,19 +27,19 @@ import org.junit.jupiter.api.Test;
  * deadlines: what a read answers is what the log says, and a key that was seen as expired never
  * comes back.
  *
- * <p>{@code -Dsimulation.seeds=N} runs more, {@code -Dsimulation.seed=S} runs one again.
+ * <p>It runs {@code -Dsimulation.seeds} consecutive seeds, starting at {@code -Dtests.seed}.
  */
 class ShardSimulationTest {
   private static final CommandTable TABLE = new CommandTable(Families.ALL);
   private static final Command GET = Objects.requireNonNull(TABLE.find(Ascii.bytes("get")));
   private static final NodeId NODE = new NodeId("bb".repeat(20));
+  private static final int SEEDS = 1000;
   private static final int STEPS = 160;
 
   @Test
   void replicasAgreeAndReadsTellTheTruthInEveryHistory() {
-    Long only = Long.getLong("simulation.seed");
-    long seeds = only == null ? Long.getLong("simulation.seeds", 1000) : 1;
-    long first = only == null ? new Random().nextLong() : only;
+    long first = TestSeed.get();
+    long seeds = Long.getLong("simulation.seeds", SEEDS);
     long checks = 0;
     long reads = 0;
     long expiries = 0;
@@ -48,14 +49,14 @@ class ShardSimulationTest {
       try {
         history.run();
       } catch (AssertionError | RuntimeException e) {
-        throw new AssertionError("repeat with -Dsimulation.seed=" + (first + i), e);
+        throw new AssertionError("repeat with -Dtests.seed=" + (first + i), e);
       }
       checks += history.shard.checksAgreed();
       reads += history.reads;
       expiries += history.seenExpired;
       served += history.queue.served();
     }
-    if (only == null) {
+    if (seeds >= SEEDS) {
       assertThat(checks).as("checks").isGreaterThan(seeds);
       assertThat(reads).as("reads").isGreaterThan(seeds);
       assertThat(expiries).as("keys that a read saw expire").isGreaterThan(seeds / 10);

@@ -2,13 +2,12 @@ package io.flotilla.statemachine.transcripts;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -22,7 +21,6 @@ import org.awaitility.Awaitility;
  * free ports, in a temporary directory, without persistence.
  */
 public final class RealRedis implements AutoCloseable {
-  private static final int TRIES = 3;
 
   private final Process process;
   private final int port;
@@ -37,7 +35,7 @@ public final class RealRedis implements AutoCloseable {
       connection.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
       connection.ask("CONFIG", "SET", "notify-keyspace-events", "EA");
       Awaitility.await()
-          .atMost(Duration.ofSeconds(20))
+          .atMost(TestTimeouts.WAIT)
           .until(
               () -> Notation.show(connection.ask("CLUSTER", "INFO")).contains("cluster_state:ok"));
       String info = Notation.inline(connection.ask("INFO", "server"));
@@ -51,23 +49,11 @@ public final class RealRedis implements AutoCloseable {
         .anyMatch(directory -> Files.isExecutable(Path.of(directory, "redis-server")));
   }
 
-  /** Starts one; a port that someone else takes in between is tried again. */
+  /** Starts a server and waits until it serves all slots. */
   public static RealRedis start() {
-    for (int i = 1; ; i++) {
-      try {
-        return startOnce();
-      } catch (IllegalStateException died) {
-        if (i == TRIES) {
-          throw died;
-        }
-      }
-    }
-  }
-
-  private static RealRedis startOnce() {
     try {
       Path directory = Files.createTempDirectory("real-redis");
-      int port = freePort();
+      int port = TestPorts.one();
       Process process =
           new ProcessBuilder(
                   "redis-server",
@@ -78,7 +64,7 @@ public final class RealRedis implements AutoCloseable {
                   "--cluster-enabled",
                   "yes",
                   "--cluster-port",
-                  String.valueOf(freePort()),
+                  String.valueOf(TestPorts.one()),
                   "--save",
                   "",
                   "--appendonly",
@@ -96,15 +82,9 @@ public final class RealRedis implements AutoCloseable {
     }
   }
 
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
-    }
-  }
-
   private RespConnection await() {
     Awaitility.await()
-        .atMost(Duration.ofSeconds(20))
+        .atMost(TestTimeouts.WAIT)
         .ignoreException(UncheckedIOException.class)
         .until(() -> {
           if (!process.isAlive()) {
@@ -144,7 +124,7 @@ public final class RealRedis implements AutoCloseable {
   public void close() {
     process.destroyForcibly();
     try {
-      process.waitFor(20, TimeUnit.SECONDS);
+      process.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       try (var files = Files.walk(directory)) {
         files.sorted((a, b) -> b.compareTo(a)).forEach(path -> path.toFile().delete());
       }

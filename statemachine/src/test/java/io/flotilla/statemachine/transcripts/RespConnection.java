@@ -3,6 +3,7 @@ package io.flotilla.statemachine.transcripts;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestTimeouts;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.EOFException;
@@ -21,7 +22,7 @@ import java.util.List;
  * client library does.
  */
 public final class RespConnection implements AutoCloseable {
-  private static final int TIMEOUT_MILLIS = 20_000;
+  private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
   private final Socket socket = new Socket();
   private final InputStream in;
