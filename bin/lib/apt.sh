@@ -1,16 +1,17 @@
 # What Debian and Ubuntu have: packages, and the sources of packages. Sourced by bin/test, bin/lib/docker.sh, bin/lib/redis-suite.sh,
 # bin/lib/phpredis-suite.sh and deploy/base.
 
-# apt_may_install: whether this is a Debian or Ubuntu, and this user may install packages.
+# apt_may_install: whether this is a Debian or Ubuntu, and this user may install packages. FLOTILLA_INSTALL=no forbids it; bin/test sets
+# that unless it was asked to install.
 apt_may_install() {
-  [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null
+  [ "${FLOTILLA_INSTALL-}" != no ] && [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null
 }
 
 # apt_install PACKAGE…: with RUNLEVEL=1, which keeps a package from starting a service that nobody would stop. The lists of packages are
 # only asked for anew where the ones at hand do not do.
 apt_install() {
-  local install=(env RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@")
-  { "${install[@]}" || { apt-get update -qq && "${install[@]}"; }; } >/dev/null
+  local command=(env RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@")
+  { "${command[@]}" || { apt-get update -qq && "${command[@]}"; }; } >/dev/null
 }
 
 # apt_source DIR PACKAGE: downloads the source package, and prints the directory within DIR that it is in. It is asked for with an apt

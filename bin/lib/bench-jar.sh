@@ -1,22 +1,16 @@
-# The bench module's jar, which bin/bench and bin/conformance run. Sourced by them, after jdk.sh.
+# The bench module's jar, which bin/bench and bin/conformance run. Sourced by them, after build.sh.
 
-# bench_jar ROOT JAVA_HOME: prints the jar's path, building it if it is older than its sources; the distribution likewise, first.
+# bench_jar ROOT: prints the jar's path, and builds it first if a source is newer. So does the launcher for the nodes' distribution.
 bench_jar() {
-  local root="$1" jar log
-  # The nodes' distribution, by the launcher's own rules.
+  local root="$1" output="$1/bench/target/launcher" jars
+  local sources=("$1/bench/pom.xml" "$1/bench/src/main" "$1/chaos-tests/test-support/src/main" "$1/target/dist/current/.built")
   "$root/bin/flotilla" --version >/dev/null || return 70
-  jar="$(find "$root"/bench/target -maxdepth 1 -name 'bench-*.jar' 2>/dev/null | head -n 1)" || jar=''
-  if [ -z "$jar" ] || [ -n "$(find "$root/bench/src/main" "$root/bench/pom.xml" "$root/proto/src/main" -newer "$jar" -print -quit)" ]; then
-    echo 'bench: building …' >&2
-    log="$(mktemp)"
-    JAVA_HOME="$2" "$root/mvnw" -q -B -f "$root/pom.xml" -pl bench -am package \
-      -Dmaven.test.skip=true -Dspotless.check.skip=true >"$log" 2>&1 </dev/null || {
-      cat "$log" >&2
-      rm -f "$log"
-      return 70
-    }
-    rm -f "$log"
-    jar="$(find "$root"/bench/target -maxdepth 1 -name 'bench-*.jar' | head -n 1)"
+  [ -z "${FLOTILLA_PACKAGED-}" ] || output="$root/bench/target"
+  jars=("$output"/bench-*.jar)
+  if [ -z "${FLOTILLA_PACKAGED-}" ] \
+    && { [ ! -f "${jars[0]}" ] || [ -n "$(find "${sources[@]}" -newer "${jars[0]}" -print -quit 2>/dev/null)" ]; }; then
+    mkdir -p "$output" && launcher_build "$root" bench "$output/build.log" || return 70
+    jars=("$output"/bench-*.jar)
   fi
-  printf '%s\n' "$jar"
+  printf '%s\n' "${jars[0]}"
 }

@@ -1,4 +1,4 @@
-# The runnable distribution: where it is, whether it is as new as the sources, and how it is made. Sourced by bin/flotilla.
+# The runnable distribution: where it is, whether it is as new as the sources, and how it is made. Sourced by bin/flotilla, after build.sh.
 #
 #   target/dist/current -> target/dist/<time>-<pid>/
 #     bin/             the launcher again, so that the directory can be copied anywhere and run there; nothing that only a source
@@ -36,16 +36,28 @@ distribution_is_current() {
   local stamp="$1/target/dist/current/.built"
   [ -f "$stamp" ] || return 1
   if [ -n "${FLOTILLA_PACKAGED-}" ]; then
-    # Called from within a Maven build, which has just packaged the jars: they are the sources.
-    [ -z "$(find "$1"/node/target/node-*.jar "$1"/cli/target/cli-*.jar -newer "$stamp" -print -quit)" ]
+    # A Maven build has just packaged the jars. They are reproducible, so a build of the same classes keeps the distribution.
+    [ -z "$(find "$1"/node/target/node-*.jar "$1"/cli/target/cli-*.jar -newer "$stamp" -print -quit)" ] && return 0
+    ! newer_than "$stamp" "$1" && has_packaged_jars "$1"
   else
     ! newer_than "$stamp" "$1"
   fi
 }
 
+# has_packaged_jars ROOT: whether the current distribution has the same jars of ours as the last Maven build.
+has_packaged_jars() {
+  local dist="$1/target/dist/current" module jar
+  for module in node cli; do
+    cmp -s "$1/$module/target/$module"-*.jar "$dist/flotilla-$module.jar" || return 1
+  done
+  for jar in "$1"/node/target/lib/{proto,statemachine}-*.jar; do
+    cmp -s "$jar" "$dist/lib/${jar##*/}" || return 1
+  done
+}
+
 # make_distribution ROOT: builds the jars, unless a Maven build has just done it, and puts a distribution together.
 make_distribution() {
-  local root="$1" started made=0
+  local root="$1" started made=0 output=target
   mkdir -p "$root/target/dist"
   lock_distribution "$root/target/dist"
   if ! distribution_is_current "$root"; then
@@ -57,23 +69,19 @@ make_distribution() {
         made=1
       fi
     else
-      echo 'flotilla: building (the first time takes a minute or more) …' >&2
-      if ! "$root/mvnw" -q -B -f "$root/pom.xml" -pl node,cli -am package \
-        -Dmaven.test.skip=true -Dspotless.check.skip=true >"$root/target/dist/build.log" 2>&1 </dev/null; then
-        cat "$root/target/dist/build.log" >&2
-        echo "flotilla: the build failed; what it said stands above and in target/dist/build.log" >&2
-        made=1
-      fi
+      output=target/launcher
+      launcher_build "$root" node,cli "$root/target/dist/build.log" || made=1
     fi
-    [ "$made" -ne 0 ] || assemble_distribution "$root" "$started" || made=1
+    [ "$made" -ne 0 ] || assemble_distribution "$root" "$started" "$output" || made=1
   fi
   unlock_distribution "$root/target/dist"
   return "$made"
 }
 
+# assemble_distribution ROOT STAMP OUTPUT: OUTPUT is the build directory within each module.
 # The link is turned last, so that a distribution that could not be made whole is never run. One without start-up caches is whole.
 assemble_distribution() {
-  local root="$1" started="$2" name place previous
+  local root="$1" started="$2" output="$3" name place previous
   previous="$(readlink "$root/target/dist/current")" || previous=''
   name="$(date -u +%Y%m%dT%H%M%SZ)-$$"
   place="$root/target/dist/$name"
@@ -83,10 +91,10 @@ assemble_distribution() {
     && cp -R "$root/docs/operations.md" "$root/docs/security.md" "$root/docs/backup.md" "$root/docs/reference" "$place/docs/" \
     && cp "$root/docs/monitoring.md" "$place/docs/" && mkdir "$place/deploy" && cp -R "$root/deploy/monitoring" "$place/deploy/" \
     && cp "$root/LICENSE" "$place/" \
-    && cp "$root"/node/target/node-*.jar "$place/flotilla-node.jar" \
-    && cp "$root"/cli/target/cli-*.jar "$place/flotilla-cli.jar" \
-    && cp "$root"/node/target/lib/*.jar "$place/lib/" \
-    && cp "$root"/cli/target/lib/*.jar "$place/lib/" \
+    && cp "$root/node/$output"/node-*.jar "$place/flotilla-node.jar" \
+    && cp "$root/cli/$output"/cli-*.jar "$place/flotilla-cli.jar" \
+    && cp "$root/node/$output"/lib/*.jar "$place/lib/" \
+    && cp "$root/cli/$output"/lib/*.jar "$place/lib/" \
     && { git -C "$root" describe --always --dirty >"$place/.commit" 2>/dev/null || rm -f "$place/.commit"; } \
     && train_new_distribution "$place" \
     && cp -p "$started" "$place/.built" \
@@ -99,7 +107,7 @@ train_new_distribution() {
   local java_home version
   java_home="$(newest_jdk)" && version="$(jdk_feature_version "$java_home")" || return 0
   if [ "$version" -ge "$FLOTILLA_AOT_OLDEST_JDK" ] && [ "${FLOTILLA_AOT-}" != off ]; then
-    echo 'flotilla: training the start-up caches …' >&2
+    echo 'flotilla: training the start-up caches (about 30 s; FLOTILLA_AOT=off skips this) …' >&2
     train_distribution "$1" "$java_home" || :
   fi
 }

@@ -7,7 +7,7 @@ docker_engine_pid='' docker_engine_work='' docker_engine_why=''
 docker_engine_up() {
   command -v docker >/dev/null && timeout 10 docker info >/dev/null 2>&1 && return 0
   if ! apt_may_install; then
-    docker_engine_why='no Docker engine answers, and this is not a Debian where this user may install and start one.'
+    docker_engine_why='no Docker engine is running. Start one, or pass --install as root on Debian or Ubuntu.'
     return 1
   fi
   if ! command -v dockerd >/dev/null; then
@@ -20,8 +20,7 @@ docker_engine_up() {
   docker_engine_work="$(mktemp -d)"
   dockerd --pidfile "$docker_engine_work/pid" >"$docker_engine_work/log" 2>&1 </dev/null &
   docker_engine_pid=$!
-  local attempt
-  for attempt in {1..60}; do
+  for _ in {1..60}; do
     if timeout 10 docker info >/dev/null 2>&1; then
       echo 'Started a Docker engine; it is stopped at the end.'
       return 0
@@ -36,6 +35,7 @@ docker_engine_up() {
 
 # docker_base_up: has what containers stand on, made if need be (deploy/base), and tries one as the tests will use it: with a network of
 # its own and the right to cut it. Fails, and says why in docker_engine_why, where an engine answers and this does not work.
+# shellcheck disable=SC2034 # the caller reads it
 docker_base_up() {
   local image said why=''
   said="$(mktemp)"

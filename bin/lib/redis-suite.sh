@@ -11,10 +11,11 @@
 redis_suite_explain() {
   cat >&2 <<'END'
 conformance: Redis's test suite cannot be had here.
-  Debian, Ubuntu:  it comes by itself, from the source package, where apt-get reaches its mirrors
+  Debian, Ubuntu:  it is downloaded as a source package, which needs dpkg-dev and a mirror that apt-get reaches
   elsewhere:       unpack a source archive of Redis 7.0.15 and name its directory, or the archive itself:
                    FLOTILLA_REDIS_SUITE=<directory, .tar.gz or URL of one> bin/conformance
 It also needs tclsh, and redis-cli for some of its files: packages tcl and redis-tools of Debian and Ubuntu, tcl-tk and redis of Homebrew.
+As root on Debian or Ubuntu, bin/test --integration --install installs them.
 END
 }
 

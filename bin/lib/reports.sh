@@ -13,6 +13,7 @@ remove_reports() {
 
 # summarise_reports: sets report_passed, report_failed and report_skipped to numbers, and report_failures and report_skips to one
 # line for each test that failed or was skipped, with the reason where there is one.
+# shellcheck disable=SC2034 # the caller reads them
 summarise_reports() {
   report_passed=0 report_failed=0 report_skipped=0 report_failures='' report_skips=''
   local files=() file summary line
@@ -58,4 +59,16 @@ summarise_reports() {
       'S '*) report_skips+="${report_skips:+$'\n'}${line#S }" ;;
     esac
   done <<<"$summary"
+}
+
+# slowest_classes N: prints the N test classes that took longest, with their seconds.
+slowest_classes() {
+  local file
+  report_files | while IFS= read -r file; do
+    sed -n '/^ *<testsuite /{s/.* name="\([^"]*\)".* time="\([^"]*\)".*/\2 \1/p;q;}' "$file"
+  done | LC_ALL=C awk '
+    # A class with tagged and untagged tests has two reports.
+    { gsub(/,/, "", $1); seconds[$2] += $1 }
+    END { for (class in seconds) printf "%7.1f s  %s\n", seconds[class], class }
+  ' | LC_ALL=C sort -rn | sed -n "1,$1p"
 }

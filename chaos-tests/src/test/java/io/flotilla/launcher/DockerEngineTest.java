@@ -24,6 +24,10 @@ final class DockerEngineTest {
   }
 
   private Script up() throws Exception {
+    return up("yes");
+  }
+
+  private Script up(String install) throws Exception {
     String script =
         """
         PATH='%s/bin':"$PATH"
@@ -33,7 +37,7 @@ final class DockerEngineTest {
         docker_engine_down
         """
             .formatted(scratch, Script.ROOT, Script.ROOT);
-    return Script.run(scratch, Map.of(), "bash", "-c", script);
+    return Script.run(scratch, Map.of("FLOTILLA_INSTALL", install), "bash", "-c", script);
   }
 
   @Test
@@ -48,7 +52,18 @@ final class DockerEngineTest {
   void whoMayNotInstallOneIsToldSo() throws Exception {
     plays("docker", "exit 1");
     plays("id", "echo 1000");
-    assertThat(up().out()).startsWith("down: no Docker engine answers, and this is not a Debian");
+    assertThat(up().out()).startsWith("down: no Docker engine is running.");
+  }
+
+  @Test
+  void rootInstallsAndStartsNothingUnlessAsked() throws Exception {
+    plays("docker", "exit 1");
+    plays("id", "echo 0");
+    plays("apt-get", "touch '%s/changed'".formatted(scratch));
+    plays("dockerd", "touch '%s/changed'".formatted(scratch));
+
+    assertThat(up("no").out()).startsWith("down: ").contains("--install");
+    assertThat(scratch.resolve("changed")).doesNotExist();
   }
 
   @Test
@@ -76,7 +91,8 @@ final class DockerEngineTest {
         """
             .formatted(scratch, Script.ROOT, Script.ROOT);
     plays("timeout", "exit 1");
-    assertThat(Script.run(scratch, Map.of(), "/bin/bash", "-c", script).out())
+    assertThat(
+            Script.run(scratch, Map.of("FLOTILLA_INSTALL", "yes"), "/bin/bash", "-c", script).out())
         .endsWith("down: docker.io cannot be installed.\n");
   }
 

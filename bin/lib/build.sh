@@ -1,0 +1,41 @@
+# The Maven builds that the scripts in bin start on demand.
+
+# launcher_build ROOT MODULES LOG: packages these modules and their dependencies into MODULE/target/launcher, without tests or static
+# analysis. Prints each step to standard error, and Maven's output if the build fails.
+launcher_build() {
+  local line
+  echo 'flotilla: starting Maven (the first build downloads it and the libraries) …' >&2
+  if ! (
+    set -o pipefail
+    "$1/mvnw" -B -f "$1/pom.xml" -pl "$2" -am package -Dlauncher.build -Dmaven.test.skip=true 2>&1 </dev/null \
+      | tee "$3" | while IFS= read -r line; do
+      if [[ "$line" =~ ^\[INFO\]\ Building\ Flotilla\ ([a-z-]+)\ .*(\[[0-9]+/[0-9]+\])$ ]]; then
+        echo "flotilla: compiling ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} …" >&2
+      fi
+    done
+  ); then
+    grep -v '^\[INFO\]' "$3" >&2
+    echo "flotilla: the build failed; Maven's whole output is in $3" >&2
+    return 1
+  fi
+}
+
+# test_classpath ROOT MODULE: prints the class path of the module's tests, and compiles them first if a source is newer.
+test_classpath() {
+  local target="$1/$2/target"
+  local file="$target/tests.classpath" started="$target/tests.started"
+  local sources=("$1/pom.xml" "$1/$2/pom.xml" "$1/$2/src" "$1/proto/src/main" "$1/chaos-tests/test-support/src/main")
+  if [ ! -s "$file" ] || [ -n "$(find "${sources[@]}" -newer "$file" -print -quit)" ]; then
+    echo "flotilla: compiling the tests of $2 …" >&2
+    mkdir -p "$target" && : >"$started" || return 1
+    "$1/mvnw" -q -B -f "$1/pom.xml" -pl "$2" -am test-compile dependency:build-classpath \
+      -Dmdep.outputFile=target/tests.classpath -Dmdep.includeScope=test >"$target/tests.log" 2>&1 </dev/null || {
+      cat "$target/tests.log" >&2
+      rm -f "$file"
+      return 1
+    }
+    # Maven does not rewrite an unchanged file. A source that was edited during the build stays newer.
+    touch -r "$started" "$file"
+  fi
+  printf '%s\n' "$target/test-classes:$target/classes:$(<"$file")"
+}

@@ -1,0 +1,20 @@
+# Programs and data of other projects that tests use. Sourced by bin/test and .ci/run, after bin/lib/apt.sh.
+
+# require_redis: succeeds if Redis's programs are on the PATH, and installs them first if that is allowed.
+require_redis() {
+  command -v redis-server >/dev/null && command -v redis-cli >/dev/null && command -v redis-benchmark >/dev/null && return 0
+  apt_may_install || return 1
+  echo 'Installing redis-server and redis-tools; no service is started.'
+  apt_install redis-server redis-tools
+}
+
+# porcupine_data DIR: downloads Porcupine's recorded histories into DIR, once, and prints their directory.
+porcupine_data() {
+  local repository=https://github.com/anishathalye/porcupine commit=55508eb201b314c218d7e8412c3ea4b9499a5f53
+  if [ ! -d "$1/test_data" ]; then
+    { git init -q "$1" \
+      && GIT_TERMINAL_PROMPT=0 git -C "$1" fetch -q --depth 1 "$repository" "$commit" \
+      && git -C "$1" checkout -q FETCH_HEAD -- test_data; } >&2 || return 1
+  fi
+  printf '%s\n' "$1/test_data"
+}
