@@ -3,6 +3,7 @@ package io.flotilla.statemachine.fuzz;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.RealRedis;
+import io.flotilla.statemachine.transcripts.ServerSubject;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -10,9 +11,9 @@ import java.util.Map;
 /** A real Redis, asked in batches. */
 final class RealOracle implements Oracle {
   private final RealRedis redis;
-  private final RealRedis.Session two;
-  private final RealRedis.Session three;
-  private RealRedis.Session session;
+  private final ServerSubject two;
+  private final ServerSubject three;
+  private ServerSubject session;
 
   RealOracle() {
     redis = RealRedis.start();

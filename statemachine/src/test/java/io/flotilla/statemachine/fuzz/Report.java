@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.fuzz;
 
-import io.flotilla.statemachine.transcripts.RealRedis;
+import io.flotilla.statemachine.transcripts.ServerSubject;
 import io.flotilla.statemachine.transcripts.Transcript;
 import java.util.List;
 
@@ -65,8 +65,8 @@ final class Report {
 
   private static String recorded(String commands, Frame frame, RealOracle oracle) {
     oracle.begin(frame);
-    try (RealRedis.Session two = oracle.redis().session(2);
-        RealRedis.Session three = oracle.redis().session(3)) {
+    try (ServerSubject two = oracle.redis().session(2);
+        ServerSubject three = oracle.redis().session(3)) {
       return Transcript.of(commands).recorded(two, three, Transcript.Judge.ALL);
     }
   }

@@ -228,7 +228,7 @@ public final class Transcript {
           if (!shown.equals(expected)) {
             differences.add(difference(exchange, expected, shown));
           }
-          if (subject.hearsEvents() && !events.equals(exchange.events())) {
+          if (!events.equals(exchange.events())) {
             differences.add(
                 difference(exchange, "events " + exchange.events(), "events " + events));
           }

@@ -1,0 +1,43 @@
+package io.flotilla.statemachine.transcripts;
+
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+
+/** A subject that forwards every call to another one, for subclasses to override. */
+abstract class ForwardingSubject implements Subject {
+  private final Subject delegate;
+
+  ForwardingSubject(Subject delegate) {
+    this.delegate = delegate;
+  }
+
+  @Override
+  public Reply answer(byte[][] argv) {
+    return delegate.answer(argv);
+  }
+
+  @Override
+  public void advance(long millis) {
+    delegate.advance(millis);
+  }
+
+  @Override
+  public void fresh() {
+    delegate.fresh();
+  }
+
+  @Override
+  public void listen(boolean on) {
+    delegate.listen(on);
+  }
+
+  @Override
+  public List<String> events() {
+    return delegate.events();
+  }
+
+  @Override
+  public Reply seen(Reply meant) {
+    return delegate.seen(meant);
+  }
+}
