@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
+import java.util.List;
 import net.jqwik.api.EdgeCasesMode;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -17,14 +18,19 @@ import org.junit.platform.launcher.core.LauncherFactory;
 final class TestSeedTest {
   @Test
   void seedDecidesTheInputsOfProperties() throws Exception {
-    String inputs = inputsWith("-Dtests.seed=7");
+    List<String> inputs = inputsWith("-Dtests.seed=7");
 
+    assertThat(inputs).hasSize(20);
     assertThat(inputsWith("-Dtests.seed=7")).isEqualTo(inputs);
     assertThat(inputsWith("-Dtests.seed=8")).isNotEqualTo(inputs);
   }
 
-  private static String inputsWith(String seed) throws Exception {
-    return ChildJvm.run(PrintsInputs.class, seed).output();
+  private static List<String> inputsWith(String seed) throws Exception {
+    return ChildJvm.run(PrintsInputs.class, seed)
+        .output()
+        .lines()
+        .filter(line -> line.startsWith("input "))
+        .toList();
   }
 
   @ParameterizedTest
@@ -39,7 +45,7 @@ final class TestSeedTest {
   static final class PrintsInputs {
     @Property(tries = 20, edgeCases = EdgeCasesMode.NONE)
     void print(@ForAll long input) {
-      System.out.println(input);
+      System.out.println("input " + input);
     }
 
     public static void main(String[] arguments) {
@@ -48,7 +54,6 @@ final class TestSeedTest {
               LauncherDiscoveryRequestBuilder.request()
                   .selectors(selectClass(PrintsInputs.class))
                   .configurationParameter("jqwik.database", "")
-                  .configurationParameter("jqwik.reporting.onlyFailures", "true")
                   .build());
     }
   }

@@ -53,6 +53,7 @@ final class TimeoutListenerTest {
           .execute(
               LauncherDiscoveryRequestBuilder.request()
                   .selectors(selectClass(Hangs.class))
+                  .configurationParameter("jqwik.database", "")
                   .build());
     }
   }
