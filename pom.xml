@@ -49,6 +49,7 @@
 
     <!-- What tests and measures. -->
     <archunit.version>1.5.0</archunit.version>
+    <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.3.0</awaitility.version>
     <jedis.version>8.0.2</jedis.version>
@@ -82,7 +83,7 @@
     <tests.tmp>${java.io.tmpdir}</tests.tmp>
     <tests.arguments>${tests.jvm} "-Djava.io.tmpdir=${tests.tmp}" -Dtests.seed=${tests.seed} -Dtests.timeout=${tests.timeout}</tests.arguments>
     <tests.configuration>
-      jqwik.database=
+      jqwik.database=target/jqwik-database
       jqwik.reporting.onlyFailures=true
       junit.jupiter.execution.timeout.default=${tests.timeout}s
       junit.jupiter.execution.timeout.threaddump.enabled=true
@@ -213,6 +214,11 @@
         <version>${errorprone.version}</version>
       </dependency>
 
+      <dependency>
+        <groupId>org.ow2.asm</groupId>
+        <artifactId>asm</artifactId>
+        <version>${asm.version}</version>
+      </dependency>
       <dependency>
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>

@@ -20,6 +20,7 @@ import picocli.CommandLine.Mixin;
       GrowthBenchmark.class,
       ShardsBenchmark.class,
       WalkBenchmark.class,
+      LongestCommandBenchmark.class,
       FamiliesBenchmark.class,
       WaitingBenchmark.class,
       MemoryBenchmark.class,

@@ -1,15 +1,6 @@
 package io.flotilla.bench;
 
 import io.flotilla.statemachine.apply.ShardMachine;
-import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.bytes.SipHash;
-import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -29,7 +20,6 @@ import tools.jackson.databind.node.ObjectNode;
     name = "walk",
     description = "The longest stall of a shard's loop while a snapshot walks over large keys.")
 final class WalkBenchmark implements Callable<Integer> {
-  private static final NodeId NODE = new NodeId("ab".repeat(20));
 
   /** Walks before those that count: until the compiler has seen them. */
   private static final int WARM_UP_ROUNDS = 10;
@@ -42,8 +32,6 @@ final class WalkBenchmark implements Callable<Integer> {
       description = "What a step may encode. Default: ${DEFAULT-VALUE}, as a node does.",
       defaultValue = "65536")
   private int budget = 65536;
-
-  private long index;
 
   /** What one walk cost, in nanoseconds. */
   private record Walked(long begin, long longestStep, long write, long whole, int steps) {}
@@ -115,16 +103,12 @@ final class WalkBenchmark implements Callable<Integer> {
 
   private void measure(
       Report report, List<List<String>> table, String name, List<String> commands) {
-    ShardMachine machine = new ShardMachine(new CommandTable(Families.ALL), 1, check -> {});
-    index = 0;
-    machine.apply(1, ++index, new Entry.Genesis(1000, new SipHash(3, 4)));
-    List<Entry.SlotRange> all = List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1));
-    machine.apply(1, ++index, new Entry.Own(1000, all));
-    commands.forEach(line -> apply(machine, line));
+    InProcessShard shard = new InProcessShard();
+    commands.forEach(line -> shard.run(InProcessShard.arguments(line)));
     for (boolean check : new boolean[] {false, true}) {
       List<Walked> walks = new ArrayList<>();
       for (int round = 0; round < WARM_UP_ROUNDS + 2 * options.rounds() + 1; round++) {
-        Walked walked = walk(machine, check);
+        Walked walked = walk(shard, check);
         if (round >= WARM_UP_ROUNDS) {
           walks.add(walked);
         }
@@ -150,16 +134,17 @@ final class WalkBenchmark implements Callable<Integer> {
     }
   }
 
-  private Walked walk(ShardMachine machine, boolean check) {
+  private Walked walk(InProcessShard shard, boolean check) {
+    ShardMachine machine = shard.machine();
     long[] bytes = {0};
     long began = System.nanoTime();
     if (check) {
-      machine.apply(1, ++index, new Entry.Check(1000, index));
+      shard.beginCheck();
     } else {
       machine.beginSnapshot(piece -> bytes[0] += piece.length);
     }
     final long begun = System.nanoTime();
-    apply(machine, "EXPIRE h " + (1_000_000 + index));
+    shard.run(InProcessShard.arguments("EXPIRE h " + (1_000_000 + shard.index())));
     final long written = System.nanoTime();
     long longest = 0;
     int steps = 0;
@@ -171,19 +156,6 @@ final class WalkBenchmark implements Callable<Integer> {
       steps++;
     }
     return new Walked(begun - began, longest, written - begun, System.nanoTime() - began, steps);
-  }
-
-  private void apply(ShardMachine machine, String line) {
-    String[] words = line.split(" ", -1);
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < argv.length; i++) {
-      argv[i] = Ascii.bytes(words[i]);
-    }
-    index++;
-    machine.apply(
-        1,
-        index,
-        new Entry.Batch(new BatchId(NODE, 1, index), 1000, List.of(new Item.Single(argv))));
   }
 
   private static double median(List<Long> nanos) {
