@@ -27,8 +27,8 @@ import tools.jackson.databind.node.ObjectNode;
  * {@code bin/conformance}: runs Redis's test suite, file by file, against a cluster, and counts.
  *
  * <p>Two lists of names judge the outcome. The committed one says what passed before: a name of it
- * that does not pass now, not even at a second try, is a regression. The reference says what passes
- * on a real Redis: a name of it that is not reached here has failed.
+ * that does not pass now is a regression. The reference says what passes on a real Redis: a name of
+ * it that is not reached here has failed.
  */
 @Command(
     name = "conformance",
@@ -54,8 +54,17 @@ public final class Main implements Callable<Integer> {
       description = "Only these files, as unit/type/zset.")
   private List<String> units = new ArrayList<>();
 
-  @Option(names = "--fast", description = "Only the files that take seconds.")
+  @Option(
+      names = "--fast",
+      description =
+          "Only the files that take seconds. Failures of the tests in timing.txt are inconclusive.")
   private boolean fast;
+
+  @Option(
+      names = "--timing",
+      description =
+          "Only the files in timing.txt, and all their tests count. Needs an idle machine.")
+  private boolean timing;
 
   @Option(
       names = "--nodes",
@@ -82,13 +91,14 @@ public final class Main implements Callable<Integer> {
   @Option(
       names = "--redis",
       description =
-          "Judge a real redis-server by the files whose tags are dropped, leaving nothing out; with --update, what passes becomes their reference.")
+          "Run the suite against a real redis-server, without skips; with --update, what passes becomes the reference.")
   private boolean redis;
 
   @Option(
       names = "--reference",
       paramLabel = "FILE",
-      description = "Names that pass on a real Redis, as JSON by file.")
+      description =
+          "Names that pass on a real Redis, as JSON by file. Default: redis-VERSION.json among the lists.")
   private @Nullable Path reference;
 
   @Option(
@@ -161,20 +171,21 @@ public final class Main implements Callable<Integer> {
         lists.resolve(
             "passing-" + version + (shards == 1 ? "" : "-" + shards + "-shards") + ".json");
     NamesByUnit before = NamesByUnit.readOrNone(passingFile);
-    List<String> chosen =
-        !units.isEmpty() ? units : shards > 1 ? Units.KEYS : fast ? Units.FAST : Units.ALL;
+    SkipList timed = SkipList.read(lists.resolve("timing.txt"));
+    SkipList inconclusive = fast ? timed : SkipList.NONE;
+    List<String> chosen = chooseUnits(timed);
     System.out.println("The suite of Redis " + version + ", " + chosen.size() + " files");
     List<Verdict> verdicts = new ArrayList<>();
     int regressions = 0;
     try (Servers servers = new Servers(this::startServer)) {
       for (String unit : chosen) {
-        Verdict verdict = judge(suite, unit, servers, skips, before);
+        Verdict verdict = judge(suite, unit, servers, skips.and(inconclusive));
         verdicts.add(verdict);
-        regressions += report(verdict, before);
+        regressions += report(verdict, before, inconclusive);
       }
     }
     verdicts.addAll(verdictsOfEarlier(chosen));
-    Score score = compare(verdicts, skips, version);
+    Score score = compare(verdicts, skips.and(inconclusive), version);
     write(verdicts, version, before, passingFile);
     if (update && score != null) {
       writeScore(score, always, version);
@@ -196,23 +207,33 @@ public final class Main implements Callable<Integer> {
     return regressions > 0 && !update ? 1 : 0;
   }
 
+  private List<String> chooseUnits(SkipList timed) {
+    if (!units.isEmpty()) {
+      return units;
+    }
+    if (timing) {
+      return timed.lines().stream().map(SkipList.Line::unit).distinct().toList();
+    }
+    return shards > 1 ? Units.KEYS : fast ? Units.FAST : Units.ALL;
+  }
+
   private JudgedServer startServer() {
     String named = server;
     return named == null ? JudgedCluster.start(work, nodes, shards) : () -> Endpoint.parse(named);
   }
 
-  /** What a real Redis passes of the files whose tags are dropped. */
-  private Path untaggedFile(String version) {
-    return lists.resolve("redis-" + version + "-untagged.json");
+  /** The committed list of the tests that a real Redis passes. */
+  private Path referenceFile(String version) {
+    return lists.resolve("redis-" + version + ".json");
   }
 
   private void judgeRedis(Suite suite) {
-    Path file = untaggedFile(suite.version());
-    for (String unit : units.isEmpty() ? Units.UNTAGGED : units) {
+    Path file = referenceFile(suite.version());
+    for (String unit : units.isEmpty() ? Units.ALL : units) {
       try (Servers servers = new Servers(() -> JudgedRedis.start(work))) {
         NamesByUnit before = NamesByUnit.readOrNone(file);
         Verdict verdict = suite.judge(unit, servers, List.of());
-        report(verdict, before);
+        report(verdict, before, SkipList.NONE);
         if (update) {
           before.with(Map.of(unit, verdict.passedNames())).write(file);
         }
@@ -250,23 +271,17 @@ public final class Main implements Callable<Integer> {
     return verdicts.stream().mapToInt(of).sum();
   }
 
-  private static Verdict judge(
-      Suite suite, String unit, Servers servers, SkipList skips, NamesByUnit before) {
+  private static Verdict judge(Suite suite, String unit, Servers servers, SkipList skips) {
     if (skips.coversWhole(unit)) {
       return new Verdict(unit);
     }
     Verdict verdict = suite.judge(unit, servers, skips.namesOf(unit));
-    if (!before.missing(unit, verdict.passed()).isEmpty()) {
-      // The suite has tests of time, which a busy machine fails: only what fails twice has failed.
-      System.out.println(unit + ": something that passed before did not; once more");
-      suite.again(verdict, servers, skips.namesOf(unit));
-    }
-    verdict.leaveOut(name -> !skips.reasons(unit, List.of(name)).isEmpty());
+    verdict.leaveOut(name -> skips.covers(unit, name));
     return verdict;
   }
 
   /** Prints one file's line, and why its tests failed; answers how many passed before. */
-  private int report(Verdict verdict, NamesByUnit before) {
+  private int report(Verdict verdict, NamesByUnit before, SkipList inconclusive) {
     System.out.printf(
         Locale.ROOT,
         "%-26s %4d passed, %3d failed, %3d skipped, %4.0f s%n",
@@ -284,9 +299,16 @@ public final class Main implements Callable<Integer> {
           .forEach((what, why) ->
               System.out.println("    outside of any test: " + what + " " + brief(why)));
     }
-    List<String> missing = before.missing(verdict.unit(), verdict.passed());
-    missing.forEach(name -> System.out.println("    REGRESSION: " + name));
-    return missing.size();
+    int regressions = 0;
+    for (String name : before.missing(verdict.unit(), verdict.passed())) {
+      if (inconclusive.covers(verdict.unit(), name)) {
+        System.out.println("    inconclusive, depends on timing: " + name);
+      } else {
+        System.out.println("    REGRESSION: " + name);
+        regressions++;
+      }
+    }
+    return regressions;
   }
 
   private static String brief(String why) {
@@ -296,14 +318,15 @@ public final class Main implements Callable<Integer> {
 
   /** Holds the run against what a real Redis passes; null if that is not known. */
   private @Nullable Score compare(List<Verdict> verdicts, SkipList skips, String version) {
-    if (reference == null || !Files.exists(reference)) {
-      System.out.println(
-          "Not held against a real Redis: name its passing tests with --reference FILE.");
+    NamesByUnit real = NamesByUnit.readOrNone(referenceFile(version));
+    if (reference != null) {
+      real = real.with(NamesByUnit.read(reference).names());
+    }
+    if (real.size() == 0) {
+      System.out.println("There is no " + referenceFile(version) + "; --redis --update writes it.");
       return null;
     }
-    NamesByUnit real =
-        NamesByUnit.read(reference).with(NamesByUnit.readOrNone(untaggedFile(version)).names());
-    System.out.println("\nBeside a real Redis (" + reference.getFileName() + "), by name:");
+    System.out.println("\nBeside a real Redis, by name:");
     SortedMap<String, Score.Row> rows = new TreeMap<>();
     for (Verdict verdict : verdicts) {
       int of = real.of(verdict.unit()).size();
@@ -320,7 +343,7 @@ public final class Main implements Callable<Integer> {
           row.leftOut(),
           row.failed());
       missing.stream()
-          .filter(name -> skips.reasons(verdict.unit(), List.of(name)).isEmpty())
+          .filter(name -> !skips.covers(verdict.unit(), name))
           .forEach(name -> System.out.println("    " + name));
     }
     Score score = new Score(rows);

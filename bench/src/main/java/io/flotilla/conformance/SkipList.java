@@ -22,6 +22,8 @@ import java.util.stream.Stream;
 record SkipList(List<Line> lines) {
   private static final Pattern FORM = Pattern.compile("^(\\S+) \\| ([^|]+) \\| (run: )?(.+)$");
 
+  static final SkipList NONE = new SkipList(List.of());
+
   /** One line; {@code runs} if later tests need what its tests leave behind. */
   record Line(String unit, String reason, String name, boolean runs) {
     boolean wholeUnit() {
@@ -73,6 +75,10 @@ record SkipList(List<Line> lines) {
   /** These lines, and those of another list behind them. */
   SkipList and(SkipList more) {
     return new SkipList(Stream.concat(lines.stream(), more.lines.stream()).toList());
+  }
+
+  boolean covers(String unit, String test) {
+    return lines.stream().anyMatch(line -> line.unit().equals(unit) && line.covers(test));
   }
 
   boolean coversWhole(String unit) {

@@ -89,16 +89,6 @@ final class Suite {
   /** Goes through one file. */
   Verdict judge(String unit, Servers servers, List<String> skips) {
     Verdict verdict = new Verdict(unit);
-    run(verdict, servers, skips);
-    return verdict;
-  }
-
-  /** Goes through the file once more, and adds what passes now. */
-  void again(Verdict verdict, Servers servers, List<String> skips) {
-    run(verdict, servers, skips);
-  }
-
-  private void run(Verdict verdict, Servers servers, List<String> skips) {
     Set<String> left = new LinkedHashSet<>();
     for (int runs = 1; ; runs++) {
       List<String> names = new ArrayList<>(skips);
@@ -111,13 +101,13 @@ final class Suite {
       verdict.add(transcript, left, (System.nanoTime() - began) / 1e9);
       String culprit = culprit(transcript);
       if (culprit.isEmpty() || left.contains(culprit)) {
-        return;
+        return verdict;
       }
       if (transcript.inProgress() != null) {
         verdict.hung(culprit);
       }
       if (runs == MAX_RUNS) {
-        return;
+        return verdict;
       }
       left.add(culprit);
     }

@@ -85,8 +85,7 @@ final class Units {
 
   /**
    * Those that the suite keeps from external servers, though they can judge one: they run without
-   * the tags external:skip and needs:*. {@code --redis --update} writes down what a real Redis
-   * passes of them.
+   * the tags external:skip and needs:*.
    */
   static final List<String> UNTAGGED =
       List.of(

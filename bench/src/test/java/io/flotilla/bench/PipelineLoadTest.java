@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
-import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,7 +22,7 @@ final class PipelineLoadTest {
   void halfOfTheCommandsWriteAndHalfRead() throws IOException {
     try (Workspace workspace = new Workspace();
         RedisTarget redis = RedisTarget.noPersistence(workspace);
-        RespConnection probe = new RespConnection(redis.port(), Duration.ofSeconds(10))) {
+        RespConnection probe = new RespConnection(redis.port(), TestTimeouts.WAIT)) {
       Load load = new Load(Load.Kind.MIXED, 10, 16, 50);
       Sample sample = PipelineLoad.run(redis, load, 10_000);
       assertThat(sample.perSecond()).isPositive();
@@ -37,7 +37,7 @@ final class PipelineLoadTest {
   void anErrorOfTheServerEndsTheRun() throws IOException {
     try (Workspace workspace = new Workspace();
         RedisTarget redis = RedisTarget.noPersistence(workspace);
-        RespConnection probe = new RespConnection(redis.port(), Duration.ofSeconds(10))) {
+        RespConnection probe = new RespConnection(redis.port(), TestTimeouts.WAIT)) {
       probe.call("RPUSH", "key:000000000000", "x");
       assertThatThrownBy(() -> PipelineLoad.run(redis, new Load(Load.Kind.GET, 5, 16, 1), 1_000))
           .isInstanceOf(BenchException.class)
