@@ -10,7 +10,7 @@ launcher_build() {
     "$1/mvnw" -B -f "$1/pom.xml" -pl "$2" -am package -Dlauncher.build -Dmaven.test.skip=true 2>&1 </dev/null \
       | tee "$3" | while IFS= read -r line; do
       if [[ "$line" =~ ^\[INFO\]\ Building\ Flotilla\ ([a-z-]+)\ .*(\[[0-9]+/[0-9]+\])$ ]]; then
-        echo "flotilla: compiling ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} …" >&2
+        echo "flotilla: building ${BASH_REMATCH[1]} ${BASH_REMATCH[2]} …" >&2
       fi
     done
   ); then
