@@ -463,17 +463,11 @@ class NodeCommandsTest {
 
       client.pipeline("SET a 2", "WAIT 3 60000", "PING");
       client.expectNext("OK");
-      await()
-          .until(() ->
-              node.front.clients().all().stream()
-                  .anyMatch(c -> c.client().lastCommand().equals("wait")));
+      node.awaitReceived(client, "wait");
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(60));
       client.expectNext("2").expectNext("PONG");
       client.pipeline("WAITAOF 1 3 60000", "PING");
-      await()
-          .until(() ->
-              node.front.clients().all().stream()
-                  .anyMatch(c -> c.client().lastCommand().equals("waitaof")));
+      node.awaitReceived(client, "waitaof");
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(60));
       client.expectNext("[1, 2]").expectNext("PONG");
     }
@@ -717,14 +711,14 @@ class NodeCommandsTest {
 
   @Test
   void infoTellsHowManyCommandsRunInASecond() {
+    node.freezeClock();
     try (RespClient client = node.connect()) {
       assertThat(client.call("INFO stats")).contains("instantaneous_ops_per_sec:0\r\n");
       node.front.tick();
       for (int i = 0; i < 500; i++) {
         client.expect("PING", "PONG");
       }
-      node.nanos.addAndGet(
-          TimeUnit.SECONDS.toNanos(100)); // beside which the test's own time is small
+      node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(100));
       node.front.tick();
       assertThat(client.call("INFO stats")).containsPattern("instantaneous_ops_per_sec:[345]\r\n");
     }

@@ -20,12 +20,19 @@ import org.junit.jupiter.api.Test;
 
 /** The order of replies, MULTI's edges, and what a client is told when its command cannot run. */
 class SessionTest {
-  private TestNode node = TestNode.leading(1);
+  private TestNode node = TestNode.leading(1).freezeClock();
 
   private TestNode use(TestNode other) {
     node.close();
-    node = other;
+    node = other.freezeClock();
     return other;
+  }
+
+  /**
+   * Advances the clock far enough for one retry of the parked commands, but not to their timeout.
+   */
+  private void passRetryTime() {
+    node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
   }
 
   @AfterEach
@@ -378,7 +385,8 @@ class SessionTest {
       node.hints.refused(TestNode.group(0), new LeaderHint(1, TestNode.A));
       node.router.refresh();
       client.pipeline("SET a 1", "GET a");
-      await().until(() -> node.front.book().entries().stream().noneMatch(e -> e.calls() > 0));
+      node.awaitReceived(client, "set");
+      assertThat(node.front.book().entries()).noneMatch(e -> e.calls() > 0);
       node.hints.offer(TestNode.group(0), new LeaderHint(2, TestNode.A));
       client.expectNext("OK").expectNext("\"1\"");
       node.hints.offer(TestNode.group(0), new LeaderHint(3, TestNode.C));
@@ -392,6 +400,7 @@ class SessionTest {
       node.hints.refused(TestNode.group(0), new LeaderHint(1, TestNode.A));
       node.router.refresh();
       client.pipeline("SET a 1", "PING");
+      node.awaitReceived(client, "set");
       node.passParkTime();
       client.expectNext("(error) CLUSTERDOWN The cluster is down").expectNext("PONG");
     }
@@ -436,6 +445,8 @@ class SessionTest {
       shard.leader(elected);
       node.hints.confirmed(TestNode.group(0), elected);
       shard.releaseAll();
+      await().until(() -> node.front.parkedNow() == 1);
+      passRetryTime();
       client.expectNext("OK").expectNext("PONG");
       assertThat(node.hints.leader(TestNode.group(0))).isEqualTo(elected);
     }
@@ -465,7 +476,14 @@ class SessionTest {
     try (RespClient client = node.connect()) {
       client.pipeline("INCR a", "GET a", "INCR a", "PING", "MULTI", "INCR a", "GET a", "EXEC");
       await().until(() -> node.front.parkedNow() == 4);
+      // A retry that is refused again must not count as another parked command.
+      shard.hold();
+      passRetryTime();
+      await().until(() -> shard.held() == 4);
+      shard.releaseAll();
+      await().until(() -> node.front.parkedNow() == 4);
       shard.failWith(null);
+      passRetryTime();
       client
           .expectNext("1")
           .expectNext("\"1\"")
@@ -490,6 +508,7 @@ class SessionTest {
       await().until(() -> node.front.parkedNow() == 1);
       client.pipeline("APPEND a 2", "DBSIZE", "APPEND a 3", "GET a");
       shard.failWith(null);
+      passRetryTime();
       client.expectNext("1").expectNext("2").expectNext("1").expectNext("3").expectNext("\"123\"");
     }
   }
@@ -518,6 +537,7 @@ class SessionTest {
       client.pipeline("SET a 1");
       await().until(() -> node.front.parkedNow() == 1);
       shard.failWith(null);
+      passRetryTime();
       client.expectNext("OK").expect("GET a", "\"1\"");
     }
   }
@@ -575,6 +595,7 @@ class SessionTest {
           .expectNext("(error) MOVED 15495 127.0.0.1:7002");
       node.shards.get(0).term(3);
       client.pipeline("GET a");
+      node.awaitReceived(client, "get");
       node.passParkTime();
       client.expectNext("(error) CLUSTERDOWN The cluster is down");
     }

@@ -1,5 +1,7 @@
 package io.flotilla.node.session;
 
+import static org.awaitility.Awaitility.await;
+
 import io.flotilla.node.acl.AccessRules;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.NodeUsers;
@@ -53,12 +55,14 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -114,6 +118,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   private final RespServer server;
   private final Map<GroupId, LocalShard> local = new HashMap<>();
   private long version = 1;
+  private volatile LongSupplier realNanos = System::nanoTime;
   private @Nullable String settingsProblem;
 
   /** A node that leads all of its shards. */
@@ -218,7 +223,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
             new Unsupported(),
             intake,
             initial,
-            () -> nanos.get() + System.nanoTime(),
+            this::nanoTime,
             wallMillis::get);
     parameters.follow("latency-monitor-threshold", front.latency()::thresholdMillis);
     shards.forEach(shard -> shard.watchScripts(new ScriptCallViews(front)));
@@ -295,6 +300,34 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** Where clients connect. */
   public int port() {
     return server.address().getPort();
+  }
+
+  private long nanoTime() {
+    return nanos.get() + realNanos.getAsLong();
+  }
+
+  /** From now on only {@link #nanos} advances the node's clock, so a stall causes no timeout. */
+  public TestNode freezeClock() {
+    long now = System.nanoTime();
+    realNanos = () -> now;
+    return this;
+  }
+
+  /** Waits until the node has received the client's command and started its timeout. */
+  public void awaitReceived(RespClient client, String command) {
+    Session session =
+        await(command + " is received")
+            .until(
+                () ->
+                    front.clients().all().stream()
+                        .filter(
+                            each -> each.connection().remote().endsWith(":" + client.localPort()))
+                        .filter(each -> each.client().lastCommand().equals(command))
+                        .findAny(),
+                Optional::isPresent)
+            .orElseThrow();
+    // The session records the name first; an empty task runs after the rest of its handling.
+    CompletableFuture.runAsync(() -> {}, session.connection().loop()::execute).join();
   }
 
   /** The time that a command waits for a leader goes by. */
