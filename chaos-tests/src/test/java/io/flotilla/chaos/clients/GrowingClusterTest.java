@@ -27,7 +27,7 @@ import redis.clients.jedis.RedisProtocol;
 final class GrowingClusterTest {
   private static final int KEYS = 50;
 
-  private final ProcessCluster cluster = ProcessCluster.start(3);
+  private final ProcessCluster cluster = ProcessCluster.startStable(3);
   private volatile boolean stopping;
 
   @Test

@@ -14,7 +14,6 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -70,11 +69,6 @@ final class JedisTest {
                 .socketTimeoutMillis(Math.toIntExact(SOCKET_TIMEOUT.toMillis()))
                 .connectionTimeoutMillis(Math.toIntExact(SOCKET_TIMEOUT.toMillis()))
                 .build());
-  }
-
-  @BeforeEach
-  void whole() {
-    cluster.awaitHealthy();
   }
 
   @AfterEach
@@ -184,7 +178,7 @@ final class JedisTest {
             return true;
           }
         };
-    cluster.awaitSettled();
+
     try (RedisClusterClient caching = builder(cluster, RedisProtocol.RESP3).cache(cache).build()) {
       jedis.set(key, "1");
       assertThat(List.of(caching.get(key), caching.get(key))).containsOnly("1");
@@ -233,7 +227,7 @@ final class JedisTest {
             inbox.add(message);
           }
         };
-    cluster.awaitSettled();
+
     Thread.startVirtualThread(() -> {
       jedis.subscribe(plain, run);
       jedis.ssubscribe(sharded, run);
@@ -248,7 +242,11 @@ final class JedisTest {
     int slot = JedisClusterCRC16.getSlot(key);
     for (int node = 0; node < cluster.nodes(); node++) {
       InetSocketAddress address = cluster.client(node);
-      try (Jedis direct = new Jedis(address.getHostString(), address.getPort())) {
+      try (Jedis direct =
+          new Jedis(
+              address.getHostString(),
+              address.getPort(),
+              Math.toIntExact(SOCKET_TIMEOUT.toMillis()))) {
         direct.get(key);
         return node;
       } catch (JedisException e) {

@@ -2,6 +2,7 @@ package io.flotilla.chaos.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.testing.TestTimeouts;
 import java.net.InetSocketAddress;
@@ -21,9 +22,10 @@ final class Leaderships {
   /** Hands the leadership to the next node, and returns when that leads. */
   static void move(ProcessCluster cluster, String key) {
     String next = ProcessCluster.nameOf((leaderOf(cluster, key) + 1) % cluster.nodes());
-    cluster.flotilla("transfer-leader", Integer.toString(shardOf(cluster, key)), "--to", next);
+    Launcher.Ended transfer =
+        cluster.flotilla("transfer-leader", Integer.toString(shardOf(cluster, key)), "--to", next);
     cluster.awaitSettled();
-    assertThat(ProcessCluster.nameOf(leaderOf(cluster, key))).isEqualTo(next);
+    assertThat(ProcessCluster.nameOf(leaderOf(cluster, key))).as(transfer.output()).isEqualTo(next);
   }
 
   /** Returns when a client is blocked at the leader. */

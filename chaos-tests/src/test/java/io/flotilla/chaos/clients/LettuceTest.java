@@ -33,7 +33,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -73,11 +72,6 @@ final class LettuceTest {
                     .build())
             .build());
     return client;
-  }
-
-  @BeforeEach
-  void whole() {
-    cluster.awaitHealthy();
   }
 
   @AfterEach
@@ -159,7 +153,8 @@ final class LettuceTest {
     for (int i = 0; i < 500; i++) {
       counts.add(async.incr(run + "counter"));
     }
-    assertThat(LettuceFutures.awaitAll(TIMEOUT, counts.toArray(RedisFuture[]::new))).isTrue();
+    assertThat(LettuceFutures.awaitAll(TestTimeouts.WAIT, counts.toArray(RedisFuture[]::new)))
+        .isTrue();
     for (int i = 0; i < 500; i++) {
       assertThat(counts.get(i).toCompletableFuture().join()).isEqualTo(i + 1);
     }
@@ -193,7 +188,7 @@ final class LettuceTest {
   /** Three replicas run the script and remove the key; only one may say so. */
   @Test
   void eventsAreHeardOnceAtTheLeaderAndScriptsMessagesOnceAtEachNode() throws InterruptedException {
-    cluster.awaitSettled();
+
     int leader = Leaderships.leaderOf(cluster, run);
     List<Inbox> inboxes = new ArrayList<>();
     var listening = client.connectPubSub();
@@ -231,7 +226,7 @@ final class LettuceTest {
 
   @Test
   void aCacheAndAShardChannelAreToldWhenTheirLeaderGoes() throws InterruptedException {
-    cluster.awaitSettled();
+
     client.refreshPartitions();
     InetSocketAddress leader = cluster.client(Leaderships.leaderOf(cluster, run));
     Inbox messages = new Inbox();

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class MovingSlotsTest {
-  private final ProcessCluster cluster = ProcessCluster.start(3, "--shards", "4");
+  private final ProcessCluster cluster = ProcessCluster.startStable(3, "--shards", "4");
 
   /** Two shards of one leader, and a third. */
   private int here;

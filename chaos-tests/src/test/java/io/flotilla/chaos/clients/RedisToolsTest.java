@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -30,12 +29,6 @@ final class RedisToolsTest {
 
   RedisToolsTest(ProcessCluster cluster) {
     this.cluster = cluster;
-  }
-
-  @BeforeEach
-  void whole() {
-    // redis-benchmark gives up on a slot that moves to a node that led nothing when it began.
-    cluster.awaitSettled();
   }
 
   private static void assumeInstalled(String tool) {

@@ -12,6 +12,7 @@ import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
+import io.grpc.ConnectivityState;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -24,9 +25,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -46,12 +47,24 @@ public final class ProcessCluster implements AutoCloseable {
   private static final int ADMIN_OFFSET = 300;
   private static final int LOG_LINES = 40;
 
+  /** The exit code of {@code flotilla verify} if a replica did not report its digest. */
+  private static final int INCOMPLETE = 6;
+
+  /** Timeouts that a stall of a few seconds does not reach. */
+  private static final List<String> LONG_TIMEOUTS =
+      List.of(
+          "raft.election-min-millis=4000",
+          "raft.election-max-millis=5000",
+          "client.park-millis=8000",
+          "read.deadline-millis=30000",
+          "write.deadline-millis=30000");
+
   private static final Duration CALL_PATIENCE = Duration.ofSeconds(20);
 
   private final Path directory;
   private int nodes;
   private int port;
-  private final Map<Integer, ManagedChannel> channels = new HashMap<>();
+  private final Map<Integer, ManagedChannel> channels = new ConcurrentHashMap<>();
   private boolean failed;
 
   private ProcessCluster(Path directory, int nodes) {
@@ -69,6 +82,19 @@ public final class ProcessCluster implements AutoCloseable {
     } catch (IOException e) {
       throw new AssertionError("no temporary directory", e);
     }
+  }
+
+  /**
+   * Like {@link #start}, for tests that expect leaders to stay and commands to succeed: a stalled
+   * node causes neither an election nor a timeout.
+   */
+  public static ProcessCluster startStable(int nodes, String... upOptions) {
+    return start(
+        nodes,
+        Stream.concat(
+                LONG_TIMEOUTS.stream().flatMap(setting -> Stream.of("--set", setting)),
+                Stream.of(upOptions))
+            .toArray(String[]::new));
   }
 
   private void firstUp(String... upOptions) {
@@ -152,14 +178,21 @@ public final class ProcessCluster implements AutoCloseable {
   }
 
   private AdminBlockingStub admin(int node) {
-    return AdminGrpc.newBlockingStub(
-            channels.computeIfAbsent(
-                node,
-                n ->
-                    Grpc.newChannelBuilder(
-                            "127.0.0.1:" + adminPort(n), InsecureChannelCredentials.create())
-                        .build()))
+    return AdminGrpc.newBlockingStub(channels.compute(node, this::usableChannel))
         .withDeadlineAfter(CALL_PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  /** Replaces a channel in reconnect backoff: it fails calls even if the node has restarted. */
+  private ManagedChannel usableChannel(int node, @Nullable ManagedChannel channel) {
+    if (channel != null) {
+      if (channel.getState(false) != ConnectivityState.TRANSIENT_FAILURE) {
+        return channel;
+      }
+      channel.shutdown();
+    }
+    return Grpc.newChannelBuilder(
+            "127.0.0.1:" + adminPort(node), InsecureChannelCredentials.create())
+        .build();
   }
 
   /** Asks the nodes in turn until one answers. */
@@ -191,6 +224,7 @@ public final class ProcessCluster implements AutoCloseable {
   public int leaderOf(int shardNumber) {
     return Awaitility.await("shard " + shardNumber + " has a leader")
         .atMost(TestTimeouts.WAIT)
+        .pollDelay(Duration.ZERO)
         .until(() -> maybeLeaderOf(shardNumber), leader -> leader >= 0);
   }
 
@@ -235,6 +269,7 @@ public final class ProcessCluster implements AutoCloseable {
   public ClusterStatus awaitHealthy() {
     return Awaitility.await("the cluster is healthy")
         .atMost(TestTimeouts.WAIT)
+        .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(200))
         .until(
             this::status,
@@ -265,6 +300,7 @@ public final class ProcessCluster implements AutoCloseable {
   public void awaitSettled() {
     Awaitility.await("leaders are spread")
         .atMost(TestTimeouts.WAIT)
+        .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(200))
         .until(
             this::awaitHealthy,
@@ -289,7 +325,13 @@ public final class ProcessCluster implements AutoCloseable {
 
   /** Every replica's digest at the same place in the log, by the command that operators use. */
   public void assertReplicasAgree() {
-    Launcher.Ended verify = flotilla("verify", "--wide");
+    // A leader change during the check leaves a group without a verdict, so wait for one.
+    // Divergence has another exit code and fails at once.
+    Launcher.Ended verify =
+        Awaitility.await("every replica reports its digest")
+            .atMost(TestTimeouts.WAIT)
+            .pollDelay(Duration.ZERO)
+            .until(() -> flotilla("verify", "--wide"), ended -> ended.exitCode() != INCOMPLETE);
     assertThat(verify.exitCode()).as("flotilla verify: %s", verify.output()).isZero();
     assertThat(verify.output()).contains("agree");
   }

@@ -47,7 +47,7 @@ final class BackupTest {
   @Test
   void aRealRedisLoadsItAndHasTheSameKeys(@TempDir Path directory) throws Exception {
     assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
-    try (ProcessCluster cluster = ProcessCluster.start(NODES, "--shards", "3")) {
+    try (ProcessCluster cluster = ProcessCluster.startStable(NODES, "--shards", "3")) {
       cluster.run(() -> {
         cluster.awaitSettled();
         try (RedisClusterClient client = client(cluster)) {

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class BadInputTest {
 
   /** One node is the whole cluster: what is under test is its door. */
-  private final ProcessCluster cluster = ProcessCluster.start(1);
+  private final ProcessCluster cluster = ProcessCluster.startStable(1);
 
   private final long pid = cluster.process(0).pid();
 

@@ -74,7 +74,7 @@ final class ImportTest {
         RedisServer other = server(judge);
         Jedis from = jedis(redis.address());
         Jedis to = jedis(other.address());
-        ProcessCluster cluster = ProcessCluster.start(NODES, "--shards", "3")) {
+        ProcessCluster cluster = ProcessCluster.startStable(NODES, "--shards", "3")) {
       cluster.run(() -> {
         fill(from, new Random(seed));
         from.save();

@@ -26,7 +26,7 @@ final class LostMajorityTest {
 
   @Test
   void theOneThatIsLeftServesAndTheDeadStayOut(@TempDir Path directory) throws Exception {
-    try (ProcessCluster cluster = ProcessCluster.start(3, "--shards", "2")) {
+    try (ProcessCluster cluster = ProcessCluster.startStable(3, "--shards", "2")) {
       cluster.run(() -> {
         cluster.awaitSettled();
         write(cluster, 0);

@@ -98,13 +98,17 @@ final class ReplaceNodeTest {
     Process replace =
         Launcher.start(
             cluster.directory(), output, Map.of(), "node", "replace", ProcessCluster.nameOf(lost));
-    Awaitility.await("the new node has been adopted")
-        .pollInterval(Duration.ofMillis(20))
-        .until(() -> !replace.isAlive() || Files.readString(output).contains("adopted"));
-    cluster.kill(leader);
-    // One of three is left of the shards that had not moved yet; it needs the killed one back.
-    cluster.flotilla("up", "--timeout", "90s");
-    assertThat(replace.waitFor(TestTimeouts.WAIT.toSeconds() * 2, TimeUnit.SECONDS)).isTrue();
+    try {
+      Awaitility.await("the new node has been adopted")
+          .pollInterval(Duration.ofMillis(20))
+          .until(() -> !replace.isAlive() || Files.readString(output).contains("adopted"));
+      cluster.kill(leader);
+      // One of three is left of the shards that had not moved yet; it needs the killed one back.
+      cluster.flotilla("up", "--timeout", "90s");
+      assertThat(replace.waitFor(TestTimeouts.WAIT.toSeconds() * 2, TimeUnit.SECONDS)).isTrue();
+    } finally {
+      replace.destroyForcibly();
+    }
     System.out.println("Replacement, interrupted: " + Files.readString(output));
     assertDone(cluster.flotilla("node", "replace", ProcessCluster.nameOf(lost)), oldId);
     assertReplaced(cluster, loader, oldId, cluster.identity(lost).getNodeId());
@@ -159,7 +163,8 @@ final class ReplaceNodeTest {
               cluster.directoryOf(old).resolve("node.yaml").toString());
       assertThat(again.exitCode()).as(again.output()).isEqualTo(RETIRED);
       cluster.awaitHealthy();
-      assertThat(clusterNodes(cluster.client(0))).doesNotContain(oldId);
+      Awaitility.await("n1 has applied the replacement")
+          .untilAsserted(() -> assertThat(clusterNodes(cluster.client(0))).doesNotContain(oldId));
       loader.stop();
       assertThat(loader.violations()).as(loader.summary()).isEmpty();
       cluster.assertReplicasAgree();
@@ -186,7 +191,7 @@ final class ReplaceNodeTest {
   }
 
   private static void assertReplaced(
-      ProcessCluster cluster, Loader loader, String oldId, String newId) throws IOException {
+      ProcessCluster cluster, Loader loader, String oldId, String newId) {
     loader.awaitProgress(TestTimeouts.WAIT);
     ClusterStatus status = cluster.awaitHealthy();
     assertThat(status.getNodesList())
@@ -200,7 +205,9 @@ final class ReplaceNodeTest {
                 .hasSize(NODES)
                 .allMatch(r -> r.getVoter() && r.getReachable()));
     for (InetSocketAddress client : cluster.clients()) {
-      assertThat(clusterNodes(client)).contains(newId).doesNotContain(oldId);
+      Awaitility.await("the node has applied the replacement")
+          .untilAsserted(
+              () -> assertThat(clusterNodes(client)).contains(newId).doesNotContain(oldId));
     }
     cluster.assertReplicasAgree();
   }

@@ -28,7 +28,7 @@ final class RestoreTest {
   @Test
   void aBackupBecomesAnotherClusterOrGivesBackAFewKeys(@TempDir Path directory) throws Exception {
     Path dump = directory.resolve("backup.rdb");
-    try (ProcessCluster cluster = ProcessCluster.start(3, "--shards", "3")) {
+    try (ProcessCluster cluster = ProcessCluster.startStable(3, "--shards", "3")) {
       cluster.run(() -> {
         cluster.awaitSettled();
         try (RedisClusterClient client = BackupTest.client(cluster)) {
@@ -49,7 +49,8 @@ final class RestoreTest {
         }
       });
     }
-    try (ProcessCluster cluster = ProcessCluster.start(2, "--shards", "2", "--replicas", "2")) {
+    try (ProcessCluster cluster =
+        ProcessCluster.startStable(2, "--shards", "2", "--replicas", "2")) {
       cluster.run(() -> {
         cluster.awaitSettled();
         halfAFileIsRefused(cluster, dump, directory);

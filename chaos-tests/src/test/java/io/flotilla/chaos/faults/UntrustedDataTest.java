@@ -100,7 +100,8 @@ final class UntrustedDataTest {
                     "n1",
                     directory.resolve("data"),
                     port,
-                    "cluster.members: [n1=127.0.0.1:%d, n2=127.0.0.1:1]".formatted(port + 300)));
+                    "cluster.members: [n1=127.0.0.1:%d, n2=127.0.0.1:%d]"
+                        .formatted(port + 300, TestPorts.one())));
         assertThat(ended.exitCode()).as(ended.output()).isEqualTo(PORT_UNAVAILABLE);
         assertThat(ended.output().lines())
             .as(ended.output())
@@ -129,7 +130,9 @@ final class UntrustedDataTest {
         yaml("n1", directory.resolve("served"), port, alone), "serves clients", "has stopped");
 
     int other = TestPorts.cluster(1);
-    String waiting = "cluster.members: [n1=127.0.0.1:%d, n2=127.0.0.1:1]".formatted(other + 300);
+    String waiting =
+        "cluster.members: [n1=127.0.0.1:%d, n2=127.0.0.1:%d]"
+            .formatted(other + 300, TestPorts.one());
     assertStops(
         yaml("n1", directory.resolve("waited"), other, waiting),
         "waits for member n2",
@@ -179,7 +182,7 @@ final class UntrustedDataTest {
 
   @Test
   void damagedDataIsRefusedUntouchedAndServesAgainOnceItIsWhole() throws Exception {
-    try (ProcessCluster cluster = ProcessCluster.start(1)) {
+    try (ProcessCluster cluster = ProcessCluster.startStable(1)) {
       cluster.run(() -> damage(cluster));
     }
   }

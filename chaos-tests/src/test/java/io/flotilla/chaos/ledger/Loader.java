@@ -5,6 +5,7 @@ import static io.flotilla.chaos.resp.RespValue.number;
 import static io.flotilla.chaos.resp.RespValue.text;
 
 import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestTimeouts;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -236,7 +237,7 @@ public final class Loader implements AutoCloseable {
     stopping = true;
     for (Thread thread : threads) {
       try {
-        thread.join(PATIENCE.multipliedBy(2));
+        thread.join(TestTimeouts.WAIT);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         throw new AssertionError("interrupted while clients end", e);
