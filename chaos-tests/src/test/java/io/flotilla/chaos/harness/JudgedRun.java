@@ -1,7 +1,9 @@
 package io.flotilla.chaos.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.flotilla.chaos.cluster.RedisServer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -25,5 +27,9 @@ final class JudgedRun {
         .isEmpty();
     assertThat(result.faultsDone()).as("faults").isPositive();
     assertThat(result.workloads()).allSatisfy(w -> assertThat(w.ok()).as(w.name()).isPositive());
+    // Last, so that a missing program hides no violation of the other workloads.
+    assumeTrue(
+        !plan.workloads().contains("backup") || RedisServer.isInstalled(),
+        "the backup workload was skipped because redis-server is not installed; all other workloads passed");
   }
 }

@@ -12,17 +12,21 @@ import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -70,8 +74,11 @@ final class WaitingWorkloadsTest {
     }
   }
 
-  /** Runs one, and tells what it judges. */
-  private Workload run(String name) throws Exception {
+  /**
+   * Runs a workload and checks its history. The run is extended until {@code coverage} passes,
+   * because the interleaving of the clients decides which cases occur.
+   */
+  private Workload run(String name, Consumer<Workload> coverage) throws Exception {
     long seed = TestSeed.get();
     AtomicInteger processes = new AtomicInteger();
     Workload workload = Objects.requireNonNull(Workloads.all().get(name)).apply("run", processes);
@@ -90,20 +97,15 @@ final class WaitingWorkloadsTest {
     }
     Actor first = Objects.requireNonNull(actors.get(0));
     workload.begin(first);
-    try (ExecutorService threads = Executors.newCachedThreadPool()) {
-      List<Future<?>> running = new ArrayList<>();
-      for (Actor actor : actors.values()) {
-        running.add(
-            threads.submit(() -> {
-              for (int step = 0; step < STEPS; step++) {
-                workload.step(actor);
-              }
-            }));
-      }
-      for (Future<?> each : running) {
-        each.get(10 * TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
-      }
-    }
+    // One step each in turn, so that subscribers exist before the publishers can finish.
+    actors.values().forEach(workload::step);
+    Awaitility.await(name + " covers its cases")
+        .pollInSameThread()
+        .pollDelay(Duration.ZERO)
+        .untilAsserted(() -> {
+          runRound(workload, actors.values());
+          coverage.accept(workload);
+        });
     assertThat(workload.finish(first)).isTrue();
     actors.values().forEach(actor -> actor.client().close());
     assertThat(tally.unexpected).as("seed %d", seed).isEmpty();
@@ -114,9 +116,31 @@ final class WaitingWorkloadsTest {
     return workload;
   }
 
+  private static void runRound(Workload workload, Collection<Actor> actors)
+      throws InterruptedException, ExecutionException {
+    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+      List<Future<?>> running = new ArrayList<>();
+      for (Actor actor : actors) {
+        running.add(
+            threads.submit(() -> {
+              for (int step = 0; step < STEPS; step++) {
+                workload.step(actor);
+              }
+            }));
+      }
+      for (Future<?> each : running) {
+        each.get();
+      }
+    }
+  }
+
   @Test
   void thoseWhoWaitForAQueueAreServedOrGoAway() throws Exception {
-    List<Operation<Fifo.Action, Long>> all = ((QueueWorkload) run("blpop")).operations();
+    run("blpop", WaitingWorkloadsTest::assertServedAndTimedOut);
+  }
+
+  private static void assertServedAndTimedOut(Workload workload) {
+    List<Operation<Fifo.Action, Long>> all = ((QueueWorkload) workload).operations();
     assertThat(all)
         .as("somebody waited, and was served by a push that came later")
         .anyMatch(pop ->
@@ -136,7 +160,11 @@ final class WaitingWorkloadsTest {
   @ParameterizedTest
   @ValueSource(strings = {"script", "function"})
   void scriptsCompareAndSet(String name) throws Exception {
-    List<Operation<Register.Action, Long>> all = ((RegisterWorkload) run(name)).operations();
+    run(name, WaitingWorkloadsTest::assertBothCompareAndSetResults);
+  }
+
+  private static void assertBothCompareAndSetResults(Workload workload) {
+    List<Operation<Register.Action, Long>> all = ((RegisterWorkload) workload).operations();
     for (long result : new long[] {0, 1}) {
       assertThat(all)
           .as("a compare-and-set that answered %d", result)
@@ -148,7 +176,7 @@ final class WaitingWorkloadsTest {
 
   @Test
   void messagesAreHeardOnce() throws Exception {
-    Workload workload = run("pubsub");
+    Workload workload = run("pubsub", unused -> {});
     assertThat(workload.told()).matches("([1-9]\\d*) of \\1 deliveries of [1-9]\\d* messages");
   }
 }
