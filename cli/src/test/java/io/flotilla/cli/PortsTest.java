@@ -2,6 +2,7 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -17,10 +18,10 @@ import org.junit.jupiter.api.Test;
  * command line of a process that ends before it closes its sockets.
  */
 final class PortsTest {
-  /** Holds a port that the kernel chose. */
+  /** Holds the client port of a node whose ports no other process takes. */
   private static ServerSocket squatter() throws IOException {
     ServerSocket socket = new ServerSocket();
-    socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+    socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), TestPorts.cluster(1)));
     return socket;
   }
 

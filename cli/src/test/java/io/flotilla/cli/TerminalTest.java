@@ -52,7 +52,7 @@ final class TerminalTest {
         new ProcessBuilder(
                 script.toString(),
                 "-qec",
-                "stty cols 97; '%s' -XX:TieredStopAtLevel=1 -cp '%s' '%s'"
+                "stty cols 97; '%s' -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp '%s' '%s'"
                     .formatted(
                         Path.of(System.getProperty("java.home"), "bin", "java"),
                         System.getProperty("java.class.path"),

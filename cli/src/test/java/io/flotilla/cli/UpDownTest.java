@@ -48,7 +48,7 @@ final class UpDownTest {
         script,
         "#!/bin/sh\nexec '"
             + Path.of(System.getProperty("java.home"), "bin", "java")
-            + "' -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp '"
+            + "' -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData -cp '"
             + System.getProperty("java.class.path")
             + "' io.flotilla.cli.FakeNode \"$@\"\n");
     assertThat(script.toFile().setExecutable(true)).isTrue();

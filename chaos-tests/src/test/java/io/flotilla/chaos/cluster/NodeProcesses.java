@@ -208,9 +208,7 @@ public final class NodeProcesses implements Cluster {
         int node = moving.get(i);
         told.put(
             node,
-            rotate
-                ? reached(node, old.get((i + 1) % old.size()))
-                : reached(node, new Told(0, 0, 0)));
+            rotate ? reached(node, old.get((i + 1) % old.size())) : reached(node, Told.unused()));
       }
       configure();
     } catch (IOException e) {
@@ -261,7 +259,12 @@ public final class NodeProcesses implements Cluster {
   }
 
   /** The ports by which other nodes reach a node. */
-  private record Told(int raft, int peer, int admin) {}
+  private record Told(int raft, int peer, int admin) {
+    /** Reserved ports, because a move releases them and may bind them again for another node. */
+    static Told unused() {
+      return new Told(TestPorts.one(), TestPorts.one(), TestPorts.one());
+    }
+  }
 
   private Told toldOf(int node) {
     return Objects.requireNonNull(told.get(node));
@@ -269,11 +272,11 @@ public final class NodeProcesses implements Cluster {
 
   private Told reached(int node, boolean relayed) throws IOException {
     return relayed
-        ? reached(node, new Told(0, 0, 0))
+        ? reached(node, Told.unused())
         : new Told(port + RAFT + node, port + PEER + node, port + ADMIN + node);
   }
 
-  /** By relays at these ports; 0 is any. */
+  /** By relays at these ports. */
   private Told reached(int node, Told at) throws IOException {
     return new Told(
         network.relay(node, port + RAFT + node, at.raft()),

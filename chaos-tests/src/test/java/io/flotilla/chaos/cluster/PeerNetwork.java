@@ -220,7 +220,7 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
       for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
         Duration wait = delay();
         if (!wait.isZero() && from != NOBODY && to != NOBODY) {
-          LockSupport.parkNanos(wait.toNanos());
+          pause(wait);
         }
         awaitOpen(from, to);
         if (from != NOBODY && to != NOBODY && breaks()) {
@@ -233,6 +233,14 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
       close(sink);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Waits for the whole time: {@code parkNanos} may return early. */
+  private static void pause(Duration time) {
+    long endNanos = System.nanoTime() + time.toNanos();
+    for (long left = time.toNanos(); left > 0; left = endNanos - System.nanoTime()) {
+      LockSupport.parkNanos(left);
     }
   }
 

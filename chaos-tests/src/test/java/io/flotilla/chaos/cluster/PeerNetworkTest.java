@@ -113,12 +113,15 @@ final class PeerNetworkTest {
 
   @Test
   void messagesAreDelayedBetweenNodes() throws IOException {
-    network.slowDown(Duration.ofMillis(SILENCE_MILLIS * 3L));
+    Duration delay = Duration.ofMillis(450);
+    network.slowDown(delay);
     try (Socket caller = call();
         Socket called = answer()) {
+      long sentNanos = System.nanoTime();
       caller.getOutputStream().write(7);
-      assertSilent(called);
       assertThat(called.getInputStream().read()).isEqualTo(7);
+      // A lower bound, which a stall cannot violate.
+      assertThat(Duration.ofNanos(System.nanoTime() - sentNanos)).isGreaterThanOrEqualTo(delay);
     }
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.chaos.history.Ending;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.chaos.witness.Transcript;
+import io.flotilla.testing.TestTimeouts;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -25,7 +26,8 @@ import org.junit.jupiter.api.Test;
  * what it has not done; so each ending has its case.
  */
 final class RawClientTest {
-  private static final Duration PATIENCE = Duration.ofMillis(400);
+  /** Only for the case in which the timeout must fire. */
+  private static final Duration SHORT_TIMEOUT = Duration.ofMillis(400);
 
   private final List<ServerSocket> servers = new ArrayList<>();
 
@@ -68,8 +70,12 @@ final class RawClientTest {
   }
 
   private static Ending<RespValue> say(InetSocketAddress server) {
+    return say(server, TestTimeouts.WAIT);
+  }
+
+  private static Ending<RespValue> say(InetSocketAddress server, Duration timeout) {
     try (RawClient client =
-        new RawClient(List.of(server), PATIENCE, new Random(1), new Transcript())) {
+        new RawClient(List.of(server), timeout, new Random(1), new Transcript())) {
       return client.say("SET", "k", "v");
     }
   }
@@ -101,7 +107,7 @@ final class RawClientTest {
         .isInstanceOf(Ending.Info.class);
     assertThat(say(server("", true))).as("the end of the stream").isInstanceOf(Ending.Info.class);
     assertThat(say(server("$5\r\nab", true))).as("half an answer").isInstanceOf(Ending.Info.class);
-    assertThat(say(server("", false))).as("silence").isInstanceOf(Ending.Info.class);
+    assertThat(say(server("", false), SHORT_TIMEOUT)).as("silence").isInstanceOf(Ending.Info.class);
   }
 
   /**
@@ -123,7 +129,7 @@ final class RawClientTest {
     InetSocketAddress other = server("+OK\r\n", false);
     InetSocketAddress first = server("-MOVED 12706 127.0.0.1:" + other.getPort() + "\r\n", false);
     try (RawClient client =
-        new RawClient(List.of(first), PATIENCE, new Random(1), new Transcript())) {
+        new RawClient(List.of(first), TestTimeouts.WAIT, new Random(1), new Transcript())) {
       assertThat(client.say("SET", "k", "v")).isInstanceOf(Ending.Fail.class);
       assertThat(client.say("SET", "k", "v")).isInstanceOf(Ending.Ok.class);
     }
@@ -134,7 +140,7 @@ final class RawClientTest {
     InetSocketAddress refusing =
         server("+OK\r\n-MOVED 12706 127.0.0.1:1\r\n-EXECABORT Transaction discarded\r\n", false);
     try (RawClient client =
-        new RawClient(List.of(refusing), PATIENCE, new Random(1), new Transcript())) {
+        new RawClient(List.of(refusing), TestTimeouts.WAIT, new Random(1), new Transcript())) {
       assertThat(client.transaction("k", List.<String[]>of(new String[] {"SET", "k", "v"})))
           .isEqualTo(new Ending.Fail<RespValue>("MOVED 12706 127.0.0.1:1"));
     }
@@ -145,7 +151,7 @@ final class RawClientTest {
     try (RawClient client =
         new RawClient(
             List.of(server("+OK\r\n+QUEUED\r\n", true)),
-            PATIENCE,
+            TestTimeouts.WAIT,
             new Random(1),
             new Transcript())) {
       assertThat(client.transaction("k", List.<String[]>of(new String[] {"SET", "k", "v"})))

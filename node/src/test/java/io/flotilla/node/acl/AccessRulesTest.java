@@ -206,7 +206,8 @@ final class AccessRulesTest {
   @Test
   void aSilentNodeIsNamedAndTheRuleIsKept() {
     node.cluster.users = () -> 0;
-    assertThatThrownBy(() -> users(Duration.ofMillis(500)).set("ada", List.of("on")))
+    // The same timeout also covers storing the rule, which must succeed.
+    assertThatThrownBy(() -> users(Duration.ofSeconds(3)).set("ada", List.of("on")))
         .hasMessageContaining("The rule is stored, but not confirmed by node a");
     assertThat(node.cluster.metadata().getUsersCount()).isOne();
   }

@@ -284,6 +284,8 @@ class RedisOracleTest {
   @Test
   void serverCommands() {
     same(
+        // Otherwise a SLOWLOG RESET that takes 10 ms is itself logged.
+        "CONFIG SET slowlog-log-slower-than -1",
         "SLOWLOG RESET",
         "SLOWLOG LEN",
         "SLOWLOG GET",

@@ -3,6 +3,7 @@ package io.flotilla.node.guards;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.lang.management.ManagementFactory;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -12,19 +13,33 @@ final class LiveHeapTest {
 
   private byte[] held = new byte[0];
 
+  private static long usedHeap() {
+    return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+  }
+
   @Test
   void whatIsHeldIsToldAndWhatIsNotIsGone() {
     AtomicLong left = new AtomicLong();
     try (LiveHeap heap = new LiveHeap(left::set)) {
       assertThat(heap).isNotNull();
       held = new byte[LARGE];
-      System.gc();
-      await().until(() -> left.get() >= LARGE);
-      long with = left.get();
+      // Notifications are asynchronous. One from before the allocation can also exceed LARGE,
+      // so wait for a value that matches the heap as it is now.
+      long with =
+          await()
+              .until(
+                  () -> {
+                    System.gc();
+                    return left.get();
+                  },
+                  reported -> reported >= LARGE && reported > usedHeap() - LARGE / 4);
       assertThat(held).hasSize(LARGE);
       held = new byte[0];
-      System.gc();
-      await().until(() -> left.get() < with - LARGE / 2);
+      await()
+          .until(() -> {
+            System.gc();
+            return left.get() < with - LARGE / 2;
+          });
       assertThat(held).isEmpty();
     }
   }

@@ -66,6 +66,7 @@ final class DataDirectoryTest {
     Process holder =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:-UsePerfData", // a killed JVM would leave its file in /tmp
                 "-cp",
                 System.getProperty("java.class.path"),
                 HoldsADirectory.class.getName(),

@@ -104,6 +104,7 @@ class MetadataClientTest {
     CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
     awaitProposals(2);
     log.proposed.forEach(log::apply);
+    log.applies = true; // for a third attempt, if the second has timed out too
     assertThat(verdict.join()).isInstanceOf(Verdict.Already.class);
     assertThat(group.state().getClusterId()).isEqualTo(plan.getCluster().getClusterId());
   }
@@ -114,9 +115,8 @@ class MetadataClientTest {
     awaitProposals(1);
     log.proposed.getLast().unknown("leadership was lost");
     awaitProposals(2);
+    log.applies = true;
     log.proposed.getLast().refused(io.flotilla.node.proposal.Proposal.Refusal.OVERLOADED);
-    awaitProposals(3);
-    log.apply(log.proposed.getLast());
     assertThat(verdict.join()).isInstanceOf(Verdict.Applied.class);
   }
 

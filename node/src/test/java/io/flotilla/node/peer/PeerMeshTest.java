@@ -10,6 +10,7 @@ import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -189,8 +190,8 @@ final class PeerMeshTest {
   @Test
   void aLostPeerIsFoundAgainWhenItReturns() throws IOException {
     PeerMesh a = mesh(1);
-    PeerMesh b = mesh(2);
-    int port = b.address().getPort();
+    int port = TestPorts.one();
+    PeerMesh b = mesh(2, CLUSTER, port);
     introduce(a, node(2), b);
     awaitUp(a, 2);
     b.close();
@@ -236,9 +237,8 @@ final class PeerMeshTest {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
     PeerMesh other = mesh(3);
-    PeerMesh gone = mesh(4);
-    InetSocketAddress empty = gone.address();
-    gone.close();
+    InetSocketAddress empty =
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), TestPorts.one());
     a.peers(() -> Map.of(node(2), List.of(empty, other.address(), b.address())));
     awaitUp(a, 2);
     // It stays where it was found, whatever else is heard; and is left where it is said not to be.

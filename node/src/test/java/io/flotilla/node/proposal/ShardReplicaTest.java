@@ -19,6 +19,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestTimeouts;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -1103,7 +1104,7 @@ final class ShardReplicaTest {
             written.completeExceptionally(e);
           }
         });
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
+    long deadline = System.nanoTime() + TestTimeouts.WAIT.toNanos();
     int writes = 0;
     while (!written.isDone() && System.nanoTime() - deadline < 0) {
       loop.pass();

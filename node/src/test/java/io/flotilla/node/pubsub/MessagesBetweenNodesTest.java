@@ -12,6 +12,7 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -88,12 +89,13 @@ final class MessagesBetweenNodesTest {
 
   /** The other node is looked for where it is not. */
   private void part() {
-    InetSocketAddress nobody = new InetSocketAddress(InetAddress.getLoopbackAddress(), 1);
+    InetSocketAddress nobody =
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), TestPorts.one());
     links.peers(() -> Map.of(THERE, List.of(nobody)));
     await()
         .until(() -> {
           LinkStatus link = links.link(THERE);
-          return link != null && link.address().endsWith(":1");
+          return link != null && link.address().endsWith(":" + nobody.getPort());
         });
   }
 
@@ -167,7 +169,7 @@ final class MessagesBetweenNodesTest {
       listener.readToEnd();
       other.expect("PING", "PONG");
       await().until(() -> other.call("PUBSUB NUMSUB news").equals("[\"news\", 0]"));
-      assertThat(there.exchange.listeningNanos()).isZero();
+      await().untilAsserted(() -> assertThat(there.exchange.listeningNanos()).isZero());
     }
   }
 }

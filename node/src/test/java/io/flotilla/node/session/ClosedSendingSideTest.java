@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.testing.TestTimeouts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -42,7 +43,7 @@ class ClosedSendingSideTest {
   }
 
   @Test
-  void aLongPipelineIsAnsweredToItsEnd() {
+  void aLongPipelineIsAnsweredToItsEnd() throws InterruptedException {
     int count = 5_000;
     try (RespClient client = node.connect()) {
       Thread writer =
@@ -52,7 +53,7 @@ class ClosedSendingSideTest {
                 client.endSending();
               });
       assertThat(client.readToEnd().lines().count()).isEqualTo(count);
-      assertThat(writer.isAlive()).isFalse();
+      assertThat(writer.join(TestTimeouts.WAIT)).isTrue();
     }
   }
 

@@ -299,6 +299,7 @@ class FeatureTest {
         assertThat(client.isClosedByServer()).isTrue();
       }
       await().until(radio.closed::get);
+      await().until(() -> node.front.clients().count() == 1);
       other.expect("CLIENT KILL HEARS anything", "0");
     }
   }
