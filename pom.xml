@@ -78,6 +78,7 @@
     <!-- Seconds after which a test counts as hung. -->
     <tests.timeout>300</tests.timeout>
     <tests.forks>1</tests.forks>
+    <!-- -UsePerfData: a JVM would otherwise keep a file in the system's temporary directory, and leave it there when killed. -->
     <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>
     <!-- bin/test points this into the checkout. -->
     <tests.tmp>${java.io.tmpdir}</tests.tmp>
@@ -388,6 +389,7 @@
               <FLOTILLA_PACKAGED>true</FLOTILLA_PACKAGED>
               <!-- A test's node processes end before the second compiler has earned its cost. Those in containers keep it. -->
               <FLOTILLA_NODE_OPTS>-XX:TieredStopAtLevel=1 -XX:-UsePerfData</FLOTILLA_NODE_OPTS>
+              <FLOTILLA_CLI_OPTS>-XX:-UsePerfData</FLOTILLA_CLI_OPTS>
               <!-- Tests with containers remove what they made; the reaper of Testcontainers is an image that not everybody can get. -->
               <TESTCONTAINERS_RYUK_DISABLED>true</TESTCONTAINERS_RYUK_DISABLED>
               <!-- The engine has no other address for us; to find it out, Testcontainers would want an image too. -->
