@@ -49,7 +49,7 @@ class PoisonedEntryTest {
     return RaftCluster.of(
         dir,
         3,
-        RaftCluster.quick(),
+        RaftCluster.stable(),
         (group, log, loop) -> {
           JournalMachine journal = new JournalMachine(log, loop);
           journal.beforeApply(text -> {

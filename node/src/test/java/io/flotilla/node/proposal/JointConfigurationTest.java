@@ -70,13 +70,8 @@ class JointConfigurationTest {
 
   @Test
   void aReadNeedsAMajorityOfBothSetsOfVotersAndListenersDoNotCount() throws Exception {
-    // So long that the leader keeps its place while it waits for lost answers.
-    try (RaftCluster cluster =
-        RaftCluster.ofJournals(
-            dir,
-            3,
-            RaftCluster.quick()
-                .withElectionTimeouts(Duration.ofSeconds(6), Duration.ofSeconds(12)))) {
+    // The leader must stay while it waits for lost answers.
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       for (int i = 0; i < 5; i++) {
         cluster.write(group, "entry " + i);

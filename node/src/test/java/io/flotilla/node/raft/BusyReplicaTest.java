@@ -33,7 +33,7 @@ class BusyReplicaTest {
 
   @Test
   void aSnapshotThatIsSlowlyPutInPlaceHoldsUpNoOtherGroup() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId filled = cluster.createGroup();
       GroupId other = cluster.createGroup();
       NodeId node = cluster.others(cluster.leader(filled)).getFirst();
@@ -42,7 +42,7 @@ class BusyReplicaTest {
       cluster.road((subject, question) ->
           subject == Subject.SNAPSHOT ? begins.thenCompose(now -> question.get()) : question.get());
       cluster.start(node);
-      lead(cluster, other, node);
+      cluster.transferLeadership(other, node);
       SnapshotFiles files = cluster.snapshots(node, filled);
       synchronized (files) { // To put a snapshot in place takes this, under Ratis' lock.
         begins.complete(null);
@@ -57,7 +57,7 @@ class BusyReplicaTest {
   /** More than Ratis' log takes in without blocking whoever brings it. */
   @Test
   void aLongCatchUpOnASlowDiskHoldsUpNoOtherGroup() throws Exception {
-    RaftSettings large = RaftCluster.quick().withLog(1 << 20, 4 << 20, 64L << 20, 1_000_000, 0);
+    RaftSettings large = RaftCluster.stable().withLog(1 << 20, 4 << 20, 64L << 20, 1_000_000, 0);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, large)) {
       GroupId filled = cluster.createGroup();
       GroupId other = cluster.createGroup();
@@ -86,8 +86,8 @@ class BusyReplicaTest {
               return false;
             });
         cluster.start(node);
-        hears.await();
-        lead(cluster, other, node);
+        await("the first append reaches the replica").until(() -> hears.getCount() == 0);
+        cluster.transferLeadership(other, node);
         servesAlone(cluster, other, node);
         disk.goOn();
         cluster.awaitApplied(node, filled, last);
@@ -98,23 +98,18 @@ class BusyReplicaTest {
     }
   }
 
-  private static void lead(RaftCluster cluster, GroupId group, NodeId node) {
-    await(node.brief() + " leads")
-        .until(() -> {
-          NodeId leader = cluster.leader(group);
-          if (!leader.equals(node)) {
-            cluster.host(leader).transferLeadership(group, node).handle((ok, e) -> null).join();
-          }
-          return leader.equals(node);
-        });
-  }
-
-  /** Some dozens of writes, each of which needs another node's answer, and no change of leaders. */
+  /**
+   * Commits some dozens of writes and waits until both followers have applied them, which takes an
+   * append and a later heartbeat on each link. The busy replica stays blocked until this returns,
+   * so a thread that waited with it would fail the test however long the timeouts are.
+   */
   private static void servesAlone(RaftCluster cluster, GroupId group, NodeId leader) {
     long term = cluster.log(leader, group).currentTerm();
     for (int i = 0; i < 50; i++) {
       RaftCluster.awaitEvent(cluster.propose(leader, group, "served " + i), "applied");
     }
+    long last = cluster.write(group, "last").index();
+    cluster.others(leader).forEach(follower -> cluster.awaitApplied(follower, group, last));
     assertThat(cluster.log(leader, group).currentTerm()).isEqualTo(term);
   }
 

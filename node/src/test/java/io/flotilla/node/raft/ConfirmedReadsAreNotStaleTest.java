@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -28,25 +27,13 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 @Tag("smoke")
 class ConfirmedReadsAreNotStaleTest {
-  /**
-   * An old leader gives up after the longest election timeout; a busy machine may miss the moment.
-   */
-  private static final int ROUNDS = 6;
-
-  private static final long READ_PATIENCE_MILLIS = 300;
 
   @TempDir Path dir;
   private ShardCluster cluster;
 
   @BeforeEach
   void start() throws Exception {
-    // So long that an old leader goes on believing for a while after another was elected.
-    cluster =
-        new ShardCluster(
-            dir,
-            3,
-            RaftCluster.quick()
-                .withElectionTimeouts(Duration.ofMillis(500), Duration.ofSeconds(3)));
+    cluster = new ShardCluster(dir, 3, RaftCluster.stable());
   }
 
   @AfterEach
@@ -57,35 +44,26 @@ class ConfirmedReadsAreNotStaleTest {
   @Test
   void aCutOffLeaderAnswersNothingThatIsStaleAndServesAgainAfterTheHeal() {
     OwnReads reads = new OwnReads();
-    int believedStale = 0;
-    for (int round = 1; round <= ROUNDS && believedStale == 0; round++) {
-      reads.believedStale = 0;
-      PartitionedLeader.Answers answers =
-          PartitionedLeader.play(reads, cluster.firewall(), cluster.nodes(), "round " + round);
-      assertThat(answers.stale()).as("stale answers in round %s: %s", round, answers).isZero();
-      assertThat(answers.current()).as("answers of a node that nobody hears: %s", answers).isZero();
-      believedStale = reads.believedStale;
-      servesAgain(reads, Objects.requireNonNull(reads.cutOff), "round " + round);
-    }
-    assertThat(believedStale)
+
+    PartitionedLeader.Answers answers =
+        PartitionedLeader.play(reads, cluster.firewall(), cluster.nodes());
+
+    assertThat(answers.stale()).as("stale answers: %s", answers).isZero();
+    assertThat(answers.current()).as("answers of a node that nobody hears: %s", answers).isZero();
+    assertThat(reads.believedStale)
         .as(
             "times that the cut-off node would have answered stale by its own belief: else nothing was tried")
         .isPositive();
+    servesAgain(reads, Objects.requireNonNull(reads.cutOff));
     assertThat(cluster.halts()).isEmpty();
   }
 
   /** The node that was cut off leads again, and reads what is newest there. */
-  private void servesAgain(OwnReads reads, NodeId healed, String round) {
-    await("the healed node leads again")
-        .ignoreExceptions()
-        .until(() -> {
-          NodeId leader = cluster.leaderOtherThan(null);
-          if (!leader.equals(healed)) {
-            cluster.host(leader).transferLeadership(cluster.group(), healed).join();
-          }
-          return cluster.log(healed).isLeaderReady();
-        });
-    await("a read at the healed node").until(() -> (round + " after").equals(reads.read(healed)));
+  private void servesAgain(OwnReads reads, NodeId healed) {
+    await("the healed node steps down").until(() -> !reads.leads(healed));
+    cluster.transferLeadership(healed);
+    await("a read at the healed node")
+        .until(() -> PartitionedLeader.NEW_VALUE.equals(reads.read(healed)));
   }
 
   /**
@@ -143,15 +121,7 @@ class ConfirmedReadsAreNotStaleTest {
         led.add(old);
         NodeId target = cluster.nodes().get((cluster.nodes().indexOf(old) + 1) % 3);
         int before = answered.get();
-        await("a transfer to " + target.brief())
-            .ignoreExceptions()
-            .until(() -> {
-              NodeId leader = cluster.leaderOtherThan(null);
-              if (!leader.equals(target)) {
-                cluster.host(leader).transferLeadership(cluster.group(), target).join();
-              }
-              return cluster.leaderOtherThan(null).equals(target);
-            });
+        cluster.transferLeadership(target);
         await("reads at the new leader")
             .until(() -> answeredBy.contains(target) && answered.get() > before + 20);
       }
@@ -173,7 +143,8 @@ class ConfirmedReadsAreNotStaleTest {
       NodeId leader = cluster.leaderOtherThan(null);
       ShardCluster.Outcome outcome =
           ShardCluster.within(
-              cluster.connect(leader).call("SET", "x", Long.toString(number)), 30_000);
+              cluster.connect(leader).call("SET", "x", Long.toString(number)),
+              TestTimeouts.WAIT.toMillis());
       if (outcome != null && outcome.isOk()) {
         return;
       }
@@ -218,7 +189,7 @@ class ConfirmedReadsAreNotStaleTest {
         believedStale++;
       }
       ShardCluster.Outcome outcome =
-          ShardCluster.within(cluster.connect(at).call("GET", "x"), READ_PATIENCE_MILLIS);
+          ShardCluster.within(cluster.connect(at).call("GET", "x"), TestTimeouts.WAIT.toMillis());
       return outcome == null ? null : outcome.text();
     }
   }

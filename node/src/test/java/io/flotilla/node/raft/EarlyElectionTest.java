@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,9 +22,11 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 final class EarlyElectionTest {
-  /** No time-out ends while the test runs. */
+  /** Longer than any wait of the test, so that only an early election can raise the term. */
   private static final RaftSettings PATIENT =
-      RaftCluster.quick().withElectionTimeouts(Duration.ofSeconds(50), Duration.ofSeconds(60));
+      RaftCluster.quick()
+          .withElectionTimeouts(
+              TestTimeouts.WAIT.multipliedBy(10), TestTimeouts.WAIT.multipliedBy(12));
 
   @TempDir Path dir;
 

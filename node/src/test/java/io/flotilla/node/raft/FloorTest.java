@@ -25,7 +25,7 @@ final class FloorTest {
 
   @Test
   void aReplicaOutlivesARestartOnlyOnceItHasReachedItsFloor() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.stable())) {
       GroupId filled = cluster.createGroup();
       GroupId behind = cluster.createGroup();
       NodeId third = cluster.addNode();

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("cluster")
 class GroupRemovalTest {
-  private static final int ENTRY_BYTES = RaftCluster.quick().entryBytesMax();
+  private static final int ENTRY_BYTES = RaftCluster.stable().entryBytesMax();
 
   @TempDir Path dir;
 
@@ -44,7 +44,7 @@ class GroupRemovalTest {
 
   @BeforeEach
   void makeReplicas() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       NodeId node = cluster.nodes().getFirst();
       stays = cluster.createGroup();
       leaves = cluster.createGroup();
@@ -131,7 +131,7 @@ class GroupRemovalTest {
   void aReplicaThatDoesNotCloseIsRemovedAllTheSame() throws Exception {
     CompletableFuture<Void> held = new CompletableFuture<>();
     try (RaftCluster cluster =
-        RaftCluster.ofJournals(dir.resolve("hangs"), 1, RaftCluster.quick())) {
+        RaftCluster.ofJournals(dir.resolve("hangs"), 1, RaftCluster.stable())) {
       NodeId node = cluster.nodes().getFirst();
       GroupId group = cluster.createGroup();
       RaftHost host = cluster.host(node);

@@ -99,8 +99,11 @@ class KilledReplicaTest {
   }
 
   private static RaftHost open(Path dir, int port, JournalMachine[] journal) throws IOException {
+    // The only voter wins its first election, and must not step down after a pause of the JVM.
     RaftSettings small =
-        RaftCluster.quick().withLog(64 * 1024, 128 * 1024, 256 * 1024, 1_000_000, 10);
+        RaftCluster.quick()
+            .withElectionTimeoutMax(RaftCluster.NEVER)
+            .withLog(64 * 1024, 128 * 1024, 256 * 1024, 1_000_000, 10);
     RaftHost host =
         RaftHost.open(
             RaftHostOptions.of(

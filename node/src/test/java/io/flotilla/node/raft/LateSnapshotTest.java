@@ -37,7 +37,7 @@ class LateSnapshotTest {
 
   @BeforeEach
   void start(@TempDir Path dir) throws IOException {
-    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick());
+    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable());
     GroupId group = cluster.createGroup();
     long last = cluster.write(group, "before").index();
     NodeId leads = cluster.leader(group);

@@ -41,7 +41,7 @@ class LeadershipTest {
 
   @BeforeAll
   static void start(@TempDir Path dir) throws IOException {
-    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick());
+    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable());
   }
 
   @AfterAll
@@ -63,8 +63,15 @@ class LeadershipTest {
     GroupId group = cluster.createGroup();
     cluster.write(group, "before");
     NodeId leader = cluster.leader(group);
-    cluster.others(leader).forEach(cluster.firewall()::muteAcknowledgements);
+    // The leader too, so that its successor cannot commit the entry before the heal.
+    cluster.nodes().forEach(cluster.firewall()::muteAcknowledgements);
+    long index = division(leader, group).getRaftLog().getNextIndex();
     TestProposal p = cluster.propose(leader, group, "ambiguous");
+    await("a follower has the entry")
+        .until(() ->
+            cluster.others(leader).stream()
+                .anyMatch(node -> division(node, group).getRaftLog().getNextIndex() > index));
+    stepDown(leader, group);
     RaftCluster.awaitEvent(p, "unknown");
     assertThat(p.events()).containsExactly("unknown");
 
@@ -89,6 +96,7 @@ class LeadershipTest {
     NodeId next = cluster.leaderOtherThan(group, old);
     TestProposal won = cluster.propose(next, group, "won");
     RaftCluster.awaitEvent(won, "applied");
+    stepDown(old, group);
     RaftCluster.awaitEvent(lost, "unknown");
 
     cluster.firewall().heal();
@@ -109,12 +117,15 @@ class LeadershipTest {
     NodeId old = cluster.leader(group);
     long before = cluster.host(old).counters().watchdogStepDowns.sum();
     cluster.firewall().isolate(old, cluster.nodes());
-    await("the cut-off leader steps down under writes")
-        .pollInterval(Duration.ofMillis(5))
-        .until(() -> {
-          cluster.propose(old, group, "unheard");
-          return !cluster.log(old, group).isLeader();
-        });
+    try (Watchdog watchdog = watchdogWithDefaultTimeouts(old)) {
+      watchdog.start();
+      await("the cut-off leader steps down under writes")
+          .pollInterval(Duration.ofMillis(5))
+          .until(() -> {
+            cluster.propose(old, group, "unheard");
+            return !cluster.log(old, group).isLeader();
+          });
+    }
     assertThat(cluster.host(old).counters().watchdogStepDowns.sum()).isGreaterThan(before);
     await("its machine is told")
         .until(() -> cluster.journal(old, group).leaders().getLast().equals("nobody"));
@@ -147,6 +158,19 @@ class LeadershipTest {
     assertThat(cluster.host(leader).counters().watchdogStepDowns.sum()).isEqualTo(before);
   }
 
+  /**
+   * A second watchdog for a node, whose own never times out in a stable cluster. Tests start it
+   * once the fault is in place, so that a stall cannot end the leadership before that.
+   */
+  private static Watchdog watchdogWithDefaultTimeouts(NodeId node) {
+    return new Watchdog(cluster.host(node), RaftCluster.quick());
+  }
+
+  private static void stepDown(NodeId leader, GroupId group) {
+    // The request can time out in a stall and still take effect; callers wait for the effect.
+    var unused = cluster.host(leader).stepDown(group);
+  }
+
   private static RaftServer.Division division(NodeId node, GroupId group) {
     return Objects.requireNonNull(((Replica) cluster.log(node, group)).division());
   }
@@ -164,8 +188,8 @@ class LeadershipTest {
     RaftProperties properties = division(old, group).getRaftServer().getProperties();
     RaftServerConfigKeys.Write.setFollowerGapRatioMax(properties, 1e-6f);
     try {
-      handOver(group, others.getFirst());
-      handOver(group, old); // a leader reads its settings when it begins
+      cluster.transferLeadership(group, others.getFirst());
+      cluster.transferLeadership(group, old); // a leader reads its settings when it begins
       cluster.write(group, "before");
       long before = cluster.host(old).counters().watchdogStepDowns.sum();
       cluster.firewall().isolate(others.getLast(), cluster.nodes());
@@ -173,10 +197,15 @@ class LeadershipTest {
       await("it is known to wait")
           .pollInterval(Duration.ofMillis(5))
           .until(() -> cluster.host(old).waitsMillis(group) > 500);
-      RaftCluster.awaitEvent(p, "unknown");
-      assertThat(cluster.host(old).counters().watchdogStepDowns.sum()).isGreaterThan(before);
-      // Whoever is the next, be it the same node again, does as leaders do.
+
+      // The next leader, even if it is the same node, commits normally.
       RaftServerConfigKeys.Write.setFollowerGapRatioMax(properties, -1f);
+      try (Watchdog watchdog = watchdogWithDefaultTimeouts(old)) {
+        watchdog.start();
+        RaftCluster.awaitEvent(p, "unknown");
+      }
+      assertThat(cluster.host(old).counters().watchdogStepDowns.sum()).isGreaterThan(before);
+
       RaftCluster.awaitEvent(p, "applied");
       assertThat(p.events()).containsExactly("unknown", "applied");
       NodeId next = cluster.leader(group);
@@ -207,9 +236,12 @@ class LeadershipTest {
         .dontCatchUncaughtExceptions() // it ends by one
         .until(() -> !processor.isAlive());
     TestProposal p = cluster.propose(old, group, "not looked at");
-    await("a halt")
-        .dontCatchUncaughtExceptions()
-        .until(() -> cluster.halts().stream().anyMatch(h -> h.contains(group.toString())));
+    try (Watchdog watchdog = watchdogWithDefaultTimeouts(old)) {
+      watchdog.start();
+      await("a halt")
+          .dontCatchUncaughtExceptions()
+          .until(() -> cluster.halts().stream().anyMatch(h -> h.contains(group.toString())));
+    }
     assertThat(cluster.halts())
         .anySatisfy(h ->
             assertThat(h)
@@ -218,24 +250,12 @@ class LeadershipTest {
     assertThat(p.events()).doesNotContain("applied");
   }
 
-  private static void handOver(GroupId group, NodeId target) {
-    await("a transfer to " + target)
-        .ignoreExceptions()
-        .until(() -> {
-          NodeId leader = cluster.leader(group);
-          if (!leader.equals(target)) {
-            cluster.host(leader).transferLeadership(group, target).join();
-          }
-          return cluster.leader(group).equals(target);
-        });
-  }
-
   @Test
   void leadershipIsHandedOverOnRequest() {
     GroupId group = cluster.createGroup();
     NodeId old = cluster.leader(group);
     NodeId target = cluster.others(old).getFirst();
-    handOver(group, target);
+    cluster.transferLeadership(group, target);
     LogPosition at = cluster.write(group, "after");
     cluster.awaitApplied(old, group, at.index());
     assertThat(cluster.journal(target, group).leaders()).anyMatch(l -> l.endsWith(" me"));

@@ -1,11 +1,12 @@
 package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.raft.MembershipException.Reason;
 import io.flotilla.node.raft.RaftHost.Members;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -57,12 +58,28 @@ class LostNewMemberTest {
     return lost;
   }
 
-  private static void assertTooSlow(CompletableFuture<Void> change) {
-    assertThatThrownBy(() -> change.get(SOON.toSeconds(), TimeUnit.SECONDS))
-        .cause()
-        .isInstanceOfSatisfying(
-            MembershipException.class,
-            e -> assertThat(e.reason()).isEqualTo(Reason.NEW_MEMBER_TOO_SLOW));
+  /**
+   * Asserts that the change fails because the new member is too slow. These tests need Ratis's
+   * timers, so a stall can end the leadership first; the next leader is then asked.
+   */
+  private static void assertTooSlow(RaftCluster cluster, GroupId group, Members from, Members to) {
+    await("a change that fails within one term")
+        .until(() -> {
+          NodeId leader = cluster.leader(group);
+          ShardLog log = cluster.log(leader, group);
+          long term = log.currentTerm();
+          CompletableFuture<Void> change = cluster.host(leader).changeMembers(group, from, to);
+          Throwable failure = catchThrowable(() -> change.get(SOON.toSeconds(), TimeUnit.SECONDS));
+          assertThat(failure).cause().isInstanceOf(MembershipException.class);
+          if (failure.getCause() instanceof MembershipException e
+              && e.reason() == Reason.NEW_MEMBER_TOO_SLOW) {
+            return true;
+          }
+          assertThat(log.isLeader() && log.currentTerm() == term)
+              .as("leadership continued after %s", failure)
+              .isFalse();
+          return false;
+        });
   }
 
   /**
@@ -102,10 +119,7 @@ class LostNewMemberTest {
       LogPosition after = cluster.write(group, "after the failure");
       cluster.awaitApplied(promoted, group, after.index());
       cluster.awaitApplied(listener, group, after.index());
-      NodeId leader = cluster.leader(group);
-      if (!leader.equals(promoted)) {
-        cluster.host(leader).transferLeadership(group, promoted).join();
-      }
+      cluster.transferLeadership(group, promoted);
       cluster.write(group, "led by the promoted one");
       assertThat(cluster.halts()).isEmpty();
     }
@@ -130,14 +144,8 @@ class LostNewMemberTest {
                 }
               });
       try {
-        NodeId leader = cluster.leader(group);
-        assertTooSlow(
-            cluster
-                .host(leader)
-                .changeMembers(
-                    group, members(cluster, three), members(cluster, with(three, lost))));
-        NodeId other = cluster.others(leader).getFirst();
-        cluster.host(cluster.leader(group)).transferLeadership(group, other).join();
+        assertTooSlow(cluster, group, members(cluster, three), members(cluster, with(three, lost)));
+        cluster.transferLeadership(group, cluster.others(cluster.leader(group)).getFirst());
       } finally {
         enough.set(true);
         writes.join();
@@ -157,16 +165,18 @@ class LostNewMemberTest {
       cluster.start(listener).joinEmpty(group).join();
       change(cluster, group, members(cluster, three), members(cluster, three, listener));
       cluster.firewall().isolate(listener, cluster.nodes());
-      NodeId leader = cluster.leader(group);
       Members before = members(cluster, three, listener);
       Members wanted = members(cluster, with(three, listener));
       cluster.write(group, "unheard");
       await("a listener that has been silent for longer than an election takes")
           .until(() ->
-              Objects.requireNonNull(cluster.host(leader).status(group)).followers().stream()
+              Objects.requireNonNull(cluster.host(cluster.leader(group)).status(group))
+                  .followers()
+                  .stream()
                   .anyMatch(f -> f.node().equals(listener) && f.silentMillis() > 2_000));
-      assertTooSlow(cluster.host(leader).changeMembers(group, before, wanted));
-      assertThat(cluster.log(leader, group).voters().current()).doesNotContain(listener);
+      assertTooSlow(cluster, group, before, wanted);
+      assertThat(cluster.log(cluster.leader(group), group).voters().current())
+          .doesNotContain(listener);
 
       cluster.firewall().heal();
       change(cluster, group, before, wanted);

@@ -32,7 +32,7 @@ class MembershipTest {
 
   @Test
   void aLostReplicaIsReplacedByANewOneAndTheOldOneIsWiped() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       for (int i = 0; i < 10; i++) {
         cluster.write(group, "entry " + i);
@@ -86,7 +86,7 @@ class MembershipTest {
    */
   @Test
   void aMemberThatHasMoreThanTheSnapshotIsTakenInAgain() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       String filler = "-".repeat(1000);
       NodeId writer = cluster.leader(group);
@@ -122,7 +122,7 @@ class MembershipTest {
 
   @Test
   void aListenerFollowsAndDoesNotVote() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = newGroup();
       List<Peer> voters = cluster.nodes().subList(0, 2).stream().map(cluster::peer).toList();
       Peer listener = cluster.peer(cluster.nodes().get(2));
@@ -143,7 +143,7 @@ class MembershipTest {
   /** Ratis' own way to add members forgets the listeners that are there. */
   @Test
   void whoIsAddedComesToThoseThatAreThere() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       Peer listener = cluster.peer(cluster.addNode());
       Peer voter = cluster.peer(cluster.addNode());
@@ -164,7 +164,7 @@ class MembershipTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
   void aReplicaThatLivesMovesInAGroupOfFew(int replicas) throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, replicas, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, replicas, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       cluster.write(group, "before");
       List<Peer> before = cluster.nodes().stream().map(cluster::peer).toList();
@@ -189,9 +189,7 @@ class MembershipTest {
 
       cluster.changing(
           group, host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
-      if (cluster.leader(group).equals(old)) {
-        cluster.changing(group, host -> host.transferLeadership(group, fresh).join());
-      }
+      cluster.transferLeadership(group, fresh);
       cluster.changing(
           group,
           host ->
@@ -236,7 +234,7 @@ class MembershipTest {
 
   @Test
   void whatCannotBeIsAnsweredWithItsReason() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       RaftHost host = cluster.host(node);
@@ -299,7 +297,7 @@ class MembershipTest {
 
   @Test
   void aRemovedGroupThatIsNotWipedIsSetAside() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       cluster.write(group, "kept");

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.statemachine.metadata.NodeId;
-import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -19,10 +18,17 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>Each way of reading that claims to be linearizable is put to it through a {@link Register}.
+ * The servers must run with {@link RaftCluster#stable}, so that the old leader cannot step down
+ * before it is asked.
  */
 public final class PartitionedLeader {
-  /** How long the old leader is asked, at most, if it does not give up its leadership. */
-  private static final Duration ASKING = Duration.ofSeconds(6);
+  /** The second read would reveal a confirmation that is left over from the first. */
+  private static final int READS = 2;
+
+  private static final String OLD_VALUE = "before";
+
+  /** The value that the new leader acknowledges. */
+  static final String NEW_VALUE = "after";
 
   private PartitionedLeader() {}
 
@@ -37,7 +43,7 @@ public final class PartitionedLeader {
     /** Writes at the node; whether the write was acknowledged. */
     boolean write(NodeId at, String value);
 
-    /** Reads at the node; null if it refused, or did not answer within a fraction of a second. */
+    /** Reads at the node and waits for the outcome; null if the read failed. */
     @Nullable String read(NodeId at);
   }
 
@@ -46,33 +52,32 @@ public final class PartitionedLeader {
    *
    * @param stale answers with the old value
    * @param current answers with the new value
-   * @param none refusals and silence
+   * @param none failed reads
    */
   public record Answers(int stale, int current, int none) {}
 
   /** Plays the scenario once. */
-  public static Answers play(
-      Register register, Firewall firewall, List<NodeId> nodes, String round) {
-    String before = round + " before";
-    String after = round + " after";
+  public static Answers play(Register register, Firewall firewall, List<NodeId> nodes) {
     NodeId old = register.leaderOtherThan(null);
-    assertThat(register.write(old, before)).as("the first write at %s", old).isTrue();
+    assertThat(register.write(old, OLD_VALUE)).as("the first write at %s", old).isTrue();
     for (int i = 0; i < 3; i++) {
-      await("a read before the cut").until(() -> before.equals(register.read(old)));
+      await("a read before the cut").until(() -> OLD_VALUE.equals(register.read(old)));
     }
     firewall.isolate(old, nodes);
     try {
       NodeId next = register.leaderOtherThan(old);
-      assertThat(register.write(next, after)).as("the write at the new leader %s", next).isTrue();
+      assertThat(register.write(next, NEW_VALUE))
+          .as("the write at the new leader %s", next)
+          .isTrue();
       int stale = 0;
       int current = 0;
       int none = 0;
-      long deadline = System.nanoTime() + ASKING.toNanos();
-      while (System.nanoTime() < deadline && register.leads(old)) {
+      for (int i = 0; i < READS; i++) {
+        assertThat(register.leads(old)).as("the old leader still believes that it leads").isTrue();
         String answer = register.read(old);
-        if (before.equals(answer)) {
+        if (OLD_VALUE.equals(answer)) {
           stale++;
-        } else if (after.equals(answer)) {
+        } else if (NEW_VALUE.equals(answer)) {
           current++;
         } else {
           none++;

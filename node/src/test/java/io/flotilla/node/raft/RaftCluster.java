@@ -21,12 +21,13 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -35,6 +36,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +48,9 @@ import org.jspecify.annotations.Nullable;
  * tests are small and shared.
  */
 public final class RaftCluster implements AutoCloseable {
+
+  /** An election timeout that never expires in a test. */
+  static final Duration NEVER = Duration.ofDays(1);
 
   private static final AtomicInteger serial = new AtomicInteger();
   private static final AtomicInteger incarnations = new AtomicInteger();
@@ -61,12 +67,31 @@ public final class RaftCluster implements AutoCloseable {
   private final Map<NodeId, PeerMesh> meshes = new ConcurrentHashMap<>();
   private volatile @Nullable Runnable gate;
   private volatile boolean twice;
+  private final @Nullable ElectionDriver elections;
   private final Map<NodeId, Set<NodeId>> linked = new ConcurrentHashMap<>();
   private volatile Road road = (subject, question) -> question.get();
 
-  /** The default elections, and small log files. */
+  /**
+   * The default election timeouts, and small log files. A stall of one second can change the
+   * leader, so use {@link #stable} unless the test needs Ratis's timers.
+   */
   public static RaftSettings quick() {
     return RaftSettings.defaults().withLog(64 * 1024, 256 * 1024, 64L * 1024 * 1024, 1_000_000, 0);
+  }
+
+  /**
+   * Like {@link #quick}, but no stall changes a leader or a term. Heartbeats keep their default
+   * interval, which follows from the minimum timeout. An {@link ElectionDriver} starts an election
+   * when a group has no leader, or its leader is cut off. A leader that is cut off does not step
+   * down until it learns of a higher term.
+   */
+  public static RaftSettings stable() {
+    return quick()
+        .with()
+        .electionTimeoutMax(NEVER)
+        .firstElectionTimeoutMin(NEVER.dividedBy(2))
+        .firstElectionTimeoutMax(NEVER)
+        .build();
   }
 
   /** A cluster of journals. */
@@ -98,6 +123,18 @@ public final class RaftCluster implements AutoCloseable {
     for (int i = 0; i < nodes; i++) {
       start(addNode());
     }
+    elections =
+        settings.electionTimeoutMax().equals(NEVER)
+            ? new ElectionDriver(this::divisions, firewall)
+            : null;
+  }
+
+  private List<RaftServer.Division> divisions() {
+    return hosts.values().stream()
+        .flatMap(host -> host.replicas().stream())
+        .filter(replica -> !replica.isClosing())
+        .flatMap(replica -> Stream.ofNullable(replica.division()))
+        .toList();
   }
 
   /** A new node's id and address; it is not started. */
@@ -312,9 +349,9 @@ public final class RaftCluster implements AutoCloseable {
     return leaderOtherThan(group, null);
   }
 
-  /** Waits for a leader that is ready and is not this node. */
+  /** Waits for a leader that is ready and is not this node; of several, returns the newest. */
   public NodeId leaderOtherThan(GroupId group, @Nullable NodeId not) {
-    List<NodeId> found = new ArrayList<>();
+    NavigableMap<Long, NodeId> found = new TreeMap<>();
     await("a leader of " + group)
         .atMost(TestTimeouts.WAIT)
         .pollDelay(Duration.ZERO)
@@ -327,12 +364,26 @@ public final class RaftCluster implements AutoCloseable {
                 && log != null
                 && log.isLeaderReady()
                 && log.lastApplied().term() == log.currentTerm()) {
-              found.add(node);
+              found.put(log.lastApplied().term(), node);
             }
           });
           return !found.isEmpty();
         });
-    return found.getFirst();
+    return found.lastEntry().getValue();
+  }
+
+  /** Makes this node the leader. A transfer times out after two seconds, so it may take several. */
+  void transferLeadership(GroupId group, NodeId target) {
+    await("a transfer to " + target.brief())
+        .pollDelay(Duration.ZERO)
+        .ignoreException(CompletionException.class)
+        .until(() -> {
+          NodeId leader = leader(group);
+          if (!leader.equals(target)) {
+            host(leader).transferLeadership(group, target).join();
+          }
+          return leader(group).equals(target);
+        });
   }
 
   /** Followers of the running nodes. */
@@ -342,7 +393,7 @@ public final class RaftCluster implements AutoCloseable {
 
   /**
    * Proposes at the leader, again at the next one where it was certainly not done, until one is
-   * applied.
+   * applied. If the leader steps down with the entry in its log, waits for the final outcome.
    */
   public LogPosition write(GroupId group, String text) {
     long deadline = System.nanoTime() + 2 * TestTimeouts.WAIT.toNanos();
@@ -353,11 +404,13 @@ public final class RaftCluster implements AutoCloseable {
           .atMost(TestTimeouts.WAIT)
           .pollDelay(Duration.ZERO)
           .pollInterval(Duration.ofMillis(1))
-          .until(() -> !p.events().isEmpty());
+          .until(() -> p.events().stream().anyMatch(event -> !event.equals("unknown")));
       if (p.events().contains("applied")) {
         return Objects.requireNonNull(p.position());
       }
-      if (!p.events().getFirst().startsWith("refused") || System.nanoTime() > deadline) {
+      String outcome = p.events().getLast();
+      boolean notApplied = outcome.startsWith("refused") || outcome.equals("overtaken");
+      if (!notApplied || System.nanoTime() > deadline) {
         throw new AssertionError("the outcome of " + text + " is " + p.events());
       }
     }
@@ -395,6 +448,9 @@ public final class RaftCluster implements AutoCloseable {
 
   @Override
   public void close() {
+    if (elections != null) {
+      elections.close();
+    }
     firewall.close();
     stopAll();
     loops.close();

@@ -51,39 +51,29 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 @Tag("soak")
 class RatisOwnReadPathIsStaleTest {
-  /**
-   * Seen in each of a handful of rounds with these timeouts; a busy machine may miss the moment, so
-   * a few are played.
-   */
-  private static final int ROUNDS = 4;
 
   @TempDir Path dir;
 
   @Test
   void aCutOffLeaderOfRatisAnswersLinearizableReadsWithOldValues() throws Exception {
     try (Firewall firewall = new Firewall();
-        BareRatis ratis = new BareRatis(dir)) {
-      List<PartitionedLeader.Answers> played = new ArrayList<>();
-      for (int round = 1; round <= ROUNDS; round++) {
-        played.add(PartitionedLeader.play(ratis, firewall, ratis.nodes(), "round " + round));
-        if (played.getLast().stale() > 0) {
-          break;
-        }
-      }
-      assertThat(played).as("rounds").anyMatch(answers -> answers.stale() > 0);
+        BareRatis ratis = new BareRatis(dir, firewall)) {
+      PartitionedLeader.Answers answers = PartitionedLeader.play(ratis, firewall, ratis.nodes());
+
+      assertThat(answers.stale()).as("stale answers: %s", answers).isPositive();
     }
   }
 
   /** Three Ratis servers with a register each, and nothing of Flotilla's. */
   private static final class BareRatis implements PartitionedLeader.Register, AutoCloseable {
-    private static final Duration READ_PATIENCE = Duration.ofMillis(300);
 
     private final RaftGroup group;
+    private final ElectionDriver elections;
     private final Map<NodeId, RaftServer> servers = new LinkedHashMap<>();
     private final ClientId client = ClientId.randomId();
     private final AtomicLong calls = new AtomicLong();
 
-    BareRatis(Path dir) throws IOException {
+    BareRatis(Path dir, Firewall firewall) throws IOException {
       List<RaftPeer> peers = new ArrayList<>();
       for (int i = 0; i < 3; i++) {
         peers.add(
@@ -93,15 +83,13 @@ class RatisOwnReadPathIsStaleTest {
                 .build());
       }
       group = RaftGroup.valueOf(RaftGroupId.valueOf(new UUID(1, 1)), peers);
-      RaftSettings slow =
-          RaftCluster.quick()
-              .withTransport(RaftSettings.Transport.GRPC)
-              .withElectionTimeouts(Duration.ofSeconds(1), Duration.ofSeconds(2));
+      RaftSettings settings = RaftCluster.stable().withTransport(RaftSettings.Transport.GRPC);
       for (RaftPeer peer : peers) {
         int port =
             Integer.parseInt(peer.getAddress().substring(peer.getAddress().indexOf(':') + 1));
         RaftProperties properties =
-            RatisSettings.properties(slow, "127.0.0.1", port, dir.resolve(peer.getId().toString()));
+            RatisSettings.properties(
+                settings, "127.0.0.1", port, dir.resolve(peer.getId().toString()));
         RaftServerConfigKeys.Read.setOption(
             properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
         java.nio.file.Files.createDirectories(
@@ -117,6 +105,8 @@ class RatisOwnReadPathIsStaleTest {
         server.start();
         servers.put(new NodeId(peer.getId().toString()), server);
       }
+      List<RaftServer.Division> divisions = nodes().stream().map(this::at).toList();
+      elections = new ElectionDriver(() -> divisions, firewall);
     }
 
     List<NodeId> nodes() {
@@ -153,16 +143,15 @@ class RatisOwnReadPathIsStaleTest {
 
     @Override
     public boolean write(NodeId at, String value) {
-      return ask(at, value, RaftClientRequest.writeRequestType(), TestTimeouts.WAIT) != null;
+      return ask(at, value, RaftClientRequest.writeRequestType()) != null;
     }
 
     @Override
     public @Nullable String read(NodeId at) {
-      return ask(at, "read", RaftClientRequest.readRequestType(), READ_PATIENCE);
+      return ask(at, "read", RaftClientRequest.readRequestType());
     }
 
-    private @Nullable String ask(
-        NodeId at, String text, RaftClientRequest.Type type, Duration patience) {
+    private @Nullable String ask(NodeId at, String text, RaftClientRequest.Type type) {
       RaftClientRequest request =
           RaftClientRequest.newBuilder()
               .setClientId(client)
@@ -176,7 +165,7 @@ class RatisOwnReadPathIsStaleTest {
         RaftClientReply reply =
             ((RaftClientAsynchronousProtocol) at(at))
                 .submitClientRequestAsync(request)
-                .get(patience.toMillis(), TimeUnit.MILLISECONDS);
+                .get(TestTimeouts.WAIT.toMillis(), TimeUnit.MILLISECONDS);
         return reply.isSuccess() ? reply.getMessage().getContent().toStringUtf8() : null;
       } catch (IOException | ExecutionException | TimeoutException e) {
         return null;
@@ -187,6 +176,7 @@ class RatisOwnReadPathIsStaleTest {
 
     @Override
     public void close() {
+      elections.close();
       servers.values().parallelStream()
           .forEach(s -> {
             try {

@@ -36,15 +36,11 @@ class RepeatedAppendTest {
   /** Runs there when the log has taken its entries in. */
   private static final String TAKEN_IN = "RaftServerImpl.appendEntries.logComplete";
 
-  /** Patient elections: the machine may be busy, and this is not about them. */
-  private static final RaftSettings SETTINGS =
-      RaftCluster.quick().withElectionTimeouts(Duration.ofMillis(1500), Duration.ofMillis(3000));
-
   @TempDir Path dir;
 
   @Test
   void aRepeatedEntryIsAcknowledgedFromTheDisk() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, SETTINGS)) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       cluster.write(group, "before");
       NodeId leader = cluster.leader(group);
@@ -63,7 +59,7 @@ class RepeatedAppendTest {
    */
   @Test
   void soIsOneThatTakesThePlaceOfOthers() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, SETTINGS)) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       long before = cluster.write(group, "before").index();
       NodeId deposed = cluster.leader(group);
@@ -86,7 +82,8 @@ class RepeatedAppendTest {
   @Test
   void soIsOneOverRatisOwnTransport() throws Exception {
     try (RaftCluster cluster =
-        RaftCluster.ofJournals(dir, 3, SETTINGS.withTransport(RaftSettings.Transport.GRPC))) {
+        RaftCluster.ofJournals(
+            dir, 3, RaftCluster.stable().withTransport(RaftSettings.Transport.GRPC))) {
       GroupId group = cluster.createGroup();
       cluster.write(group, "before");
       NodeId leader = cluster.leader(group);

@@ -33,7 +33,7 @@ class ReplicationTest {
 
   @BeforeAll
   static void start(@TempDir Path dir) throws IOException {
-    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick());
+    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable());
   }
 
   @AfterAll
@@ -63,7 +63,9 @@ class ReplicationTest {
       assertThat(cluster.journal(node, group).faults()).isEmpty();
     }
     assertThat(proposals).allSatisfy(p -> assertThat(p.events()).containsExactly("applied"));
-    assertThat(cluster.host(leader).counters().proposalsInFlight.sum()).isZero();
+    await()
+        .untilAsserted(
+            () -> assertThat(cluster.host(leader).counters().proposalsInFlight.sum()).isZero());
   }
 
   @Test
@@ -121,8 +123,15 @@ class ReplicationTest {
     }
   }
 
+  /** With the default timeouts: after the restart, Ratis's own timers must elect a leader. */
   @Test
-  void allNodesRestartedHaveAllEntries() throws Exception {
+  void allNodesRestartedHaveAllEntries(@TempDir Path dir) throws Exception {
+    try (RaftCluster own = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+      assertEntriesSurviveFullRestart(own);
+    }
+  }
+
+  private static void assertEntriesSurviveFullRestart(RaftCluster cluster) throws IOException {
     GroupId group = cluster.createGroup();
     LogPosition last = LogPosition.NONE;
     for (int i = 0; i < 50; i++) {

@@ -111,16 +111,12 @@ final class ShardCluster implements AutoCloseable {
     return raft.leaderOtherThan(group, not);
   }
 
+  void transferLeadership(NodeId target) {
+    raft.transferLeadership(group, target);
+  }
+
   ShardLog log(NodeId node) {
     return raft.log(node, group);
-  }
-
-  RaftHost host(NodeId node) {
-    return raft.host(node);
-  }
-
-  GroupId group() {
-    return group;
   }
 
   List<String> halts() {

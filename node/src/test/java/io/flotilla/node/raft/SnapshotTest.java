@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -36,7 +37,7 @@ class SnapshotTest {
 
   @Test
   void aSnapshotDoesNotHoldUpApply() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       LogPosition cut = cluster.write(group, "before");
@@ -63,7 +64,7 @@ class SnapshotTest {
   /** A backup needs the state as of one entry, and reads it for longer than snapshots are kept. */
   @Test
   void aSnapshotBeginsAtTheEntryThatWasAppointedAndIsKeptUntilItIsGivenBack() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       cluster.write(group, "before");
@@ -77,8 +78,11 @@ class SnapshotTest {
                   TestTimeouts.WAIT);
       appointment.made().join();
       SnapshotAppointment second =
-          cluster.host(node).appointSnapshot(group, () -> true, TestTimeouts.WAIT);
-      assertThat(second.made()).as("one at a time").failsWithin(TestTimeouts.WAIT);
+          cluster.host(node).appointSnapshot(group, () -> true, RaftCluster.NEVER);
+      assertThat(second.made())
+          .as("one at a time")
+          .failsWithin(TestTimeouts.WAIT)
+          .withThrowableOfType(ExecutionException.class);
       cluster.write(group, "not yet");
       assertThat(appointment.begun()).isNotDone();
       due.set(3);
@@ -103,7 +107,7 @@ class SnapshotTest {
 
   @Test
   void aFollowerBehindThePurgedLogInstallsTheSnapshotAndGoesOn() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId leader = cluster.leader(group);
       NodeId lagging = cluster.others(leader).getFirst();
@@ -145,7 +149,7 @@ class SnapshotTest {
   @Test
   void snapshotsComeByThemselvesAsTheLogGrowsAndOldOnesGo() throws Exception {
     RaftSettings often =
-        RaftCluster.quick().withLog(64 * 1024, 256 * 1024, 64 * 1024, 1_000_000, 0);
+        RaftCluster.stable().withLog(64 * 1024, 256 * 1024, 64 * 1024, 1_000_000, 0);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, often)) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
@@ -170,7 +174,7 @@ class SnapshotTest {
 
   @Test
   void aSnapshotWithAFlippedBitIsRefusedWhenTheLogNoLongerReachesBack() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.quick())) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       for (int i = 0; i < 600; i++) {
@@ -200,7 +204,7 @@ class SnapshotTest {
   @Test
   void aSnapshotWithAFlippedBitIsSetAsideWhenTheOneBeforeAndTheLogAreWhole() throws Exception {
     RaftSettings preserving =
-        RaftCluster.quick().withLog(64 * 1024, 256 * 1024, 64L << 20, 1_000_000, 10_000);
+        RaftCluster.stable().withLog(64 * 1024, 256 * 1024, 64L << 20, 1_000_000, 10_000);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, preserving)) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();

@@ -38,7 +38,7 @@ class SnapshotTransferTest {
 
   @BeforeEach
   void leaveOneBehind(@TempDir Path dir) throws IOException {
-    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick());
+    cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable());
     group = cluster.createGroup();
     lagging = cluster.others(cluster.leader(group)).getFirst();
     last = LaggingReplica.leaveBehind(cluster, group, lagging, ENTRIES, TEXT);

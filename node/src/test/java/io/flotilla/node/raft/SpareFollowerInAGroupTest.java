@@ -29,13 +29,11 @@ final class SpareFollowerInAGroupTest {
   private NodeId leader;
   private NodeId spare;
   private long last;
+  private int writes;
 
   @BeforeEach
   void writeUntilAFollowerIsSpare(@TempDir Path dir) throws IOException {
-    RaftSettings settings =
-        RaftCluster.quick()
-            .withElectionTimeouts(Duration.ofSeconds(2), Duration.ofSeconds(4))
-            .withSpareLag(Duration.ofHours(1));
+    RaftSettings settings = RaftCluster.stable().withSpareLag(Duration.ofHours(1));
     cluster = RaftCluster.ofJournals(dir, 3, settings);
     group = cluster.createGroup();
     spare =
@@ -43,16 +41,15 @@ final class SpareFollowerInAGroupTest {
             .pollInterval(Duration.ofMillis(1))
             .until(this::writeAndFindSpare, Optional::isPresent)
             .orElseThrow();
-    leader = cluster.leader(group);
-    last = cluster.write(group, "acknowledged").index();
-    assertThat(division(spare).getRaftLog().getNextIndex()).isLessThanOrEqualTo(last);
   }
 
+  /** Writes once, and returns a spare follower that lacks the entry. A stall can end that role. */
   private Optional<NodeId> writeAndFindSpare() {
-    long index = cluster.write(group, "busy").index();
-    NodeId leads = cluster.leader(group);
-    return cluster.others(leads).stream()
-        .filter(node -> replica(leads).spares().verdict(node, index) == Verdict.HOLD)
+    last = cluster.write(group, "acknowledged " + ++writes).index();
+    leader = cluster.leader(group);
+    return cluster.others(leader).stream()
+        .filter(node -> replica(leader).spares().verdict(node, last) == Verdict.HOLD)
+        .filter(node -> division(node).getRaftLog().getNextIndex() <= last)
         .findAny();
   }
 
@@ -78,7 +75,7 @@ final class SpareFollowerInAGroupTest {
 
   @Test
   void itCanBeHandedTheLeadership() {
-    cluster.host(leader).transferLeadership(group, spare).join();
+    cluster.transferLeadership(group, spare);
     assertThat(cluster.leaderOtherThan(group, leader)).isEqualTo(spare);
     assertSpareHasAll();
   }
@@ -96,7 +93,7 @@ final class SpareFollowerInAGroupTest {
   }
 
   private void assertSpareHasAll() {
-    assertThat(cluster.journal(spare, group).entries()).contains("acknowledged");
+    assertThat(cluster.journal(spare, group).entries()).contains("acknowledged " + writes);
   }
 
   private Replica replica(NodeId node) {
