@@ -37,7 +37,7 @@ class LogPreflightTest {
   @BeforeAll
   static void writeALog(@TempDir Path where) throws IOException {
     RaftSettings small =
-        RaftCluster.quick().withLog(64 * 1024, 128 * 1024, 64L << 20, 1_000_000, 0);
+        RaftCluster.stable().withLog(64 * 1024, 128 * 1024, 64L << 20, 1_000_000, 0);
     try (RaftCluster cluster = RaftCluster.ofJournals(where, 1, small)) {
       group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
@@ -65,8 +65,9 @@ class LogPreflightTest {
     folder = new GroupFolder(group, groups);
   }
 
-  private void inspect() throws IOException {
-    LogPreflight.inspect(folder, 64 * 1024);
+  /** Returns the index of the last entry, or -1. */
+  private long inspect() throws IOException {
+    return LogPreflight.inspect(folder, 64 * 1024);
   }
 
   private void refuses(String... words) {
@@ -154,7 +155,11 @@ class LogPreflightTest {
   @Test
   void zerosBehindTheLastRecordAreTheRoomThatWasMadeAhead() throws IOException {
     append(open(), new byte[5000]);
-    inspect();
+    byte[] before = Files.readAllBytes(open());
+
+    assertThat(inspect()).as("the last entry").isEqualTo(ENTRIES);
+
+    assertThat(open()).hasBinaryContent(before);
   }
 
   /** The case that neither Ratis nor any look at the log alone can see. */
@@ -324,9 +329,14 @@ class LogPreflightTest {
   @Test
   void aGroupWhoseMakingWasInterruptedIsNotRefused() throws IOException {
     Disk.removeTree(folder.root());
-    inspect();
+    assertThat(inspect()).as("the last entry without a folder").isEqualTo(-1);
+    assertThat(folder.root()).doesNotExist();
+
     folder.create();
-    inspect();
+    assertThat(inspect()).as("the last entry in an empty folder").isEqualTo(-1);
+    assertThat(folder.root()).isDirectory();
+    assertThat(folder.marker().read()).isNull();
+    assertThat(folder.votes()).doesNotExist();
   }
 
   @Test
@@ -348,7 +358,7 @@ class LogPreflightTest {
                     "127.0.0.1",
                     TestPorts.one(),
                     dir,
-                    RaftCluster.quick().withTransport(RaftSettings.Transport.GRPC),
+                    RaftCluster.stable().withTransport(RaftSettings.Transport.GRPC),
                     null),
                 (g, log, loop) -> new JournalMachine(log, loop),
                 (why, cause) -> {
