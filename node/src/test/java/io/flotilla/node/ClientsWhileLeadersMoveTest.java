@@ -12,7 +12,6 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -36,19 +35,13 @@ import redis.clients.jedis.HostAndPort;
 final class ClientsWhileLeadersMoveTest {
   private static final int TRANSFERS = 6;
 
-  /**
-   * How long a command may wait for its shard's next leader, in the node and in its client. A
-   * hand-over takes a third of a second, and may take two and more on a machine that does other
-   * things: what is shown here is that nobody sees it, not how long it takes.
-   */
-  private static final Duration PARKED = Duration.ofSeconds(20);
-
   @TempDir Path directory;
 
   @Test
   void clientsSeeNoErrorWhileLeadershipsAreTransferred() throws Exception {
     try (NodesInProcess nodes = new NodesInProcess(directory, 3)) {
-      nodes.with("client.park-millis", Long.toString(PARKED.toMillis())).startAll();
+      // The test shows that clients do not notice a transfer, not how long one takes.
+      nodes.withLongDeadlines().startAll();
       List<String> errors = java.util.Collections.synchronizedList(new ArrayList<>());
       AtomicBoolean done = new AtomicBoolean();
       AtomicLong operations = new AtomicLong();

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.HostPort;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.Set;
@@ -14,8 +16,10 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -23,6 +27,10 @@ import redis.clients.jedis.exceptions.JedisDataException;
 @Tag("cluster")
 @Tag("smoke")
 final class ClusterInProcessTest {
+
+  /** Jedis's default socket timeout is two seconds, which one stall exceeds. */
+  private static final JedisClientConfig CLIENT =
+      DefaultJedisClientConfig.builder().timeoutMillis((int) TestTimeouts.WAIT.toMillis()).build();
 
   @TempDir Path directory;
 
@@ -32,18 +40,21 @@ final class ClusterInProcessTest {
             .map(nodes::client)
             .map((HostPort e) -> new HostAndPort(e.host(), e.port()))
             .collect(Collectors.toSet());
-    return RedisClusterClient.create(seeds);
+    return RedisClusterClient.builder().nodes(seeds).clientConfig(CLIENT).build();
   }
 
   @Test
   void threeNodesFormAClusterAndServe() throws Exception {
-    try (NodesInProcess nodes = new NodesInProcess(directory, 3)) {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 3).withLongDeadlines()) {
       nodes.startAll();
       try (RedisClusterClient jedis = jedis(nodes)) {
         for (int i = 0; i < 100; i++) {
           String key = "key-" + i;
           String value = "value-" + i;
-          await().ignoreExceptions().until(() -> "OK".equals(jedis.set(key, value)));
+          await()
+              .pollDelay(Duration.ZERO)
+              .ignoreExceptions()
+              .until(() -> "OK".equals(jedis.set(key, value)));
           assertThat(jedis.get(key)).isEqualTo(value);
         }
       }
@@ -57,10 +68,10 @@ final class ClusterInProcessTest {
    */
   @Test
   void aSettingIsInForceWhenConfigSetHasAnswered() throws Exception {
-    try (NodesInProcess nodes = new NodesInProcess(directory, 1)) {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
       nodes.startAll();
       HostPort only = nodes.client(nodes.names().getFirst());
-      try (Jedis jedis = new Jedis(only.host(), only.port())) {
+      try (Jedis jedis = new Jedis(only.host(), only.port(), CLIENT)) {
         await().ignoreExceptions().until(() -> "OK".equals(jedis.set("before", "1")));
         for (int round = 0; round < 5; round++) {
           jedis.configSet("hash-max-listpack-entries", "0");
@@ -81,11 +92,11 @@ final class ClusterInProcessTest {
    */
   @Test
   void theLongestValueIsStoredAndALongerOneIsRefusedClearly() throws Exception {
-    try (NodesInProcess nodes = new NodesInProcess(directory, 3)) {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 3).withLongDeadlines()) {
       nodes.with("write.max-command-mebibytes", "8").startAll();
       HostPort any = nodes.client(nodes.names().getFirst());
       try (RedisClusterClient jedis = jedis(nodes);
-          Jedis one = new Jedis(any.host(), any.port())) {
+          Jedis one = new Jedis(any.host(), any.port(), CLIENT)) {
         int most = Integer.parseInt(one.configGet("proto-max-bulk-len").get("proto-max-bulk-len"));
         assertThat(most).isEqualTo(8 << 20);
         byte[] key = "large".getBytes(StandardCharsets.US_ASCII);

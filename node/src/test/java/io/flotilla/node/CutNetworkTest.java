@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.session.RespClient;
+import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +44,7 @@ final class CutNetworkTest {
   private NodeFirewall firewall;
 
   @BeforeEach
-  void start() throws Exception {
+  void configure() {
     nodes =
         new NodesInProcess(directory, 3)
             .with("cluster.shards", "1")
@@ -50,8 +52,18 @@ final class CutNetworkTest {
             .with("snapshot.every-entries", "200")
             .with("snapshot.log-mebibytes", "1");
     firewall = new NodeFirewall(nodes);
+  }
+
+  /**
+   * Starts the nodes and returns the leader. Waits until that is the preferred one, so that the
+   * balancer does not move the leadership during the test.
+   */
+  private String start() throws InterruptedException {
     nodes.startAll();
-    leader(null);
+    return await("the preferred leader")
+        .until(
+            () -> leader(null),
+            name -> new NodeId(nodes.node(name).self().getId()).equals(shard().preferredLeader()));
   }
 
   @AfterEach
@@ -221,6 +233,7 @@ final class CutNetworkTest {
 
   @Test
   void anIsolatedLeaderUnderWritesStepsDownAndItsClientsGetWhatTheContractSays() throws Exception {
+    start();
     try (Load load = new Load()) {
       load.awaitWrites(20);
       String old = leader(null);
@@ -232,7 +245,7 @@ final class CutNetworkTest {
         // may step down before the watchdog says so: LeadershipTest holds the watchdog.
         first = client.call("SET y 1");
         assertThat(first).matches("\\(error\\) (TIMEOUT outcome unknown: |CLUSTERDOWN ).*");
-        assertThat(log(old).isLeader()).as("the isolated node leads").isFalse();
+        await("the isolated node steps down").until(() -> !log(old).isLeader());
         assertThat(client.call("SET y 2")).startsWith("(error) CLUSTERDOWN ");
         assertThat(client.call("GET y")).startsWith("(error) CLUSTERDOWN ");
       }
@@ -260,6 +273,7 @@ final class CutNetworkTest {
 
   @Test
   void leadersAndFollowersThatAreCutOneWayLetNoReadGoBack() throws Exception {
+    start();
     try (Load load = new Load()) {
       load.awaitWrites(20);
       String leader = leader(null);
@@ -287,8 +301,9 @@ final class CutNetworkTest {
   }
 
   @Test
-  void anIsolatedFollowerCatchesUpAndWaitTellsWhen() {
-    String leader = leader(null);
+  void anIsolatedFollowerCatchesUpAndWaitTellsWhen() throws Exception {
+    nodes.withStableLeaders();
+    String leader = start();
     String follower = others(leader).getFirst();
     try (RespClient client = connect(leader)) {
       client.expect("SET a 0", "OK").expect("WAIT 2 0", "2");
@@ -315,7 +330,8 @@ final class CutNetworkTest {
 
   @Test
   void anIsolatedFollowerIsGivenASnapshotOnceTheLogWasPurged() throws Exception {
-    String leader = leader(null);
+    nodes.withStableLeaders();
+    String leader = start();
     String follower = others(leader).getFirst();
     ClusterMember member = Objects.requireNonNull(nodes.node(follower).member());
     long installed = member.raft().counters().snapshotsInstalled.sum();
@@ -330,7 +346,10 @@ final class CutNetworkTest {
         client.expect("SET small " + i, "OK");
       }
       ClusterMember leading = Objects.requireNonNull(nodes.node(leader).member());
-      leading.raft().takeSnapshot(shard().group()).get(60, java.util.concurrent.TimeUnit.SECONDS);
+      leading
+          .raft()
+          .takeSnapshot(shard().group())
+          .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       await("a purged log")
           .until(
               () -> Objects.requireNonNull(leading.raft().status(shard().group())).logFirst() > 1);

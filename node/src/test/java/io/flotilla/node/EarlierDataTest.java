@@ -83,7 +83,7 @@ class EarlierDataTest {
   @Test
   void dataOfTheFirstLevelOpensWholeAndStaysSoWhenTheLevelIsRaised() throws Exception {
     unpack("data-of-level-1.zip", directory.resolve("n1"));
-    try (NodesInProcess nodes = new NodesInProcess(directory, 1)) {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
       nodes.startAll();
       holdsAll(nodes);
 

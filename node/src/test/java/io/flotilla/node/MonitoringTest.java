@@ -91,7 +91,9 @@ final class MonitoringTest {
     Path program = DebianProgram.find("prometheus-redis-exporter");
     int port = TestPorts.one();
     try (NodesInProcess nodes =
-            new NodesInProcess(directory, 1).with("client.debug-command", "local");
+            new NodesInProcess(directory, 1)
+                .withStableLeaders()
+                .with("client.debug-command", "local");
         DebianProgram exporter =
             new DebianProgram(
                 program,

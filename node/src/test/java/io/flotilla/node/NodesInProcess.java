@@ -6,6 +6,7 @@ import io.flotilla.node.config.Keys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.testing.TestPorts;
+import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -56,6 +57,27 @@ final class NodesInProcess implements AutoCloseable {
   NodesInProcess with(String key, String value) {
     more.put(key, value);
     return this;
+  }
+
+  /**
+   * Makes commands wait out a stall or an election, instead of failing with CLUSTERDOWN or TIMEOUT
+   * after the default 1.5 to 5 seconds. For tests that expect every command to succeed.
+   */
+  NodesInProcess withLongDeadlines() {
+    String millis = Long.toString(TestTimeouts.WAIT.dividedBy(2).toMillis());
+    return with("client.park-millis", millis)
+        .with("read.deadline-millis", millis)
+        .with("write.deadline-millis", millis);
+  }
+
+  /**
+   * Keeps leaders through a stall of a few seconds; by default a leader steps down after one. An
+   * election that is needed may take five seconds. Includes {@link #withLongDeadlines}.
+   */
+  NodesInProcess withStableLeaders() {
+    return withLongDeadlines()
+        .with("raft.election-min-millis", "4000")
+        .with("raft.election-max-millis", "5000");
   }
 
   /** How this node reaches its peers' ports, from its next start on. */
