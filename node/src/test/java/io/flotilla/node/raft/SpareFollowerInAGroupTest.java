@@ -36,6 +36,7 @@ final class SpareFollowerInAGroupTest {
     RaftSettings settings = RaftCluster.stable().withSpareLag(Duration.ofHours(1));
     cluster = RaftCluster.ofJournals(dir, 3, settings);
     group = cluster.createGroup();
+    leader = cluster.leader(group);
     spare =
         await()
             .pollInterval(Duration.ofMillis(1))
@@ -46,7 +47,6 @@ final class SpareFollowerInAGroupTest {
   /** Writes once, and returns a spare follower that lacks the entry. A stall can end that role. */
   private Optional<NodeId> writeAndFindSpare() {
     last = cluster.write(group, "acknowledged " + ++writes).index();
-    leader = cluster.leader(group);
     return cluster.others(leader).stream()
         .filter(node -> replica(leader).spares().verdict(node, last) == Verdict.HOLD)
         .filter(node -> division(node).getRaftLog().getNextIndex() <= last)
