@@ -12,7 +12,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,7 +21,6 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.RedisClusterClient;
-import redis.clients.jedis.exceptions.JedisClusterException;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Why: the whole road, wired: real nodes, real sockets, a real client. */
@@ -45,17 +43,6 @@ final class ClusterInProcessTest {
     return RedisClusterClient.builder().nodes(seeds).clientConfig(CLIENT).build();
   }
 
-  /**
-   * Returns the first result of a read other than CLUSTERDOWN. A node sends that error when the
-   * confirmation takes more than one second, whatever its read deadline is.
-   */
-  private static <T> T confirmed(Callable<T> read) {
-    return await("a confirmed read")
-        .pollDelay(Duration.ZERO)
-        .ignoreException(JedisClusterException.class)
-        .until(read, result -> true);
-  }
-
   @Test
   void threeNodesFormAClusterAndServe() throws Exception {
     try (NodesInProcess nodes = new NodesInProcess(directory, 3).withLongDeadlines()) {
@@ -68,7 +55,7 @@ final class ClusterInProcessTest {
               .pollDelay(Duration.ZERO)
               .ignoreExceptions()
               .until(() -> "OK".equals(jedis.set(key, value)));
-          assertThat(confirmed(() -> jedis.get(key))).isEqualTo(value);
+          assertThat(jedis.get(key)).isEqualTo(value);
         }
       }
       assertThat(nodes.halted()).isNull();
@@ -122,7 +109,7 @@ final class ClusterInProcessTest {
             .isInstanceOf(JedisDataException.class)
             .hasMessageStartingWith("ERR ")
             .hasMessageContaining("write.max-command-mebibytes");
-        assertThat(confirmed(() -> jedis.strlen(key))).isEqualTo(most);
+        assertThat(jedis.strlen(key)).isEqualTo(most);
       }
       assertThat(nodes.halted()).isNull();
     }

@@ -10,7 +10,6 @@ import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -319,23 +318,14 @@ final class CutNetworkTest {
       client.expectNext("2");
     }
     try (RespClient replica = connect(follower)) { // what WAIT has counted can be read
-      replica.expect("READONLY", "OK");
-      assertThat(confirmed(replica, "GET a")).isEqualTo("\"51\"");
-      assertThat(confirmed(replica, "DBSIZE")).isEqualTo(size(leader));
+      replica.expect("READONLY", "OK").expect("GET a", "\"51\"").expect("DBSIZE", size(leader));
     }
   }
 
   private String size(String node) {
     try (RespClient client = connect(node)) {
-      return confirmed(client, "DBSIZE");
+      return client.call("DBSIZE");
     }
-  }
-
-  /** The first reply to a read other than CLUSTERDOWN, which a stall of one second can cause. */
-  private static String confirmed(RespClient client, String line) {
-    return await("a confirmed " + line)
-        .pollDelay(Duration.ZERO)
-        .until(() -> client.call(line), reply -> !reply.startsWith("(error) CLUSTERDOWN "));
   }
 
   @Test

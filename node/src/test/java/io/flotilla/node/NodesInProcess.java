@@ -61,8 +61,7 @@ final class NodesInProcess implements AutoCloseable {
 
   /**
    * Makes commands wait out a stall or an election, instead of failing with CLUSTERDOWN or TIMEOUT
-   * after the default 1.5 to 5 seconds. A read can still fail with CLUSTERDOWN: no setting raises
-   * the one-second limit of its confirmation round.
+   * after the default 1.5 to 5 seconds. For tests that expect every command to succeed.
    */
   NodesInProcess withLongDeadlines() {
     String millis = Long.toString(TestTimeouts.WAIT.dividedBy(2).toMillis());

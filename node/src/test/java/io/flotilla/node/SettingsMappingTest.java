@@ -11,6 +11,7 @@ import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.proto.identity.Membership;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -18,6 +19,8 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Why: a value that the file may hold and a room refuses ends the node with a stack trace and the
@@ -109,5 +112,16 @@ final class SettingsMappingTest {
       entries.add(SettingsMapping.raftSettings(config).entryBytesMax());
     }
     assertThat(entries).hasSize(60);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"50, 50", "1500, 1000", "2000, 1000", "30000, 29000"})
+  void readDeadlineExtendsTheWaitForAConfirmation(int readMillis, int roundMillis) {
+    NodeConfig config = with("read.deadline-millis: " + readMillis).orElseThrow();
+
+    assertThat(
+            SettingsMapping.proposalSettings(config, Membership.getDefaultInstance())
+                .roundDeadlineNanos())
+        .isEqualTo(Duration.ofMillis(roundMillis).toNanos());
   }
 }

@@ -37,7 +37,7 @@ final class TranscriptsOnANodeTest {
     assertThat(files).hasSizeGreaterThan(20);
     List<Transcript.Difference> differences = new ArrayList<>();
     int commands = 0;
-    try (NodesInProcess nodes = new NodesInProcess(directory, 1)) {
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
       nodes.startAll();
       int port = nodes.port("n1", "client");
       await("a node that serves")

@@ -129,12 +129,16 @@ public record ProposalSettings(
     return with().queuedBytesHigh(high).queuedBytesLow(low).queuedBytesMax(max).build();
   }
 
-  /** The same with these deadlines. */
+  /**
+   * The same with these deadlines. A round may take all of a long read deadline but its last
+   * second, which is left for applying the log up to the read's index.
+   */
   public ProposalSettings withDeadlines(Duration write, Duration wait, Duration read) {
+    long roundNanos = Math.max(roundDeadlineNanos, read.minusSeconds(1).toNanos());
     return with()
         .outcomeDeadlineNanos(write.toNanos())
         .waitDeadlineNanos(wait.toNanos())
-        .roundDeadlineNanos(Math.min(roundDeadlineNanos, read.toNanos()))
+        .roundDeadlineNanos(Math.min(roundNanos, read.toNanos()))
         .readDeadlineNanos(read.toNanos())
         .build();
   }

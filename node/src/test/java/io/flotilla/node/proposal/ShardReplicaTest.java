@@ -62,8 +62,7 @@ final class ShardReplicaTest {
   private long index = -1;
 
   private static ProposalSettings settings() {
-    return ProposalSettings.defaults()
-        .withDeadlines(Duration.ofSeconds(5), Duration.ofSeconds(3), Duration.ofSeconds(3));
+    return ProposalSettings.defaults();
   }
 
   private LocalShards shards(ProposalSettings settings) {
