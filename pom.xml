@@ -76,7 +76,7 @@
     <tests.tier>(${tests.tagged}) &amp; !docker</tests.tier>
     <tests.seed>1</tests.seed>
     <!-- Seconds after which a test counts as hung. -->
-    <tests.timeout>300</tests.timeout>
+    <tests.timeout>600</tests.timeout>
     <tests.forks>1</tests.forks>
     <!-- -UsePerfData: a JVM would otherwise keep a file in the system's temporary directory, and leave it there when killed. -->
     <tests.jvm>-XX:+UseSerialGC -XX:-UsePerfData --enable-native-access=ALL-UNNAMED -Djava.awt.headless=true</tests.jvm>

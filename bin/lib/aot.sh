@@ -54,7 +54,8 @@ train_distribution() {
   fi
   place="$(aot_directory "$dist" "$2")"
   mkdir -p "$place" && work="$(mktemp -d "$place/.training.XXXXXX")" || return 1
-  local node_flags=() cli_flags=() flag
+  # -UsePerfData: the build leaves nothing in the system's temporary directory.
+  local node_flags=(-XX:-UsePerfData) cli_flags=(-XX:-UsePerfData) flag
   while IFS= read -r flag; do
     node_flags+=("$flag")
   done < <(jvm_flags node "$version")

@@ -1,4 +1,4 @@
-# The runnable distribution: where it is, whether it is as new as the sources, and how it is made. Sourced by bin/flotilla, after build.sh.
+# The runnable distribution: where it is, whether it is as new as the sources, and how it is made. Sourced by bin/flotilla.
 #
 #   target/dist/current -> target/dist/<time>-<pid>/
 #     bin/             the launcher again, so that the directory can be copied anywhere and run there; nothing that only a source

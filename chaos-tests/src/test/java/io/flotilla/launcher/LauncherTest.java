@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,6 +22,13 @@ final class LauncherTest {
   private static final String LAUNCHER = Script.ROOT.resolve("bin/flotilla").toString();
 
   @TempDir Path scratch;
+
+  /** The first call may assemble the distribution, and then prints its progress. */
+  @BeforeAll
+  static void assembleDistribution(@TempDir Path directory) throws Exception {
+    Script version = Script.run(directory, Map.of(), LAUNCHER, "--version");
+    assertThat(version.exitCode()).as(version.err()).isZero();
+  }
 
   @Test
   void theCommandLineRunsFromTheJarsOfThisBuild() throws Exception {
@@ -50,7 +58,6 @@ final class LauncherTest {
   /** An image has its bin on PATH: a test of the source tree there would be everybody's test(1). */
   @Test
   void aDistributionCarriesOnlyWhatAUserRuns() throws Exception {
-    assertThat(Script.run(scratch, Map.of(), LAUNCHER, "--version").exitCode()).isZero();
     Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
     try (Stream<Path> programs = Files.list(dist.resolve("bin")).filter(Files::isRegularFile)) {
       assertThat(programs.map(p -> p.getFileName().toString())).containsExactly("flotilla");
@@ -70,7 +77,6 @@ final class LauncherTest {
 
   @Test
   void distributionThatWasCopiedElsewhereRunsThere() throws Exception {
-    assertThat(Script.run(scratch, Map.of(), LAUNCHER, "--version").exitCode()).isZero();
     Path copy = scratch.resolve("copy");
     copyTree(Script.ROOT.resolve("target/dist/current").toRealPath(), copy);
     Path link = Files.createSymbolicLink(scratch.resolve("flotilla"), copy.resolve("bin/flotilla"));
@@ -84,7 +90,6 @@ final class LauncherTest {
 
   @Test
   void startUpCachesAreMadeForThisJdkAndAStaleOneFailsNothing() throws Exception {
-    assertThat(Script.run(scratch, Map.of(), LAUNCHER, "--version").exitCode()).isZero();
     Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
     try (Stream<Path> caches = Files.walk(dist.resolve("aot"))) {
       assertThat(caches.filter(Files::isRegularFile).map(p -> p.getFileName().toString()))
@@ -133,7 +138,6 @@ final class LauncherTest {
 
   @Test
   void distributionRunsOnARunTimeWithoutACompiler() throws Exception {
-    assertThat(Script.run(scratch, Map.of(), LAUNCHER, "--version").exitCode()).isZero();
     Path java = Path.of(System.getProperty("java.home"));
     Path runTime = scratch.resolve("run-time");
     Files.createDirectories(runTime.resolve("bin"));

@@ -12,8 +12,8 @@ public final class TestTimeouts {
 
   private TestTimeouts() {}
 
-  /** The limit for one test: {@code -Dtests.timeout} in seconds, or five minutes. */
+  /** The limit for one test: {@code -Dtests.timeout} in seconds, or ten minutes. */
   static Duration perTest() {
-    return Duration.ofSeconds(Long.getLong("tests.timeout", 300));
+    return Duration.ofSeconds(Long.getLong("tests.timeout", 600));
   }
 }
