@@ -65,8 +65,11 @@ final class ShardReader {
    * the caller's thread, and its replies go back without a change of thread.
    */
   void read(ReadBatch batch) {
-    if (loop.tryRun(() -> run(batch, false))) {
-      if (batch.isTaken()) {
+    // Decided during the turn: afterwards the loop may take a waiting batch and send it back
+    // itself.
+    boolean[] answered = {false};
+    if (loop.tryRun(() -> answered[0] = run(batch))) {
+      if (answered[0]) {
         batch.goBack();
       } else {
         outstanding.add(batch);
@@ -75,7 +78,7 @@ final class ShardReader {
     }
     outstanding.add(batch);
     try {
-      loop.execute(() -> run(batch, true));
+      loop.execute(() -> runAndSendBack(batch));
     } catch (RejectedExecutionException e) {
       if (batch.take()) {
         batch.fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
@@ -83,15 +86,23 @@ final class ShardReader {
     }
   }
 
-  private void run(ReadBatch batch, boolean goBack) {
+  private void runAndSendBack(ReadBatch batch) {
+    if (run(batch)) {
+      batch.goBack();
+    }
+  }
+
+  /** Returns whether this call answered the batch, in which case the caller must send it back. */
+  private boolean run(ReadBatch batch) {
     if (batch.readIndex > machine.appliedIndex()) {
       behind.add(batch);
-    } else if (batch.take()) {
-      answer(batch, batch.byLeaderTime ? shard.readersNowMillis() : 0);
-      if (goBack) {
-        batch.goBack();
-      }
+      return false;
     }
+    if (!batch.take()) {
+      return false;
+    }
+    answer(batch, batch.byLeaderTime ? shard.readersNowMillis() : 0);
+    return true;
   }
 
   private void answer(ReadBatch batch, long nowMillis) {
@@ -166,7 +177,7 @@ final class ShardReader {
         ReadBatch batch = behind.get(i);
         if (batch.readIndex <= index) {
           behind.remove(i);
-          run(batch, true);
+          runAndSendBack(batch);
         } else {
           i++;
         }

@@ -12,6 +12,7 @@ final class ManualShardLoop implements ShardLoop {
   private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
   private final BooleanSupplier mayRunInline;
   private boolean running;
+  private Runnable afterTryRun = () -> {};
 
   /** A loop that lets callers run their tasks themselves where this says so. */
   ManualShardLoop(BooleanSupplier mayRunInline) {
@@ -29,7 +30,15 @@ final class ManualShardLoop implements ShardLoop {
       return false;
     }
     take(task);
+    Runnable next = afterTryRun;
+    afterTryRun = () -> {};
+    next.run();
     return true;
+  }
+
+  /** Plays another thread that gets the turn just before the next {@link #tryRun} returns. */
+  void afterNextTryRun(Runnable otherThread) {
+    afterTryRun = otherThread;
   }
 
   private void take(Runnable task) {

@@ -777,6 +777,23 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void readIsAnsweredOnceIfItsIndexIsAppliedRightAfterItBeginsToWait() {
+    lead();
+    threeVoters();
+    client().set("x", "1");
+    home.pass();
+    log.committed = index + 1;
+    Client reader = client().get("x");
+    home.pass();
+
+    loop.afterNextTryRun(this::apply);
+    answerRound();
+    home.pass();
+
+    assertThat(reader.heard).containsExactly("GET 1");
+  }
+
+  @Test
   void aReadThatIsNotAppliedFarEnoughInTimeIsUnconfirmed() {
     lead();
     threeVoters();
