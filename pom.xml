@@ -22,6 +22,7 @@
     <module>proto</module>
     <module>chaos-tests/test-support</module>
     <module>statemachine</module>
+    <module>node/ratis</module>
     <module>node</module>
     <module>cli</module>
     <module>chaos-tests</module>
@@ -175,9 +176,9 @@
       </dependency>
 
       <dependency>
-        <groupId>org.apache.ratis</groupId>
-        <artifactId>ratis-server</artifactId>
-        <version>${ratis.version}</version>
+        <groupId>io.flotilla</groupId>
+        <artifactId>ratis-server-patched</artifactId>
+        <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>org.apache.ratis</groupId>
@@ -331,8 +332,8 @@
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-shade-plugin</artifactId>
-          <version>3.6.2</version>
+          <artifactId>maven-antrun-plugin</artifactId>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>io.github.ascopes</groupId>

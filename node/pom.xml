@@ -22,8 +22,8 @@
       <artifactId>statemachine</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.apache.ratis</groupId>
-      <artifactId>ratis-server</artifactId>
+      <groupId>io.flotilla</groupId>
+      <artifactId>ratis-server-patched</artifactId>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
@@ -141,75 +141,6 @@
           </archive>
         </configuration>
       </plugin>
-      <!-- Ratis' writer and reader of the log, with three names replaced (decision 0015): in the jar they stand before lib/. -->
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-shade-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>rewrite-ratis-log</id>
-            <phase>package</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <createDependencyReducedPom>false</createDependencyReducedPom>
-              <outputFile>${project.build.directory}/ratis-log.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>org.apache.ratis:ratis-server</include>
-                </includes>
-                <!-- Our own classes mean the names that they say. -->
-                <excludes>
-                  <exclude>io.flotilla:node</exclude>
-                </excludes>
-              </artifactSet>
-              <filters>
-                <filter>
-                  <artifact>org.apache.ratis:ratis-server</artifact>
-                  <includes>
-                    <include>org/apache/ratis/server/raftlog/segmented/BufferedWriteChannel*.class</include>
-                    <include>org/apache/ratis/server/raftlog/segmented/SegmentedRaftLogOutputStream*.class</include>
-                    <include>org/apache/ratis/server/raftlog/segmented/SegmentedRaftLogReader*.class</include>
-                  </includes>
-                </filter>
-              </filters>
-              <relocations>
-                <relocation>
-                  <pattern>org.apache.ratis.util.PureJavaCrc32C</pattern>
-                  <shadedPattern>java.util.zip.CRC32C</shadedPattern>
-                </relocation>
-                <relocation>
-                  <pattern>org.apache.ratis.util.IOUtils</pattern>
-                  <shadedPattern>io.flotilla.node.raft.LogFileIo</shadedPattern>
-                </relocation>
-                <relocation>
-                  <pattern>org.apache.ratis.util.FileUtils</pattern>
-                  <shadedPattern>io.flotilla.node.raft.LogFileIo</shadedPattern>
-                </relocation>
-              </relocations>
-            </configuration>
-          </execution>
-          <execution>
-            <id>package-ratis-log</id>
-            <phase>package</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <createDependencyReducedPom>false</createDependencyReducedPom>
-              <artifactSet>
-                <includes>
-                  <include>io.flotilla:node</include>
-                </includes>
-              </artifactSet>
-              <extraJars>
-                <extraJar>${project.build.directory}/ratis-log.jar</extraJar>
-              </extraJars>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -245,6 +176,12 @@
                     <exclude>io.flotilla:cli</exclude>
                     <exclude>io.flotilla:chaos-tests</exclude>
                     <exclude>io.flotilla:bench</exclude>
+                  </excludes>
+                </bannedDependencies>
+                <bannedDependencies>
+                  <message>Depend on ratis-server-patched instead (docs/ratis.md).</message>
+                  <excludes>
+                    <exclude>org.apache.ratis:ratis-server</exclude>
                   </excludes>
                 </bannedDependencies>
               </rules>

@@ -17,7 +17,7 @@
 # What goes into a distribution. Directories count too, so that a file that was removed is noticed.
 distribution_sources() {
   printf '%s\n' "$1/pom.xml" "$1/bin"
-  for module in proto statemachine node cli; do
+  for module in proto statemachine node/ratis node cli; do
     printf '%s\n' "$1/$module/pom.xml" "$1/$module/src/main"
   done
 }
@@ -50,7 +50,7 @@ has_packaged_jars() {
   for module in node cli; do
     cmp -s "$1/$module/target/$module"-*.jar "$dist/flotilla-$module.jar" || return 1
   done
-  for jar in "$1"/node/target/lib/{proto,statemachine}-*.jar; do
+  for jar in "$1"/node/target/lib/{proto,statemachine,ratis-server-patched}-*.jar; do
     cmp -s "$jar" "$dist/lib/${jar##*/}" || return 1
   done
 }

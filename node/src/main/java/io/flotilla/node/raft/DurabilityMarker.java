@@ -6,8 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
+import java.util.function.LongSupplier;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -23,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * within that last moment of a crash stays unseen; a clean stop leaves no such gap.
  *
  * <p>It may only lag behind the log, never lead. The log shrinks when another leader's entries take
- * the place of ours: then {@link #lowerTo} comes first, and nothing raises the marker again until
- * Ratis has cut its files and set its own flushed index back.
+ * the place of ours: then Ratis lowers its flush index and calls {@link #lowerTo}, both before it
+ * truncates the files.
  *
  * <pre>
  *   bytes  0  8  "FLOTDUR1"
@@ -47,8 +46,6 @@ final class DurabilityMarker {
 
   private final Path file;
   private @Nullable Mark written;
-  private int cutsUnderWay;
-  private boolean cutJustEnded;
   private boolean retired;
 
   /** What the marker says. */
@@ -90,15 +87,17 @@ final class DurabilityMarker {
     }
   }
 
-  /** Raises the marker to what is durable now; nothing while the log is being cut. */
-  synchronized void raiseTo(long index, long term) throws IOException {
-    if (cutsUnderWay > 0 || retired) {
+  /**
+   * Raises the marker to what is durable now.
+   *
+   * @param flushIndex read under the marker's lock, so that a value from before a truncation cannot
+   *     undo {@link #lowerTo}
+   */
+  synchronized void raiseTo(LongSupplier flushIndex, long term) throws IOException {
+    if (retired) {
       return;
     }
-    if (cutJustEnded) {
-      cutJustEnded = false;
-      return;
-    }
+    long index = flushIndex.getAsLong();
     Mark last = written;
     if (last == null || index > last.index || term > last.term) {
       write(
@@ -108,13 +107,8 @@ final class DurabilityMarker {
     }
   }
 
-  /**
-   * Lowers the marker before the log is cut behind {@code index}.
-   *
-   * @return what Ratis waits for once it has cut its files, before it sets its flushed index back;
-   *     its {@code get} tells us so
-   */
-  synchronized CompletableFuture<Void> lowerTo(long index) {
+  /** Lowers the marker before the entries after {@code index} are truncated. */
+  synchronized void lowerTo(long index) {
     Mark last = written;
     if (last != null && index < last.index) {
       try {
@@ -123,20 +117,11 @@ final class DurabilityMarker {
         throw new UncheckedIOException(e);
       }
     }
-    cutsUnderWay++;
-    return new CutEnd();
   }
 
   /** The group is being removed with its folder: nothing is written any more. */
   synchronized void retire() {
     retired = true;
-  }
-
-  private synchronized void cutEnded() {
-    cutsUnderWay--;
-    // Ratis sets its flushed index right after this call: the next refresh might still read the old
-    // one.
-    cutJustEnded = true;
   }
 
   private void write(Mark mark) throws IOException {
@@ -152,23 +137,5 @@ final class DurabilityMarker {
     CRC32C crc = new CRC32C();
     crc.update(bytes, 0, 24);
     return (int) crc.getValue();
-  }
-
-  /** Complete from the start; that somebody waits for it is the event. */
-  private final class CutEnd extends CompletableFuture<Void> {
-    private boolean seen;
-
-    CutEnd() {
-      complete(null);
-    }
-
-    @Override
-    public Void get() throws InterruptedException, ExecutionException {
-      if (!seen) {
-        seen = true;
-        cutEnded();
-      }
-      return super.get();
-    }
   }
 }

@@ -3,11 +3,11 @@ package io.flotilla.node.raft;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
-import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,25 +70,20 @@ final class EarlyElection implements Runnable {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    } catch (IOException | ReflectiveOperationException e) {
+    } catch (IOException e) {
       log.warn("group {}: waits for its time-out to stand for election", replica.group(), e);
     }
   }
 
-  /**
-   * Ratis' own way to stand at once skips the asking, so the method that a time-out calls is
-   * called, under its lock.
-   */
-  private void maybeStand(Duration silence) throws IOException, ReflectiveOperationException {
+  private void maybeStand(Duration silence) throws IOException {
+    // Ratis's lock for the replica, so that no vote or append intervenes after the check.
     synchronized (division) {
       DivisionInfo info = division.getInfo();
       if (!replica.isClosing()
           && info.getLifeCycleState() == LifeCycle.State.RUNNING
           && info.isFollower()
           && backsNobody(info, silence)) {
-        Method stand = division.getClass().getDeclaredMethod("changeToCandidate", boolean.class);
-        stand.setAccessible(true);
-        stand.invoke(division, false);
+        ElectionHooks.campaign(division);
       }
     }
   }

@@ -3,96 +3,58 @@ package io.flotilla.node.raft;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.server.RaftServerConfigKeys.Rpc;
-import org.apache.ratis.util.TimeDuration;
+import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Ratis' properties, but for the timeouts of a replica's first election after the start: the node
- * that should lead a group stands at once, the others give it time.
+ * The timeout of each replica's first election after startup: the group's preferred leader
+ * campaigns almost immediately, and the others wait longer than usual (decision 0010).
  *
- * <p>With equal timeouts each replica of each group draws lots. On a cluster that starts as a whole
- * that means votes asked of nodes that are not there yet, split votes, terms that overtake each
- * other, and in the end leaders that have to be moved, each move refusing writes for a moment. Who
- * should lead is known before (the plan of the cluster says it), so nobody has to guess. It is a
- * matter of time only, never of safety: who stands, and when, Raft leaves open; a first leader that
- * does not come costs one wait of {@link #LATE}, once.
- *
- * <p>Ratis has these timeouts once per server, and reads them whenever a replica begins to wait (C:
- * {@code RaftServerImpl.getFirstRandomElectionTimeout}), on that replica's own thread, whose name
- * holds the group's. Should an upgrade name threads otherwise, all wait as the settings say; a test
- * notices.
+ * <p>With equal timeouts, a cluster that starts as a whole sees split votes and then has to
+ * transfer leadership. Timing does not affect safety: if the preferred leader is down, the election
+ * is delayed once.
  */
-final class FirstElections extends RaftProperties {
-  /**
-   * How long the first leader of a group waits: a little, so that groups do not all stand in one
-   * instant.
-   */
-  private static final Duration AT_ONCE_MIN = Duration.ofMillis(10);
+final class FirstElections {
+  /** A short random delay, so that a node's groups do not all campaign in the same instant. */
+  private static final Duration PREFERRED_MIN = Duration.ofMillis(10);
 
-  private static final Duration AT_ONCE_MAX = Duration.ofMillis(40);
+  private static final Duration PREFERRED_MAX = Duration.ofMillis(40);
 
-  /**
-   * How much longer than in later elections the others wait: on a busy machine processes that were
-   * started together are ready a second apart, and those that make their first replicas some
-   * seconds.
-   */
-  private static final int LATE = 2;
+  /** Processes that start together on a busy machine become ready about a second apart. */
+  private static final int RESTART_FACTOR = 2;
 
-  private static final int LATE_WHILE_FORMING = 5;
+  /** Creating the first replicas takes several seconds more. */
+  private static final int FORMATION_FACTOR = 5;
 
-  private final Map<String, Boolean> isFirst = new HashMap<>();
   private final RaftSettings settings;
-  private final int late;
+  private final NodeId self;
+  private final Map<GroupId, NodeId> preferredLeaders;
+  private final int factor;
 
   /**
-   * Properties for a node.
-   *
-   * @param firstLeaders who should lead a group at first; groups that are not there wait as the
-   *     settings say
-   * @param forming whether the cluster is being formed, so that the replicas are still to be made
+   * @param forming whether the cluster is being formed, so that its replicas do not exist yet
    */
   FirstElections(
-      RaftProperties base,
-      RaftSettings settings,
-      NodeId self,
-      Map<GroupId, NodeId> firstLeaders,
-      boolean forming) {
-    super(base);
-    this.late = forming ? LATE_WHILE_FORMING : LATE;
+      RaftSettings settings, NodeId self, Map<GroupId, NodeId> preferredLeaders, boolean forming) {
     this.settings = settings;
-    firstLeaders.forEach((group, first) ->
-        isFirst.put(RaftGroupId.valueOf(group.uuid()).toString(), first.equals(self)));
+    this.self = self;
+    this.preferredLeaders = preferredLeaders;
+    this.factor = forming ? FORMATION_FACTOR : RESTART_FACTOR;
   }
 
-  @Override
-  public TimeDuration getTimeDuration(String name, TimeDuration otherwise, TimeUnit unit) {
-    boolean min = name.equals(Rpc.FIRST_ELECTION_TIMEOUT_MIN_KEY);
-    if (min || name.equals(Rpc.FIRST_ELECTION_TIMEOUT_MAX_KEY)) {
-      Boolean first = isFirst.get(groupOf(Thread.currentThread().getName()));
-      if (first != null) {
-        Duration timeout =
-            first
-                ? (min ? AT_ONCE_MIN : AT_ONCE_MAX)
-                : (min ? settings.electionTimeoutMin() : settings.electionTimeoutMax())
-                    .multipliedBy(late);
-        return TimeDuration.valueOf(timeout.toMillis(), TimeUnit.MILLISECONDS);
-      }
-    }
-    return super.getTimeDuration(name, otherwise, unit);
+  /** A random timeout; empty if the group has no preferred leader. */
+  Optional<Duration> timeout(GroupId group) {
+    return Optional.ofNullable(preferredLeaders.get(group))
+        .map(leader ->
+            leader.equals(self)
+                ? between(PREFERRED_MIN, PREFERRED_MAX)
+                : between(settings.electionTimeoutMin(), settings.electionTimeoutMax())
+                    .multipliedBy(factor));
   }
 
-  /**
-   * The group in the name of a thread of Ratis, as in {@code
-   * NODE@group-0123456789AB-FollowerState}.
-   */
-  static String groupOf(String threadName) {
-    int from = threadName.indexOf('@') + 1;
-    int to = threadName.lastIndexOf('-');
-    return from > 0 && to > from ? threadName.substring(from, to) : "";
+  private static Duration between(Duration min, Duration max) {
+    return Duration.ofMillis(
+        ThreadLocalRandom.current().nextLong(min.toMillis(), max.toMillis() + 1));
   }
 }

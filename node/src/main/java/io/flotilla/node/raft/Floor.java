@@ -37,6 +37,18 @@ final class Floor {
     admit(last.getTerm(), last.getIndex());
   }
 
+  /**
+   * Throws if this replica must not vote, or not for this candidate.
+   *
+   * @param lastIndex where the replica's own log ends
+   */
+  void admitVote(TermIndexProto candidateLast, long lastIndex) throws IOException {
+    admitCandidate(candidateLast);
+    if (!isReachedBy(lastIndex)) {
+      throw new IOException("this replica is still catching up");
+    }
+  }
+
   /** Throws if the leader of this term was deposed long ago. */
   void admitLeader(long term) throws IOException {
     admit(term, Long.MAX_VALUE);

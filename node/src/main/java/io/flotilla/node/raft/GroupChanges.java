@@ -48,10 +48,7 @@ final class GroupChanges {
   /** How long a step down may take: it waits for nobody. */
   private static final Duration STEP_DOWN_TIMEOUT = Duration.ofSeconds(3);
 
-  /**
-   * How long Ratis may take to close a replica that is removed. Its log may wait for itself for
-   * ever ({@link RaftHost#close}); what is removed needs no order.
-   */
+  /** How long Ratis may take to close a replica that is removed, for example on a hung disk. */
   private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(10);
 
   private final RaftHost host;
@@ -174,7 +171,6 @@ final class GroupChanges {
       return noReplica(group);
     }
     replica.closing();
-    LogEviction.end(replica);
     folders.of(group).marker().retire();
     return requests
         .ask(
@@ -320,22 +316,8 @@ final class GroupChanges {
             checkTransfer(replica, d, to);
             replica.spares().needAll(TRANSFER_TIMEOUT);
           }
-          return transfer(group, to, TRANSFER_TIMEOUT)
-              .thenApply(reply -> {
-                if (staysPending(reply)) {
-                  replica.stepDown("the node that was to lead cannot be reached");
-                }
-                return reply;
-              });
+          return transfer(group, to, TRANSFER_TIMEOUT);
         });
-  }
-
-  /**
-   * Where its call to the target fails at once, Ratis sets the transfer no deadline, and refuses
-   * writes until the next election. Only its words tell this failure from others.
-   */
-  private static boolean staysPending(RaftClientReply reply) {
-    return String.valueOf(reply.getException()).contains("COMPLETED_EXCEPTIONALLY");
   }
 
   /**

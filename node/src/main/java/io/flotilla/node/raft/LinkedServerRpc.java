@@ -40,6 +40,7 @@ import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.AbstractMessage;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.Parser;
@@ -203,13 +204,8 @@ final class LinkedServerRpc implements RaftServerRpc {
 
   private RequestVoteReplyProto vote(RequestVoteRequestProto request) throws IOException {
     GroupFolder folder = folder(request.getServerRequest());
-    folder.floor().admitCandidate(request.getCandidateLastEntry());
-    if (!folder
-        .floor()
-        .isReachedBy(
-            server.getDivision(RatisRequests.id(folder.group())).getRaftLog().getNextIndex() - 1)) {
-      throw new IOException("this replica is still being filled");
-    }
+    RaftLog log = server.getDivision(RatisRequests.id(folder.group())).getRaftLog();
+    folder.floor().admitVote(request.getCandidateLastEntry(), log.getNextIndex() - 1);
     return server.requestVote(request);
   }
 

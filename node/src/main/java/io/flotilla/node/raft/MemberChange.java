@@ -78,8 +78,9 @@ final class MemberChange {
   /**
    * The members after the first step, in which at most one voter comes or goes.
    *
-   * <p>A leader of Ratis that is elected in the middle of a step counts the new voters alone. That
-   * is safe only where each majority of them shares a node with each majority of the old ones.
+   * <p>During a rolling upgrade, a leader that is elected in the middle of a step may be of a
+   * release that counts the new voters alone. That is safe only if each majority of them shares a
+   * node with each majority of the old ones.
    *
    * <p>A listener that is to vote leaves, and comes again with the log that it has: in the middle
    * of a step that changes its part, Ratis would make two appenders for it, and nobody could lead.

@@ -31,9 +31,6 @@ import org.jspecify.annotations.Nullable;
  *       somebody is added, {@link #needFreshLeader} tells whether there should be one.
  *   <li>An appender that ends in an error while its follower leaves the group is made again, and
  *       stays: to be sent something makes nobody new.
- *   <li>A leader that was elected in the middle of a change goes on sending to those that have
- *       left. To add one of them again throws, and leaves a change that never ends. A fresh leader
- *       mends that too.
  * </ul>
  *
  * <p>Any thread.

@@ -85,6 +85,7 @@ public final class RaftHost implements AutoCloseable {
   private final ExecutorService snapshotWriter;
   private final ExecutorService chores;
   private final RatisRequests requests;
+  private final FirstElections firstElections;
   private final RaftServer server;
   private final GroupChanges changes;
   private final Watchdog watchdog;
@@ -129,6 +130,8 @@ public final class RaftHost implements AutoCloseable {
         Executors.newSingleThreadExecutor(threads("flotilla-snapshots-" + self.brief()));
     this.chores = Executors.newCachedThreadPool(threads("flotilla-raft-chores-" + self.brief()));
     this.requests = new RatisRequests(RaftPeerId.valueOf(self.hex()), chores);
+    this.firstElections =
+        new FirstElections(settings, self, options.firstLeaders(), folders.isEmpty());
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
@@ -137,13 +140,8 @@ public final class RaftHost implements AutoCloseable {
                     ? GrpcProof.install(options.secret())
                     : LinkedTransport.parameters(links, address))
             .setProperties(
-                new FirstElections(
-                    RatisSettings.properties(
-                        settings, options.host(), options.port(), options.dir().toAbsolutePath()),
-                    settings,
-                    self,
-                    options.firstLeaders(),
-                    folders.isEmpty()))
+                RatisSettings.properties(
+                    settings, options.host(), options.port(), options.dir().toAbsolutePath()))
             .setStateMachineRegistry(this::machine)
             .setOption(RaftStorage.StartupOption.RECOVER)
             .build();
@@ -235,7 +233,7 @@ public final class RaftHost implements AutoCloseable {
             counters,
             halt);
     replicas.put(group, replica);
-    return new RatisMachine(replica, folder, folder.snapshots());
+    return new RatisMachine(replica, folder, folder.snapshots(), firstElections);
   }
 
   // ------------------------------------------------------------------------------------------------------------------- reading
@@ -637,16 +635,14 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Whether Ratis has closed; {@link LogEviction} takes the known reason away for which it would
-   * not. Else nothing is lost by going on: what was acknowledged is on disk, and the process ends.
-   * The markers stay as they were raised last, for to raise them takes the same lock.
+   * Whether Ratis has closed in time. If not, it is safe to continue: acknowledged entries are on
+   * disk, and the process is exiting. The durability markers then keep their last values.
    */
   private boolean closeRatis() {
     Thread closer =
         new Thread(
             () -> {
               try {
-                replicas.values().forEach(LogEviction::end);
                 server.close();
               } catch (IOException e) {
                 log.warn("node {}: closing Ratis", self.brief(), e);

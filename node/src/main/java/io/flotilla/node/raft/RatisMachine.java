@@ -4,8 +4,10 @@ import io.flotilla.node.proposal.LogPosition;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
@@ -15,6 +17,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -35,20 +38,23 @@ import org.slf4j.LoggerFactory;
  * throws halts the process. No callback that Ratis makes under its own lock waits for the loop: a
  * task on the loop may be waiting for that lock in propose.
  */
-final class RatisMachine extends BaseStateMachine {
+final class RatisMachine extends BaseStateMachine implements ElectionHooks.FirstTimeout {
   private static final Logger log = LoggerFactory.getLogger(RatisMachine.class);
 
   private final Replica replica;
   private final GroupFolder folder;
   private final SnapshotFiles files;
+  private final FirstElections firstElections;
 
   /** Set before any event; its log opens only after {@link #initialize}. */
   private volatile RaftServer.@Nullable Division division;
 
-  RatisMachine(Replica replica, GroupFolder folder, SnapshotFiles files) {
+  RatisMachine(
+      Replica replica, GroupFolder folder, SnapshotFiles files, FirstElections firstElections) {
     this.replica = replica;
     this.folder = folder;
     this.files = files;
+    this.firstElections = firstElections;
   }
 
   Replica replica() {
@@ -139,6 +145,11 @@ final class RatisMachine extends BaseStateMachine {
   // ------------------------------------------------------------------------------------------------------------------- events
 
   @Override
+  public Optional<Duration> firstElectionTimeout() {
+    return firstElections.timeout(folder.group());
+  }
+
+  @Override
   public void notifyTermIndexUpdated(long term, long index) {
     replica.pass(term, index);
   }
@@ -181,7 +192,8 @@ final class RatisMachine extends BaseStateMachine {
   @Override
   public CompletableFuture<Void> truncate(long index) {
     try {
-      return folder.marker().lowerTo(index - 1);
+      folder.marker().lowerTo(index - 1);
+      return CompletableFuture.completedFuture(null);
     } catch (UncheckedIOException e) {
       replica.stopFor("its durability marker cannot be written", e);
       throw e;

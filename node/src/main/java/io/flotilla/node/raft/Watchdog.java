@@ -346,7 +346,7 @@ final class Watchdog implements AutoCloseable {
         // Ratis renames its vote file into place and does not fsync the folder.
         Disk.syncFolder(host.logFolder(replica));
       }
-      host.marker(replica).raiseTo(raftLog.getFlushIndex(), term);
+      host.marker(replica).raiseTo(raftLog::getFlushIndex, term);
     } catch (IOException e) {
       if (!replica.isClosing()) {
         replica.stopFor("its durability marker cannot be written", e);

@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,48 +33,47 @@ class DurabilityMarkerTest {
   @Test
   void itBeginsBeforeTheFirstEntryAndOnlyRises() throws IOException {
     assertThat(onDisk()).isEqualTo(new DurabilityMarker.Mark(-1, 0));
-    marker.raiseTo(10, 2);
-    marker.raiseTo(7, 1);
+    marker.raiseTo(() -> 10, 2);
+    marker.raiseTo(() -> 7, 1);
     assertThat(onDisk()).isEqualTo(new DurabilityMarker.Mark(10, 2));
-    marker.raiseTo(7, 3);
+    marker.raiseTo(() -> 7, 3);
     assertThat(onDisk()).isEqualTo(new DurabilityMarker.Mark(10, 3));
   }
 
   @Test
-  void aCutLowersItAtOnceAndNothingRaisesItBeforeTheCutIsDone() throws Exception {
-    marker.raiseTo(10, 2);
-    CompletableFuture<Void> cut = marker.lowerTo(6);
+  void truncationLowersItUntilNewEntriesAreFlushed() throws IOException {
+    marker.raiseTo(() -> 10, 2);
+    marker.lowerTo(6);
     assertThat(onDisk().index()).isEqualTo(6);
-    marker.raiseTo(10, 2);
-    assertThat(onDisk().index()).as("while Ratis still reports the old index").isEqualTo(6);
-    cut.get();
-    marker.raiseTo(10, 2);
-    assertThat(onDisk().index())
-        .as("the first refresh after the cut may have read the old index")
-        .isEqualTo(6);
-    marker.raiseTo(8, 2);
+    marker.raiseTo(() -> 8, 2);
     assertThat(onDisk().index()).isEqualTo(8);
   }
 
   @Test
+  void flushIndexIsReadUnderTheLockThatTruncationTakes() throws IOException {
+    marker.raiseTo(() -> Thread.holdsLock(marker) ? 5 : 10, 2);
+    assertThat(onDisk().index()).isEqualTo(5);
+  }
+
+  @Test
   void aCutBeyondItChangesNothing() throws IOException {
-    marker.raiseTo(10, 2);
-    assertThat(marker.lowerTo(12)).isCompleted();
+    marker.raiseTo(() -> 10, 2);
+    marker.lowerTo(12);
     assertThat(onDisk().index()).isEqualTo(10);
   }
 
   @Test
   void beginningAgainKeepsWhatItSays() throws IOException {
-    marker.raiseTo(10, 2);
+    marker.raiseTo(() -> 10, 2);
     DurabilityMarker again = new DurabilityMarker(dir.resolve("durable"));
     again.begin();
-    again.raiseTo(9, 2);
+    again.raiseTo(() -> 9, 2);
     assertThat(onDisk()).isEqualTo(new DurabilityMarker.Mark(10, 2));
   }
 
   @Test
   void anyFlippedBitAndAnyLostByteShow() throws IOException {
-    marker.raiseTo(123_456_789, 42);
+    marker.raiseTo(() -> 123_456_789, 42);
     byte[] whole = Files.readAllBytes(dir.resolve("durable"));
     for (int bit = 0; bit < whole.length * 8; bit++) {
       byte[] flipped = whole.clone();

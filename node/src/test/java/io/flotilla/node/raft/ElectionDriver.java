@@ -1,7 +1,6 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.statemachine.metadata.NodeId;
-import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -14,6 +13,7 @@ import java.util.stream.Collectors;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.impl.ElectionHooks;
 import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -77,7 +77,8 @@ final class ElectionDriver implements AutoCloseable {
             .toList();
     if (!eligible.isEmpty()) {
       // In turns, because a replica with a shorter log cannot win.
-      campaign(eligible.get(attempts.merge(group, 1, Integer::sum) % eligible.size()));
+      ElectionHooks.campaign(
+          eligible.get(attempts.merge(group, 1, Integer::sum) % eligible.size()));
     }
   }
 
@@ -105,22 +106,6 @@ final class ElectionDriver implements AutoCloseable {
     return replica.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING
         && replica.getInfo().isFollower()
         && replica.getRaftConf().getPeer(replica.getId()) != null;
-  }
-
-  /** Calls the method that Ratis's timer calls, as {@link EarlyElection} does. */
-  private static void campaign(Division replica) {
-    synchronized (replica) {
-      if (!mayCampaign(replica)) {
-        return;
-      }
-      try {
-        Method method = replica.getClass().getDeclaredMethod("changeToCandidate", boolean.class);
-        method.setAccessible(true);
-        method.invoke(replica, false);
-      } catch (ReflectiveOperationException e) {
-        log.warn("failed to start an election: replica={}", replica.getMemberId(), e);
-      }
-    }
   }
 
   @Override

@@ -19,11 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A leader of Ratis that is elected in the middle of a change of members goes straight to the new
- * members, though the old ones may never have heard of the change; and it goes on sending to those
- * that have left.
- */
+/** A leader is elected in the middle of a membership change. */
 @Tag("cluster")
 final class InterruptedChangeTest {
   @TempDir Path dir;

@@ -12,40 +12,30 @@ import java.util.Random;
 import java.util.zip.CRC32C;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.PureJavaCrc32C;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * The jar carries Ratis' writer and reader of the log with the JDK's CRC-32C in place of Ratis' own
- * (decision 0015). A release of Ratis that names them otherwise would silently bring the slow one
- * back; and were the sums not the same, a log of an older version could not be read.
+ * Ratis's log uses the JDK's CRC-32C and our file I/O (decision 0015). Both checksums must agree,
+ * or the logs of earlier releases could not be read.
  */
 class LogChecksumTest {
   private static final String LOG = "/org/apache/ratis/server/raftlog/segmented/";
 
-  /** With the tests that run on the packaged jar. */
-  @Tag("cluster")
   @ParameterizedTest
-  @ValueSource(strings = {"SegmentedRaftLogOutputStream", "SegmentedRaftLogReader"})
-  void ratisLogUsesTheChecksumOfTheJdkAndGrowsOurWay(String name) throws IOException {
+  @CsvSource({
+    "SegmentedRaftLogOutputStream, java/util/zip/CRC32C",
+    "SegmentedRaftLogReader, java/util/zip/CRC32C",
+    "SegmentedRaftLogOutputStream, SegmentFileIo",
+    "BufferedWriteChannel, SegmentFileIo"
+  })
+  void logClassesArePatched(String name, String reference) throws IOException {
     try (InputStream code = RaftLog.class.getResourceAsStream(LOG + name + ".class")) {
       assertThat(code).isNotNull();
       assertThat(new String(code.readAllBytes(), StandardCharsets.ISO_8859_1))
-          .contains("java/util/zip/CRC32C", "io/flotilla/node/raft/LogFileIo")
-          .doesNotContain("PureJavaCrc32C", "IOUtils");
-    }
-  }
-
-  @Tag("cluster")
-  @Test
-  void ratisOpensOurKindOfFile() throws IOException {
-    try (InputStream code = RaftLog.class.getResourceAsStream(LOG + "BufferedWriteChannel.class")) {
-      assertThat(code).isNotNull();
-      assertThat(new String(code.readAllBytes(), StandardCharsets.ISO_8859_1))
-          .contains("io/flotilla/node/raft/LogFileIo")
-          .doesNotContain("FileUtils");
+          .contains(reference)
+          .doesNotContain("PureJavaCrc32C");
     }
   }
 

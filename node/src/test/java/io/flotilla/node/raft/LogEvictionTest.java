@@ -2,34 +2,51 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
-import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.raftlog.RaftLogBase;
+import org.apache.ratis.util.AutoCloseableLock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A log cannot wait for a thread that has ended; and a new version of Ratis must not hide it
- * unseen.
- */
+/** Closing a log joins its cache eviction thread, which may need the log's write lock. */
 @Tag("cluster")
 final class LogEvictionTest {
   @Test
-  void theThreadEndsBeforeTheLogIsClosed(@TempDir Path directory) throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, RaftCluster.quick())) {
+  void closingStopsTheThreadBeforeItTakesTheLock(@TempDir Path directory) throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, RaftCluster.stable())) {
       NodeId node = cluster.nodes().getFirst();
-      String name = node.hex() + "@" + RaftGroupId.valueOf(cluster.createGroup().uuid());
+      GroupId group = cluster.createGroup();
+      RaftServer.Division replica = cluster.division(node, group);
       List<Thread> evicting =
           Thread.getAllStackTraces().keySet().stream()
-              .filter(thread ->
-                  thread.getName().startsWith(name) && thread.getName().contains("cacheEviction"))
+              .filter(
+                  thread -> thread.getName().startsWith(replica.getMemberId() + "-cacheEviction"))
               .toList();
+      assertThat(evicting).hasSize(1);
 
-      cluster.host(node).replicas().forEach(LogEviction::end);
-
-      assertThat(evicting).isNotEmpty().noneMatch(Thread::isAlive);
+      Thread closer;
+      AutoCloseableLock lock = ((RaftLogBase) replica.getRaftLog()).writeLock();
+      try (lock) {
+        closer =
+            Thread.ofPlatform()
+                .start(() -> {
+                  try {
+                    replica.getRaftLog().close();
+                  } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                  }
+                });
+        assertThat(evicting.getFirst().join(TestTimeouts.WAIT)).isTrue();
+      }
+      assertThat(closer.join(TestTimeouts.WAIT)).isTrue();
     }
   }
 }

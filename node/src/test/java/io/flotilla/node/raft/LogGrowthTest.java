@@ -10,6 +10,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import org.apache.ratis.server.raftlog.segmented.SegmentFileIo;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -47,13 +48,14 @@ final class LogGrowthTest {
     byte[] ahead = new byte[STEP];
     Arrays.fill(ahead, AHEAD);
     Path path = directory.resolve(entries + " of " + entryBytes);
-    try (FileChannel file = LogFileIo.newFileChannel(path.toFile(), CREATE_NEW, WRITE)) {
+    try (FileChannel file = SegmentFileIo.INSTANCE.open(path.toFile(), CREATE_NEW, WRITE)) {
       for (int i = 0; i < entries; i++) {
         file.write(ByteBuffer.allocate(entryBytes));
         file.force(false);
       }
       long end = file.position();
-      assertThat(LogFileIo.preallocate(file, STEP, ByteBuffer.wrap(ahead))).isEqualTo(STEP);
+      assertThat(SegmentFileIo.INSTANCE.preallocate(file, STEP, ByteBuffer.wrap(ahead)))
+          .isEqualTo(STEP);
       assertThat(file.position()).isEqualTo(end);
       assertThat(file.size()).isEqualTo(end + STEP);
     }

@@ -100,7 +100,7 @@ class LogPreflightTest {
     DurabilityMarker.Mark now = java.util.Objects.requireNonNull(folder.marker().read());
     Files.delete(folder.marker().file());
     DurabilityMarker marker = new DurabilityMarker(folder.marker().file());
-    marker.raiseTo(index, now.term());
+    marker.raiseTo(() -> index, now.term());
   }
 
   private static void cut(Path file, long bytes) throws IOException {

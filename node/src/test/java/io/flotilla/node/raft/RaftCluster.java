@@ -67,6 +67,7 @@ public final class RaftCluster implements AutoCloseable {
   private final Map<NodeId, PeerMesh> meshes = new ConcurrentHashMap<>();
   private volatile @Nullable Runnable gate;
   private volatile boolean twice;
+  private volatile Map<GroupId, NodeId> firstLeaders = Map.of();
   private final @Nullable ElectionDriver elections;
   private final Map<NodeId, Set<NodeId>> linked = new ConcurrentHashMap<>();
   private volatile Road road = (subject, question) -> question.get();
@@ -151,13 +152,19 @@ public final class RaftCluster implements AutoCloseable {
     return node;
   }
 
+  /** Sets the preferred first leaders for the nodes that start from now on. */
+  void firstLeaders(Map<GroupId, NodeId> leaders) {
+    firstLeaders = leaders;
+  }
+
   /** Starts a node on its directory. */
   public RaftHost start(NodeId node) throws IOException {
     Peer peer = Objects.requireNonNull(peers.get(node));
     try {
       RaftHost host =
           RaftHost.open(
-              RaftHostOptions.of(node, peer.host(), peer.port(), dir(node), settings, links(peer)),
+              RaftHostOptions.of(node, peer.host(), peer.port(), dir(node), settings, links(peer))
+                  .withFirstLeaders(firstLeaders),
               machines,
               (why, cause) ->
                   halts.add(node.brief() + ": " + why + (cause == null ? "" : " (" + cause + ")")));
@@ -324,6 +331,19 @@ public final class RaftCluster implements AutoCloseable {
 
   public ShardLog log(NodeId node, GroupId group) {
     return Objects.requireNonNull(host(node).log(group));
+  }
+
+  GroupStatus status(NodeId node, GroupId group) {
+    return Objects.requireNonNull(host(node).status(group));
+  }
+
+  RaftServer.Division division(NodeId node, GroupId group) {
+    return Objects.requireNonNull(Objects.requireNonNull(host(node).replica(group)).division());
+  }
+
+  /** These nodes as the voters of a group without listeners. */
+  RaftHost.Members voters(List<NodeId> nodes) {
+    return new RaftHost.Members(nodes.stream().map(this::peer).toList(), List.of());
   }
 
   SnapshotFiles snapshots(NodeId node, GroupId group) {

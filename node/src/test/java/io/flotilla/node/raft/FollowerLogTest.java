@@ -1,0 +1,176 @@
+package io.flotilla.node.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.statemachine.metadata.NodeId;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * A follower's log and configuration when entries are replaced or repeated, or a snapshot arrives.
+ */
+@Tag("cluster")
+final class FollowerLogTest {
+  private static final GroupId GROUP = ScriptedLog.GROUP;
+  private static final long SNAPSHOT = 5;
+
+  private RaftCluster cluster;
+  private NodeId follower;
+  private NodeId other;
+  private List<NodeId> voters;
+  private ScriptedLog first;
+
+  @BeforeEach
+  void start(@TempDir Path dir) throws IOException {
+    cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.stable());
+    follower = cluster.nodes().getFirst();
+    other = cluster.nodes().getLast();
+    cluster.firewall().isolate(follower, List.of(other));
+    NodeId leader = cluster.addNode();
+    voters = cluster.nodes();
+    for (NodeId node : List.of(follower, other)) {
+      cluster.host(node).createGroup(GROUP, cluster.voters(voters).voters(), List.of()).join();
+    }
+    first = new ScriptedLog(cluster, leader).voters(voters);
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void leaderWithAQueuedTruncationDoesNotCountItsOwnDisk() throws IOException {
+    first.noOps(10).deliver(follower, 0, 10);
+    ScriptedLog second = first.successor(0).voters(voters);
+    second.deliver(other, 0, 1);
+    cluster.stop(follower);
+
+    try (StillDisk disk = new StillDisk(follower)) {
+      cluster.start(follower);
+      var unused = second.send(follower, 1, 1);
+      cluster.firewall().heal();
+      cluster.firewall().cut(other, follower); // so that the follower wins
+      await("the new leader's first entry on the other disk")
+          .ignoreExceptions()
+          .until(() -> cluster.status(other, GROUP).flushed() >= 2);
+
+      await("no commit with a single copy")
+          .during(Duration.ofSeconds(1))
+          .failFast(() -> cluster.status(follower, GROUP).committed() >= 2)
+          .until(() -> cluster.status(follower, GROUP).flushed() == 0);
+      disk.goOn();
+    }
+    cluster.awaitApplied(other, GROUP, cluster.write(GROUP, "on both disks").index());
+  }
+
+  @Test
+  void repeatedAppendKeepsTheConfigurationOfALaterEntry() throws IOException {
+    NodeId added = cluster.addNode();
+    first.noOps(3).voters(cluster.nodes()).deliver(follower, 0, 4);
+
+    first.deliver(follower, 1, 2);
+
+    assertThat(cluster.log(follower, GROUP).voters().current()).contains(added);
+  }
+
+  @Test
+  void conflictingAppendDiscardsTheConfigurationOfALaterEntry() throws IOException {
+    NodeId added = cluster.addNode();
+    first.noOps(3).voters(cluster.nodes()).deliver(follower, 0, 4);
+
+    first.successor(1).noOps(1).deliver(follower, 1, 2);
+
+    assertThat(cluster.log(follower, GROUP).voters().current()).doesNotContain(added);
+  }
+
+  @Test
+  void configurationOfASnapshotOutlastsTheAppendsBeforeItsEntry() throws Exception {
+    NodeId added = cluster.addNode();
+    Path snapshot = snapshotOf(first.noOps(7).voters(cluster.nodes()));
+    first.install(follower, snapshot, SNAPSHOT);
+
+    first.deliver(follower, SNAPSHOT + 1, SNAPSHOT + 1);
+
+    assertThat(cluster.log(follower, GROUP).voters().current()).contains(added);
+  }
+
+  /** A crash can come after the snapshot is in place and before the log is discarded. */
+  @ParameterizedTest(name = "stale entries up to {0}, crash: {1}")
+  @CsvSource({"3, false", "5, false", "9, false", "3, true", "5, true", "9, true"})
+  void snapshotReplacesAStaleLog(int last, boolean crash) throws Exception {
+    first.noOps(last).deliver(follower, 0, last);
+    ScriptedLog second = first.successor(0).voters(voters).noOps(5);
+    Path snapshot = snapshotOf(second);
+
+    if (crash) {
+      restartWith(snapshot);
+    } else {
+      second.install(follower, snapshot, SNAPSHOT);
+    }
+
+    second.deliver(follower, SNAPSHOT + 1, SNAPSHOT + 1);
+    assertLogSurvivesARestart(SNAPSHOT + 1, SNAPSHOT + 1);
+  }
+
+  /** Releases without the check continued the log after the stale entries. */
+  @Test
+  void startupDiscardsStaleEntriesUnderASnapshotAndKeepsLaterOnes() throws Exception {
+    first.noOps(5).deliver(follower, 0, SNAPSHOT);
+    first.successor(SNAPSHOT).noOps(2).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 2);
+
+    restartWith(snapshotOf(first.successor(0).voters(voters).noOps(4)));
+
+    assertLogSurvivesARestart(SNAPSHOT + 1, SNAPSHOT + 2);
+  }
+
+  @Test
+  void matchingLogContinuesAfterASnapshot() throws Exception {
+    first.noOps(9).deliver(follower, 0, 8);
+
+    first.install(follower, snapshotOf(first), SNAPSHOT);
+
+    first.deliver(follower, 9, 9);
+    assertLogSurvivesARestart(0, 9);
+  }
+
+  private Path snapshotOf(ScriptedLog log) throws IOException {
+    log.commit(SNAPSHOT).deliver(other, 0, SNAPSHOT);
+    cluster.awaitApplied(other, GROUP, SNAPSHOT);
+    cluster.host(other).takeSnapshot(GROUP).join();
+    return cluster.snapshots(other, GROUP).named().getFirst().file();
+  }
+
+  private void restartWith(Path snapshot) throws IOException {
+    Path folder = cluster.snapshots(follower, GROUP).folder();
+    cluster.stop(follower);
+    Files.copy(snapshot, Files.createDirectories(folder).resolve(snapshot.getFileName()));
+    cluster.start(follower);
+  }
+
+  private void assertLogSurvivesARestart(long firstIndex, long lastIndex) throws IOException {
+    assertLog(firstIndex, lastIndex);
+    cluster.stop(follower);
+    cluster.start(follower);
+    assertLog(firstIndex, lastIndex);
+    assertThat(cluster.halts()).isEmpty();
+  }
+
+  private void assertLog(long firstIndex, long lastIndex) {
+    assertThat(cluster.status(follower, GROUP))
+        .returns(firstIndex, GroupStatus::logFirst)
+        .returns(lastIndex, GroupStatus::logLast);
+  }
+}

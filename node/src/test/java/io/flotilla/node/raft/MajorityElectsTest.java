@@ -1,0 +1,196 @@
+package io.flotilla.node.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.statemachine.metadata.NodeId;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.apache.ratis.server.RaftServer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * A live majority elects a leader, whatever each member has received of a membership change. In
+ * each test the previous leader is lost for good, and every remaining vote is needed.
+ */
+@Tag("cluster")
+final class MajorityElectsTest {
+  private static final GroupId GROUP = ScriptedLog.GROUP;
+
+  private RaftCluster cluster;
+  private NodeId lost;
+  private NodeId b;
+  private NodeId c;
+  private NodeId d;
+  private List<NodeId> three;
+  private List<NodeId> four;
+  private ScriptedLog log;
+
+  @BeforeEach
+  void partition(@TempDir Path dir) throws IOException {
+    cluster = RaftCluster.ofJournals(dir, 0, RaftCluster.quick());
+    lost = cluster.addNode();
+    b = cluster.addNode();
+    c = cluster.addNode();
+    d = cluster.addNode();
+    three = List.of(lost, b, c);
+    four = List.of(lost, b, c, d);
+    log = new ScriptedLog(cluster, lost);
+    List<NodeId> live = List.of(b, c, d);
+    live.forEach(node -> cluster.firewall().isolate(node, live));
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  @Test
+  void voterThatMissedAReplacementVotesForTheNewMember() throws IOException {
+    List<NodeId> replaced = List.of(lost, b, d);
+    log.voters(three).joint(three, four).voters(four).joint(four, replaced).voters(replaced);
+    create(three, b);
+    log.deliver(b, 0, 0);
+    join(d);
+    log.deliver(d, 0, 4);
+
+    assertServes(replaced);
+  }
+
+  @Test
+  void joiningReplicaVotesBeforeItKnowsThatItIsCounted() throws IOException {
+    log.voters(three).joint(three, four);
+    create(three, b, c);
+    log.deliver(b, 0, 1);
+    log.deliver(c, 0, 1);
+    join(d);
+    log.deliverToJoining(d, 0);
+
+    assertServes(four);
+  }
+
+  @Test
+  void listenerVotesBeforeItKnowsThatItIsCounted() throws IOException {
+    log.voters(three).joint(three, four);
+    create(three, b, c);
+    log.deliver(b, 0, 1);
+    log.deliver(c, 0, 1);
+    createListener(d);
+    log.deliverToJoining(d, 0);
+
+    assertServes(four);
+  }
+
+  @Test
+  void initialVoterWithAnEmptyLogIsCounted() throws IOException {
+    log.voters(three).commit(0);
+    create(three, b, c);
+    log.deliver(b, 0, 0);
+
+    assertServes(three);
+  }
+
+  @ParameterizedTest(name = "restarted: {0}")
+  @ValueSource(booleans = {false, true})
+  void leavingVoterWithTheLongestLogCompletesItsRemoval(boolean restarted) throws IOException {
+    log.voters(four).joint(four, three);
+    create(four, b, c, d);
+    log.deliver(b, 0, 0);
+    log.deliver(c, 0, 0);
+    log.deliver(d, 0, 1);
+    if (restarted) {
+      restart(d);
+    }
+
+    assertServes(three);
+  }
+
+  @ParameterizedTest(name = "a listener until then: {0}")
+  @ValueSource(booleans = {false, true})
+  void newVoterWithTheLongestLogCampaigns(boolean listener) throws IOException {
+    log.voters(three).joint(three, four).noOps(1);
+    create(three, b, c);
+    log.deliver(b, 0, 1);
+    log.deliver(c, 0, 1);
+    if (listener) {
+      createListener(d);
+      log.deliver(d, 0, 2);
+    } else {
+      join(d);
+      log.deliver(d, 0, 2);
+      restart(d);
+    }
+
+    assertServes(four);
+  }
+
+  @Test
+  void replicaThatHasReceivedNothingDoesNotVote() throws IOException {
+    log.voters(four);
+    join(d);
+
+    RaftServer server = cluster.division(d, GROUP).getRaftServer();
+    assertThat(server.requestVote(log.voteRequest(d)).getServerReply().getSuccess()).isFalse();
+  }
+
+  @Test
+  void replicaBelowItsFloorDoesNotVoteOverGrpc() throws IOException {
+    log.voters(three).noOps(2);
+    cluster.start(d).joinAgain(GROUP, new LogPosition(1, 2)).join();
+    RaftServer server = GuardedServer.of(cluster.division(d, GROUP).getRaftServer());
+
+    log.deliverToJoining(d, 1);
+    assertThatThrownBy(() -> server.requestVote(log.voteRequest(d)))
+        .hasMessageContaining("catching up");
+
+    log.deliverToJoining(d, 2);
+    assertThat(server.requestVote(log.voteRequest(d)).getServerReply().getSuccess()).isTrue();
+  }
+
+  private void create(List<NodeId> voters, NodeId... nodes) throws IOException {
+    for (NodeId node : nodes) {
+      cluster.start(node).createGroup(GROUP, cluster.voters(voters).voters(), List.of()).join();
+    }
+  }
+
+  private void createListener(NodeId node) throws IOException {
+    cluster
+        .start(node)
+        .createGroup(GROUP, cluster.voters(three).voters(), List.of(cluster.peer(node)))
+        .join();
+  }
+
+  private void join(NodeId node) throws IOException {
+    cluster.start(node).joinEmpty(GROUP).join();
+  }
+
+  private void restart(NodeId node) throws IOException {
+    cluster.stop(node);
+    cluster.start(node);
+  }
+
+  private void assertServes(List<NodeId> voters) {
+    cluster.firewall().heal();
+    await("the end of the membership change")
+        .until(() -> {
+          NodeId leader = cluster.leader(GROUP);
+          return cluster.log(leader, GROUP).voters().old().isEmpty();
+        });
+    long index = cluster.write(GROUP, "served").index();
+    cluster.awaitApplied(b, GROUP, index);
+    assertThat(cluster.journal(b, GROUP).entries()).endsWith("served");
+    assertThat(cluster.log(b, GROUP).voters().current())
+        .containsExactlyInAnyOrderElementsOf(voters);
+    assertThat(cluster.halts()).isEmpty();
+  }
+}
