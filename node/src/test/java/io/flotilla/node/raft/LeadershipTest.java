@@ -12,6 +12,7 @@ import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
+import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -23,6 +24,7 @@ import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.thirdparty.com.google.common.util.concurrent.MoreExecutors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -404,24 +406,32 @@ class LeadershipTest {
                 .equals(expected));
   }
 
-  /** Whether the call fails before Ratis looks at it is up to two threads: hence several tries. */
   @Test
-  void writesGoOnAfterATransferWhoseCallFailsAtOnce() {
+  void writesGoOnAfterATransferWhoseCallFailsAtOnce() throws ReflectiveOperationException {
     GroupId group = cluster.createGroup();
+    NodeId leader = cluster.leader(group);
+    NodeId target = cluster.others(leader).getFirst();
+    cluster.awaitApplied(target, group, cluster.write(group, "before").index());
+    await("the target's acknowledgement")
+        .until(() ->
+            cluster.status(leader, group).followers().stream()
+                .allMatch(each -> each.matched() == cluster.status(leader, group).logLast()));
+    // With a direct executor the call has always failed by the time Ratis checks it.
+    RaftServer.Division division = cluster.division(leader, group);
+    Field executor = division.getClass().getDeclaredField("serverExecutor");
+    executor.setAccessible(true);
+    Object pool = executor.get(division);
+    executor.set(division, MoreExecutors.newDirectExecutorService());
     CompletableFuture<byte[]> noLink = CompletableFuture.failedFuture(new IOException("no link"));
     cluster.road(
         (subject, question) -> subject == RaftLinks.Subject.STAND ? noLink : question.get());
     try {
-      for (int attempt = 0; attempt < 5; attempt++) {
-        NodeId leader = cluster.leader(group);
-        NodeId target = cluster.others(leader).getFirst();
-        cluster.awaitApplied(target, group, cluster.write(group, "before").index());
-        cluster.host(leader).transferLeadership(group, target).exceptionally(e -> null).join();
-      }
-      NodeId any = cluster.nodes().getFirst();
-      cluster.awaitApplied(any, group, cluster.write(group, "after").index());
-      assertThat(cluster.journal(any, group).entries()).endsWith("after");
+      assertThat(cluster.host(leader).transferLeadership(group, target))
+          .failsWithin(TestTimeouts.WAIT);
+
+      RaftCluster.awaitEvent(cluster.propose(leader, group, "after"), "applied");
     } finally {
+      executor.set(division, pool);
       cluster.road((subject, question) -> question.get());
     }
   }
