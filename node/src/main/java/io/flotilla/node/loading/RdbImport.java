@@ -81,7 +81,12 @@ import org.jspecify.annotations.Nullable;
  *   PERSIST or PEXPIREAT name · RENAMENX name key · DEL name
  * </pre>
  *
- * <p>If its fate is unknown, it is said again; then "no such key" means that it was done.
+ * <p>If its outcome is unknown, it is sent again; "no such key" then leaves open whether it was
+ * applied, so the key is compared or, under REPLACE, loaded again.
+ *
+ * <p>The temporary key can be evicted or deleted between two pieces. The next piece then creates it
+ * anew, without a TTL. So each piece after the first ends with {@code PEXPIRE name … XX} and {@code
+ * PEXPIRE name 0 NX}, which report and delete such a key, and the value begins again.
  *
  * <p><b>Nothing invented.</b> A file that is damaged ends the run with the byte at which it was
  * found. The checksum stands at the end, so who wants nothing of a damaged file loaded runs over it
@@ -118,6 +123,9 @@ public final class RdbImport {
 
   /** How long the parts of a value that nobody finishes remain. */
   private static final long PARTS_LIVE_MILLIS = Duration.ofHours(1).toMillis();
+
+  /** How often a value's temporary key may disappear before the import stops. */
+  private static final int MAX_LOST_PARTS = 5;
 
   /** While a file is checked, its place is told this often. */
   private static final long TELL_BYTES = 8 << 20;
@@ -690,6 +698,11 @@ public final class RdbImport {
     private static final long serialVersionUID = 1L;
   }
 
+  /** The temporary key has disappeared between two pieces. */
+  private static final class PartsLost extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+  }
+
   private void large(byte[] key, Value value, long deadline) {
     Stall stall = new Stall();
     if (!replaces) {
@@ -699,15 +712,17 @@ public final class RdbImport {
         return;
       }
     }
-    while (true) {
+    for (int lost = 0; lost < MAX_LOST_PARTS; ) {
       byte[] parts = partsName(key);
+      boolean[] first = {true};
       try {
         long leftOut =
             Pieces.write(
                 value,
                 parts,
                 (c, again) -> {
-                  piece(key, parts, c, again, stall);
+                  piece(key, parts, c, first[0], again, stall);
+                  first[0] = false;
                   showLife();
                 });
         if (finish(parts, key, value, deadline, stall)) {
@@ -723,10 +738,23 @@ public final class RdbImport {
           }
           return;
         }
+        lost++;
+      } catch (PartsLost e) {
+        if (vanished(value, deadline)) {
+          return;
+        }
+        lost++;
       } catch (Doubtful d) {
         stall.check();
       }
     }
+    throw new LoadException(
+        LoadException.Kind.KEY_REFUSED,
+        "the key "
+            + Printable.quoted(key)
+            + " was evicted or deleted "
+            + MAX_LOST_PARTS
+            + " times while it was being loaded: check that it fits into maxmemory");
   }
 
   /**
@@ -758,13 +786,28 @@ public final class RdbImport {
   }
 
   private void piece(
-      byte[] key, byte[] parts, List<byte[][]> commands, boolean again, Stall stall) {
+      byte[] key,
+      byte[] parts,
+      List<byte[][]> commands,
+      boolean first,
+      boolean again,
+      Stall stall) {
     List<byte[][]> all = new ArrayList<>(commands);
-    all.add(Work.command(Work.word("PEXPIRE"), parts, Work.word(PARTS_LIVE_MILLIS)));
+    byte[] pexpire = Work.word("PEXPIRE");
+    if (first) {
+      all.add(Work.command(pexpire, parts, Work.word(PARTS_LIVE_MILLIS)));
+    } else {
+      all.add(Work.command(pexpire, parts, Work.word(PARTS_LIVE_MILLIS), Work.word("XX")));
+      all.add(Work.command(pexpire, parts, Work.word(0), Work.word("NX")));
+    }
     LoadWork work = Work.of(all);
     while (true) {
       LoadOutcome outcome = once(parts, work, stall);
       if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
+        boolean executed = outcome.getNumbersCount() == all.size();
+        if (!first && executed && outcome.getNumbers(commands.size()) == 0) {
+          throw new PartsLost();
+        }
         refuse(key, outcome);
         stall.gotOn();
         return;
@@ -803,18 +846,18 @@ public final class RdbImport {
         refuse(key, outcome);
       }
       boolean renamed = !gone && (replaces || outcome.getNumbers(1) == 1);
-      if (renamed || (gone && maybeDone && replaces)) {
+      if (renamed) {
         window.tally.loaded(value.type().toString(), value.weight());
         window.tally.inPieces();
         return true;
       }
-      return (gone && !maybeDone)
+      return (gone && (replaces || !maybeDone))
           ? vanished(value, deadline)
           : settled(key, value, deadline, stall);
     }
   }
 
-  /** The parts are gone, and nobody renamed them: by their deadlines, or after too long a pause. */
+  /** The parts are gone; true if that is because the value has expired, which is then counted. */
   private boolean vanished(Value value, long deadline) {
     long now = wallMillis.getAsLong();
     boolean whole = deadline != Expirable.NEVER && deadline <= now;

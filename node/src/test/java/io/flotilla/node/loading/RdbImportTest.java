@@ -18,6 +18,7 @@ import io.flotilla.proto.admin.ImportTypeCount;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadRequest;
 import io.flotilla.proto.nodes.LoadResponse;
+import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
@@ -41,6 +42,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * What an import promises, with leaders that refuse, fall silent before or after they have done
@@ -465,6 +468,72 @@ final class RdbImportTest {
       assertThat(told.getLast().getCounts().getUsersUnconfirmedByList()).containsExactly("n3");
       assertThat(shard.content()).hasSize(key.isEmpty() ? 0 : 1);
     }
+  }
+
+  /** Removes the temporary keys of large values, as an eviction or a FLUSHALL does. */
+  private static void evictParts(FaultyShard shard) {
+    for (Reply each : ((Reply.Array) shard.call("KEYS", PARTS + "*")).elements()) {
+      shard.call(Ascii.bytes("DEL"), ((Reply.Bulk) each).bytes());
+    }
+  }
+
+  private FaultyShard sourceOfOneLargeValue(String command) {
+    FaultyShard source = new FaultyShard(0);
+    for (int i = 0; i < 6; i++) {
+      source.call(command.formatted(i + 1, i + "x".repeat(200_000)).split(" "));
+    }
+    return source;
+  }
+
+  /** The eviction precedes each call in turn, and the reply to that call may be lost. */
+  @ParameterizedTest
+  @ValueSource(strings = {"APPEND k %d%s", "RPUSH k %d%s", "HSET k %d %s", "XADD k %d f %s"})
+  void largeValueIsCompleteIfItsTemporaryKeyIsEvictedOnce(String command) throws IOException {
+    FaultyShard source = sourceOfOneLargeValue(command);
+    byte[] file = file(source);
+    for (boolean replyIsLost : new boolean[] {false, true}) {
+      for (int evictAt = 1; evictAt <= 10; evictAt++) {
+        FaultyShard shard = new FaultyShard(0);
+        int[] callsLeft = {evictAt};
+        Leaders evicting =
+            (group, request) -> {
+              if (callsLeft[0]-- != 0) {
+                return shard.load(group, request);
+              }
+              evictParts(shard);
+              LoadResponse response = shard.load(group, request);
+              return replyIsLost
+                  ? Work.unanswered(request, LoadVerdict.LOAD_VERDICT_UNKNOWN, "lost")
+                  : response;
+            };
+
+        run(evicting, stream(file), begin(ImportExisting.IMPORT_EXISTING_REPLACE));
+
+        assertThat(shard.content())
+            .as("evicted before call %d, reply lost: %s", evictAt, replyIsLost)
+            .isEqualTo(source.content());
+      }
+    }
+  }
+
+  @Test
+  void importStopsIfATemporaryKeyIsEvictedEveryTime() {
+    byte[] file = file(sourceOfOneLargeValue("RPUSH k %d%s"));
+    FaultyShard shard = new FaultyShard(0);
+    Leaders evicting =
+        (group, request) -> {
+          if (request.getWork(0).getCommandsList().stream()
+              .anyMatch(command -> command.getArguments(0).toStringUtf8().equals("RPUSH"))) {
+            evictParts(shard);
+          }
+          return shard.load(group, request);
+        };
+
+    assertThatThrownBy(
+            () -> run(evicting, stream(file), begin(ImportExisting.IMPORT_EXISTING_FAIL)))
+        .isInstanceOf(LoadException.class)
+        .hasMessageContaining("maxmemory");
+    assertThat(shard.content()).isEmpty();
   }
 
   /** The command line ends an import of which it hears nothing for a while. */
