@@ -32,6 +32,7 @@ import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -40,6 +41,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -204,9 +206,7 @@ final class NodeReplacement {
         newId,
         -1,
         "the new node follows the metadata group");
-    for (String lost : chain(oldId)) {
-      takeOver(lost, newId, admin);
-    }
+    takeOver(chain(oldId), newId, admin);
     say(
         ReplaceNodeState.REPLACE_NODE_STATE_DONE,
         newId,
@@ -214,11 +214,14 @@ final class NodeReplacement {
         "node id " + oldId + " is retired for ever");
   }
 
-  /** Puts the new node everywhere in the place of a lost one, and retires that one. */
-  private void takeOver(String lost, String newId, ClusterView.Endpoint admin)
+  /**
+   * Puts the new node everywhere in the place of the lost ones, and retires them. They are handled
+   * together, because a group may count one of them where the metadata still lists another.
+   */
+  private void takeOver(List<String> lost, String newId, ClusterView.Endpoint admin)
       throws InterruptedException {
     for (Shard shard : state.get().getShardsList()) {
-      if (shard.getReplicasList().contains(lost)) {
+      if (!Collections.disjoint(shard.getReplicasList(), lost)) {
         moveShard(shard, lost, newId, admin);
         say(
             ReplaceNodeState.REPLACE_NODE_STATE_SHARD_MOVED,
@@ -232,13 +235,15 @@ final class NodeReplacement {
         ReplaceNodeState.REPLACE_NODE_STATE_METADATA_MOVED,
         newId,
         -1,
-        "the metadata group no longer counts " + lost);
-    change(MetadataEntry.newBuilder().setRetireNode(RetireNode.newBuilder().setNode(lost)));
+        "the metadata group no longer counts " + String.join(", ", lost));
+    for (String node : lost) {
+      change(MetadataEntry.newBuilder().setRetireNode(RetireNode.newBuilder().setNode(node)));
+    }
   }
 
   /**
    * The node to be replaced, behind those whose replacement it had not finished when it was lost
-   * itself: they are finished first, because only it leads to them.
+   * itself: they are retired first, because only it leads to them.
    */
   private List<String> chain(String oldId) {
     List<String> lost = new ArrayList<>(List.of(oldId));
@@ -316,12 +321,13 @@ final class NodeReplacement {
         });
   }
 
-  private void moveShard(Shard shard, String oldId, String newId, ClusterView.Endpoint newAdmin)
+  private void moveShard(
+      Shard shard, List<String> lost, String newId, ClusterView.Endpoint newAdmin)
       throws InterruptedException {
     GroupId group = Views.group(shard);
     settle(
         group,
-        led -> led.voters().contains(newId) && !led.members().contains(oldId),
+        led -> led.voters().contains(newId) && haveLeft(group, led, lost),
         led -> {
           NodeCalls.remote(
               "new",
@@ -330,27 +336,33 @@ final class NodeReplacement {
                       .node(newAdmin, CALL_TIMEOUT)
                       .openReplica(
                           OpenReplicaRequest.newBuilder().setGroupId(group.toString()).build()));
-          exchange(group, led, oldId, newId);
+          exchange(group, led, nextToLeave(led, lost), newId);
         });
+    String listed = lost.stream().filter(shard.getReplicasList()::contains).findAny().orElseThrow();
     change(
         MetadataEntry.newBuilder()
             .setReplaceReplica(
                 ReplaceReplica.newBuilder()
                     .setShard(shard.getId())
-                    .setOldNode(oldId)
+                    .setOldNode(listed)
                     .setNewNode(newId)));
   }
 
-  private void moveMetadata(String oldId, String newId) throws InterruptedException {
-    Node old = Names.maybeNode(state.get(), oldId);
-    if (old == null) {
+  private void moveMetadata(List<String> lost, String newId) throws InterruptedException {
+    List<Node> known =
+        state.get().getNodesList().stream().filter(node -> lost.contains(node.getId())).toList();
+    if (known.isEmpty()) {
       return;
     }
-    boolean votes = old.getMetadataVoter() || led(metadataGroup).voters().contains(oldId);
+    List<String> listedVoters =
+        known.stream().filter(Node::getMetadataVoter).map(Node::getId).toList();
+    boolean votes =
+        !listedVoters.isEmpty() || !Collections.disjoint(led(metadataGroup).voters(), lost);
     settle(
         metadataGroup,
-        led -> !led.members().contains(oldId) && (!votes || led.voters().contains(newId)),
+        led -> (!votes || led.voters().contains(newId)) && haveLeft(metadataGroup, led, lost),
         led -> {
+          String oldId = nextToLeave(led, lost);
           if (votes) {
             exchange(metadataGroup, led, oldId, newId);
           } else {
@@ -360,9 +372,37 @@ final class NodeReplacement {
           }
         });
     if (votes) {
+      // The metadata accepts one voter more than a full group has, and never none.
+      for (String surplus : listedVoters.stream().skip(1).toList()) {
+        voter(surplus, false);
+      }
       voter(newId, true);
-      voter(oldId, false);
+      if (!listedVoters.isEmpty()) {
+        voter(listedVoters.getFirst(), false);
+      }
     }
+  }
+
+  /**
+   * Whether the group's committed configuration has none of these nodes. A leader reports its
+   * newest configuration, but refuses any change, even an empty one, until that is committed.
+   *
+   * @throws AdminException if the reported configuration has none of them and is not committed
+   */
+  private boolean haveLeft(GroupId group, Led led, List<String> lost) {
+    if (!Collections.disjoint(led.members(), lost)) {
+      return false;
+    }
+    changeMembers(group, led, led.voters(), led.listeners());
+    return true;
+  }
+
+  /** Voters leave before listeners, and a lost successor before the node that it was to replace. */
+  private static String nextToLeave(Led led, List<String> lost) {
+    return Stream.of(led.voters(), led.listeners())
+        .flatMap(members -> lost.reversed().stream().filter(members::contains))
+        .findFirst()
+        .orElse(lost.getLast());
   }
 
   /** Brings the new node nearer to voting in the old one's place: by one change of members. */

@@ -4,12 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.metadata.Views;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplaceNodeState;
+import io.flotilla.proto.metadata.ChangeMetadataVoter;
+import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.RegisterNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,6 +33,7 @@ class NodeReplacementTest {
   private static final String LOST = ModelCluster.id(2);
   private static final String OTHER = ModelCluster.id(3);
   private static final String FRESH = ModelCluster.id(9);
+  private static final String SECOND_SUCCESSOR = ModelCluster.id(10);
 
   private final List<ReplaceNodeState> said = new ArrayList<>();
 
@@ -195,6 +200,90 @@ class NodeReplacementTest {
       assertReplaced(cluster, third);
       assertThat(cluster.state().getRetiredNodesList()).contains(LOST, FRESH);
       assertThat(cluster.state().getNodesCount()).isEqualTo(3);
+    }
+  }
+
+  /** The first successor is a voter of the shard, but the metadata does not list it yet. */
+  @Test
+  void lostSuccessorIsRemovedFromAShardThatTheMetadataDoesNotListItIn() throws Exception {
+    try (ModelCluster cluster = new ModelCluster()) {
+      int port = loseAndRestart(cluster);
+      interruptAndLoseSuccessor(cluster, "REPLACE_REPLICA", false);
+      cluster.start(SECOND_SUCCESSOR, "n2", port);
+
+      replace(cluster, "n2", 0);
+
+      assertReplaced(cluster, SECOND_SUCCESSOR);
+    }
+  }
+
+  /** The metadata lists both lost nodes as voters, which makes the most that it accepts. */
+  @Test
+  void lostSuccessorIsReplacedAmongFiveMetadataVoters() throws Exception {
+    try (ModelCluster cluster = new ModelCluster()) {
+      addMetadataVoter(cluster, 4);
+      addMetadataVoter(cluster, 5);
+      int port = loseAndRestart(cluster);
+      interruptAndLoseSuccessor(cluster, "CHANGE_METADATA_VOTER", true);
+      cluster.start(SECOND_SUCCESSOR, "n2", port);
+
+      replace(cluster, "n2", 0);
+
+      assertThat(cluster.state().getRetiredNodesList()).contains(LOST, FRESH);
+      assertThat(cluster.state().getNodesList()).hasSize(5).allMatch(Node::getMetadataVoter);
+      assertThat(cluster.group(ModelCluster.METADATA).voters).hasSize(5).contains(SECOND_SUCCESSOR);
+    }
+  }
+
+  private void interruptAndLoseSuccessor(ModelCluster cluster, String atStep, boolean afterIt) {
+    cluster.fault =
+        (step, done) -> {
+          if (done == afterIt && step.equals(atStep)) {
+            throw new AdminException(Kind.INVALID, "stopped", "interrupted");
+          }
+        };
+    assertThatThrownBy(() -> replace(cluster, "n2", 0)).hasMessage("interrupted");
+    cluster.fault = (step, done) -> {};
+    cluster.kill(FRESH);
+  }
+
+  private static void addMetadataVoter(ModelCluster cluster, int number) throws IOException {
+    Node node = cluster.start(ModelCluster.id(number), "n" + number, 0).node;
+    cluster.change(
+        MetadataEntry.newBuilder()
+            .setRegisterNode(RegisterNode.newBuilder().setNode(node))
+            .build());
+    cluster.change(
+        MetadataEntry.newBuilder()
+            .setChangeMetadataVoter(
+                ChangeMetadataVoter.newBuilder().setNode(node.getId()).setVoter(true))
+            .build());
+    cluster.group(ModelCluster.METADATA).voters.add(node.getId());
+  }
+
+  /** A leader reports the newest configuration in its log, which the next leader may discard. */
+  @Test
+  void uncommittedConfigurationDoesNotCountAsReplaced() throws Exception {
+    try (ModelCluster cluster = new ModelCluster()) {
+      loseAndRestart(cluster);
+      ModelCluster.Group shard = cluster.group(Views.group(cluster.state().getShards(0)));
+      List<String> committed = List.copyOf(shard.voters);
+      shard.voters.set(committed.indexOf(LOST), FRESH);
+      boolean[] discarded = {false};
+      cluster.fault =
+          (step, done) -> {
+            boolean listening = cluster.group(ModelCluster.METADATA).listeners.contains(FRESH);
+            if (listening && !done && !discarded[0]) {
+              discarded[0] = true;
+              shard.voters.clear();
+              shard.voters.addAll(committed);
+              shard.leader = OTHER;
+            }
+          };
+
+      replace(cluster, "n2", 0);
+
+      assertReplaced(cluster, FRESH);
     }
   }
 
