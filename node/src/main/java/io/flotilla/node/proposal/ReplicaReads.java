@@ -33,6 +33,7 @@ final class ReplicaReads {
   private long number;
   private long askedNanos;
   private long deadlineNanos;
+  private boolean closed;
 
   ReplicaReads(
       ShardLog log,
@@ -78,6 +79,10 @@ final class ReplicaReads {
   }
 
   private void ask() {
+    if (closed) {
+      fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
+      return;
+    }
     askedNanos = nanoTime.getAsLong();
     LeaderHint leader = log.leader();
     if (leader == null || leader.node().equals(log.self())) {
@@ -115,6 +120,12 @@ final class ReplicaReads {
       share.goBack();
     }
     maybeAsk();
+  }
+
+  /** Fails the waiting reads and all later ones: a closed replica gets no answers and no ticks. */
+  void close() {
+    closed = true;
+    fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
   }
 
   /** Asks again, or gives up; every so often. */

@@ -47,6 +47,8 @@ final class ShardReader {
   /** Batches that did not run at once, oldest first, for their deadlines. Any thread. */
   private final Queue<ReadBatch> outstanding = new ConcurrentLinkedQueue<>();
 
+  private volatile boolean closed;
+
   ShardReader(
       ShardReplica shard,
       ShardLoop loop,
@@ -72,17 +74,25 @@ final class ShardReader {
       if (answered[0]) {
         batch.goBack();
       } else {
-        outstanding.add(batch);
+        track(batch);
       }
       return;
     }
-    outstanding.add(batch);
+    track(batch);
     try {
       loop.execute(() -> runAndSendBack(batch));
     } catch (RejectedExecutionException e) {
       if (batch.take()) {
         batch.fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
       }
+    }
+  }
+
+  /** A closed replica applies nothing and checks no deadlines, so nothing may wait in it. */
+  private void track(ReadBatch batch) {
+    outstanding.add(batch);
+    if (closed) {
+      failOutstanding();
     }
   }
 
@@ -235,15 +245,19 @@ final class ShardReader {
 
   /** Fails all that waits: the replica closes. On the shard's loop, or after its end. */
   void close() {
-    Failure closing = Refusals.failure(Proposal.Refusal.CLOSED, null);
+    closed = true;
     ReadBatch batch = late;
     if (batch != null) {
       takeLate(batch);
-      batch.fail(closing);
+      batch.fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
     }
-    while ((batch = outstanding.poll()) != null) {
+    failOutstanding();
+  }
+
+  private void failOutstanding() {
+    for (ReadBatch batch = outstanding.poll(); batch != null; batch = outstanding.poll()) {
       if (batch.take()) {
-        batch.fail(closing);
+        batch.fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
       }
     }
   }

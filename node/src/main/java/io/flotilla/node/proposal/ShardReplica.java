@@ -690,6 +690,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   /** Fails all that waits here, known or unknown as it is; any thread. */
   void close() {
     proposer.close();
+    onHome(replicaReads::close);
     try {
       loop.execute(this::closeOnLoop);
     } catch (RejectedExecutionException e) {

@@ -874,6 +874,42 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void replicaReadsFailWhenTheReplicaIsRemoved() {
+    lead();
+    log.fall();
+    log.hint = new LeaderHint(9, OTHER);
+    Client asking = client().send(Request.Kind.REPLICA_READ, "GET", "x");
+    home.pass();
+    Client queued = client().send(Request.Kind.REPLICA_READ, "GET", "x");
+    home.pass();
+
+    shards.forget(GROUP);
+    loop.pass();
+    home.pass();
+    Client late = client().send(Request.Kind.REPLICA_READ, "GET", "x");
+    home.pass();
+
+    assertThat(List.of(asking, queued, late))
+        .allSatisfy(client -> assertThat(client.heard).containsExactly("GET NotReady"));
+  }
+
+  @Test
+  void readFailsIfTheReplicaIsRemovedBeforeItsIndexIsApplied() {
+    lead();
+    threeVoters();
+    log.committed = index + 1;
+    Client reader = client().get("x");
+    home.pass();
+
+    shards.forget(GROUP);
+    loop.pass();
+    answerRound();
+    home.pass();
+
+    assertThat(reader.heard).containsExactly("GET NotReady");
+  }
+
+  @Test
   void theLeaderAnswersAReplicaWithAConfirmedIndex() {
     lead();
     threeVoters();
