@@ -192,11 +192,16 @@ final class ClusterStatuses {
   private NodeStatus node(Node node) {
     LocalStatusResponse answer = answers.get(node.getId());
     NodeStatus.Builder b = answer == null ? NodeStatus.newBuilder() : answer.getNode().toBuilder();
+    // After a restart with another program, the metadata has the previous level for a moment.
+    int featureLevel =
+        answer == null
+            ? node.getFeatureLevel()
+            : Math.min(node.getFeatureLevel(), answer.getNode().getFeatureLevel());
     b.setNodeId(node.getId())
         .setName(node.getName())
         .setZone(node.getZone())
         .setReachable(answer != null)
-        .setFeatureLevel(node.getFeatureLevel())
+        .setFeatureLevel(featureLevel)
         .setClient(endpoint(node.getClient()))
         .setRaft(endpoint(node.getRaft()))
         .setPeer(endpoint(node.getPeer()))

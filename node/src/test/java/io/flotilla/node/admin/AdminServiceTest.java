@@ -13,8 +13,10 @@ import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.GetConfigRequest;
+import io.flotilla.proto.admin.GetUpgradeRequest;
 import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplicaDigest;
 import io.flotilla.proto.admin.ResetConfigRequest;
@@ -28,6 +30,8 @@ import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.UpdateNode;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -97,6 +101,20 @@ class AdminServiceTest {
     VerifyResponse shard = admin.verify(VerifyRequest.newBuilder().addShards("1").build());
     assertThat(shard.getShardsList()).hasSize(1);
     assertThat(shard.hasMetadata()).isFalse();
+  }
+
+  @Test
+  void upgradeStatusShowsARolledBackNodeBeforeItRegistersAgain() {
+    cluster.apply(
+        MetadataEntry.newBuilder()
+            .setUpdateNode(
+                UpdateNode.newBuilder()
+                    .setNode(cluster.process(N2).node.toBuilder().setFeatureLevel(2)))
+            .build());
+
+    assertThat(admin.getUpgrade(GetUpgradeRequest.getDefaultInstance()).getNodesList())
+        .extracting(NodeProgram::getFeatureLevel)
+        .containsExactly(1, 1, 1);
   }
 
   @Test

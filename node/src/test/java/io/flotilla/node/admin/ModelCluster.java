@@ -320,6 +320,7 @@ final class ModelCluster implements AutoCloseable {
           .setNodeId(node.getId())
           .setName(node.getName())
           .setReachable(true)
+          .setFeatureLevel(node.getFeatureLevel())
           .addAllPassEntries(passes);
       groups.forEach((id, group) -> {
         if (group.open.contains(node.getId())) {
