@@ -109,12 +109,15 @@ public final class StepTaker {
 
   /**
    * The old replica goes only when the new one knows its part. A move that is stopped adds nobody,
-   * and goes back if the newcomer is gone.
+   * goes back if the newcomer is gone, and keeps the old replica if the quorum needs it.
    */
   private boolean move(ReplicaMove move, Led led, boolean stopping) {
     String to = move.getTo();
     if (stopping && !(led.has(to) && groups.isAlive(to))) {
       return !led.has(move.getFrom()) || !led.has(to) || exchange(led, to, "");
+    }
+    if (stopping && !hasLiveQuorum(without(led.voters(), move.getFrom()))) {
+      return true;
     }
     long floor = SlotOperations.shard(metadata.known(), move.getShard()).getSettledIndex();
     return (!led.has(to) || links.votes(to, led.group(), floor))
@@ -134,8 +137,7 @@ public final class StepTaker {
     List<String> wanted = without(more, from);
     if (comes && (groups.isAlive(from) || led.voters().size() < EXCHANGED_VOTERS_LEAST)) {
       groups.change(led, more, without(led.listeners(), to));
-    } else if (2 * wanted.stream().filter(groups::isAlive).count() <= wanted.size()
-        || (!to.isEmpty() && !groups.isAlive(to))) {
+    } else if (!hasLiveQuorum(wanted) || (!to.isEmpty() && !groups.isAlive(to))) {
       throw new MoveException("no-majority", "too few of the voters that are to stay answer");
     } else if (from.equals(groups.self())) {
       groups.handOver(led.group(), heir(led, wanted));
@@ -143,6 +145,10 @@ public final class StepTaker {
       groups.change(led, wanted, without(without(led.listeners(), from), to));
     }
     return false;
+  }
+
+  private boolean hasLiveQuorum(List<String> voters) {
+    return 2 * voters.stream().filter(groups::isAlive).count() > voters.size();
   }
 
   /** The voter that leads least. */
