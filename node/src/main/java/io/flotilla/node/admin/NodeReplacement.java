@@ -471,8 +471,8 @@ final class NodeReplacement {
           told = e.message();
           log.info("replacement: {}: tried again, because {}", named(group), told);
         }
+        Thread.sleep(RETRY_PAUSE);
       }
-      Thread.sleep(RETRY_PAUSE);
     }
   }
 
