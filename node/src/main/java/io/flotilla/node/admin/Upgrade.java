@@ -42,10 +42,7 @@ final class Upgrade {
 
   /** How far it has come. */
   UpgradeStatus status() throws Exception {
-    return status(cluster.call());
-  }
-
-  private static UpgradeStatus status(ClusterStatus now) {
+    ClusterStatus now = cluster.call();
     UpgradeStatus.Builder status =
         UpgradeStatus.newBuilder()
             .setFeatureLevel(now.getFeatureLevel())
@@ -65,8 +62,7 @@ final class Upgrade {
 
   /** Raises the feature level, and waits for the shards to follow. */
   FinalizeUpgradeResponse complete() throws Exception {
-    ClusterStatus now = cluster.call();
-    UpgradeStatus before = status(now);
+    UpgradeStatus before = status();
     int level = before.getNewestLevel();
     List<String> old =
         before.getNodesList().stream()
@@ -84,9 +80,6 @@ final class Upgrade {
               + String.join(", ", old)
               + ": start the new program there first");
     }
-    if (level > before.getFeatureLevel()) {
-      requireReachable(now.getNodesList());
-    }
     metadata.accept(
         MetadataEntry.newBuilder()
             .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(level))
@@ -96,24 +89,6 @@ final class Upgrade {
         .setFeatureLevel(level)
         .addAllShardsBehind(awaitShards(level))
         .build();
-  }
-
-  /** An unreachable node may be restarting with the old program, which the new level would halt. */
-  private static void requireReachable(List<NodeStatus> nodes) {
-    List<String> unreachable =
-        nodes.stream()
-            .filter(node -> !node.getReachable())
-            .map(NodeStatus::getName)
-            .sorted()
-            .toList();
-    if (!unreachable.isEmpty()) {
-      throw new AdminException(
-          Kind.FORBIDDEN_NOW,
-          "node-down",
-          "cannot check which program runs on "
-              + String.join(", ", unreachable)
-              + ": start, replace or remove each unreachable node first");
-    }
   }
 
   /** Waits until all shards have reached the level; those that have not in time. */

@@ -130,8 +130,8 @@ public record ProposalSettings(
   }
 
   /**
-   * The same with these deadlines. A round may take all of a long read deadline but its last
-   * second, which is left for applying the log up to the read's index.
+   * The same with these deadlines. A confirmation round may take all but one second of a long read
+   * deadline. The wait for the log to be applied, which follows, has the full deadline again.
    */
   public ProposalSettings withDeadlines(Duration write, Duration wait, Duration read) {
     long roundNanos = Math.max(roundDeadlineNanos, read.minusSeconds(1).toNanos());

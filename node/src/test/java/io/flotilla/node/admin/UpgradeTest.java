@@ -11,7 +11,6 @@ import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.metadata.MetadataEntry;
-import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -20,7 +19,6 @@ import org.junit.jupiter.api.Test;
  */
 final class UpgradeTest {
   private final int[] programs = {1, 1, 1};
-  private final boolean[] reachable = {true, true, true};
   private int level = 1;
   private int shardLevel = 1;
 
@@ -35,11 +33,7 @@ final class UpgradeTest {
     }
     ClusterStatus.Builder cluster = ClusterStatus.newBuilder().setFeatureLevel(level);
     for (int i = 0; i < programs.length; i++) {
-      cluster.addNodes(
-          NodeStatus.newBuilder()
-              .setName("n" + (i + 1))
-              .setReachable(reachable[i])
-              .setFeatureLevel(programs[i]));
+      cluster.addNodes(NodeStatus.newBuilder().setName("n" + (i + 1)).setFeatureLevel(programs[i]));
     }
     ReplicaStatus leader =
         ReplicaStatus.newBuilder()
@@ -76,18 +70,6 @@ final class UpgradeTest {
     assertThat(level).isEqualTo(1);
   }
 
-  /** The node may be restarting with the old program, which the metadata does not show yet. */
-  @Test
-  void finalizationIsRefusedWhileANodeIsUnreachable() {
-    Arrays.fill(programs, 2);
-    reachable[1] = false;
-
-    assertThatThrownBy(upgrade::complete)
-        .isInstanceOf(AdminException.class)
-        .hasMessageContaining("n2");
-    assertThat(level).isEqualTo(1);
-  }
-
   @Test
   void itEndsWhenTheShardsFollow() throws Exception {
     programs[0] = 2;
@@ -102,7 +84,6 @@ final class UpgradeTest {
 
   @Test
   void whatIsAtTheNewestLevelStaysThere() throws Exception {
-    reachable[1] = false;
     FinalizeUpgradeResponse done = upgrade.complete();
     assertThat(done.getPreviousLevel()).isEqualTo(done.getFeatureLevel()).isEqualTo(1);
   }
