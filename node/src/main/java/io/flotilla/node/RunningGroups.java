@@ -152,6 +152,11 @@ final class RunningGroups implements LocalGroups {
   }
 
   @Override
+  public void hide(GroupId group, boolean hidden) {
+    member.groups().hide(group, hidden);
+  }
+
+  @Override
   public void discard(GroupId group) {
     attempt(() -> member.groups().discard(group));
     member.shards().forget(group);

@@ -255,7 +255,7 @@ final class RunningLocalNode implements LocalNode {
       node.addShortOf("disk");
     }
     b.setNode(node);
-    List<GroupId> groups = new ArrayList<>(member.raft().groups());
+    List<GroupId> groups = new ArrayList<>(member.groups().visible());
     List<@Nullable CompletableFuture<Holding>> holdings = new ArrayList<>();
     for (GroupId group : groups) {
       ShardReplica shard = member.shards().shard(group);

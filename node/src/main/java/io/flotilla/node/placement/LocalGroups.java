@@ -57,6 +57,9 @@ public interface LocalGroups {
    */
   void open(GroupId group, LogPosition floor);
 
+  /** Whether the replica is left out of this node's status, so that no leader adds it. */
+  void hide(GroupId group, boolean hidden);
+
   /** Closes a replica and deletes its files. */
   void discard(GroupId group);
 }

@@ -9,6 +9,7 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.Steps;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -45,13 +46,9 @@ public final class ReplicaKeeper {
       return Optional.empty();
     }
     Step step = Steps.current(state);
-    for (Shard shard :
-        Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
-            .toList()) {
+    for (Shard shard : shards(state)) {
       GroupId group = Views.group(shard);
-      boolean comes =
-          step.getMoveReplica().getShard().equals(shard.getId())
-              && step.getMoveReplica().getTo().equals(self);
+      boolean comes = movesHere(state, shard);
       boolean belongs = shard.getReplicasList().contains(self);
       if (comes && !groups.isOpen(group)) {
         return Optional.of(() ->
@@ -61,9 +58,41 @@ public final class ReplicaKeeper {
           && !groups.isOpen(group)) {
         return Optional.of(() -> groups.found(group));
       } else if (!comes && !belongs && held.contains(group)) {
-        return Optional.of(() -> groups.discard(group));
+        return Optional.of(() -> discard(group));
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * A leader adds a replica when the metadata moves it here and this node's status lists it. So the
+   * replica is hidden first: a move that the barrier then does not show cannot have seen it.
+   */
+  private void discard(GroupId group) {
+    groups.hide(group, true);
+    try {
+      if (!isPlacedHere(metadata.newest(), group)) {
+        groups.discard(group);
+      }
+    } finally {
+      groups.hide(group, false);
+    }
+  }
+
+  private boolean isPlacedHere(MetadataState state, GroupId group) {
+    return shards(state).stream()
+        .filter(shard -> Views.group(shard).equals(group))
+        .anyMatch(
+            shard -> movesHere(state, shard) || shard.getReplicasList().contains(groups.self()));
+  }
+
+  private boolean movesHere(MetadataState state, Shard shard) {
+    Step.ReplicaMove move = Steps.current(state).getMoveReplica();
+    return move.getShard().equals(shard.getId()) && move.getTo().equals(groups.self());
+  }
+
+  private static List<Shard> shards(MetadataState state) {
+    return Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
+        .toList();
   }
 }

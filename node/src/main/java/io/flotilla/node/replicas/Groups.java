@@ -26,6 +26,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -47,6 +48,7 @@ public final class Groups {
 
   private final DataDirectory directory;
   private final RaftHost raft;
+  private final Set<GroupId> hidden = ConcurrentHashMap.newKeySet();
 
   public Groups(DataDirectory directory, RaftHost raft) {
     this.directory = directory;
@@ -254,6 +256,22 @@ public final class Groups {
     }
     directory.mark(group, HeldGroup.State.STATE_CREATING);
     await(group, raft.joinEmpty(group));
+  }
+
+  /** Sets whether {@link #visible} leaves a replica out. */
+  public void hide(GroupId group, boolean hide) {
+    if (hide) {
+      hidden.add(group);
+    } else {
+      hidden.remove(group);
+    }
+  }
+
+  /** The open replicas, without those that may be about to be deleted. */
+  public List<GroupId> visible() {
+    // In this order: a replica stops being hidden only after it has been closed.
+    Set<GroupId> excluded = Set.copyOf(hidden);
+    return raft.groups().stream().filter(group -> !excluded.contains(group)).toList();
   }
 
   /** The groups that the directory knows. */

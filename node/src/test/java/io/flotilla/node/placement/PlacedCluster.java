@@ -299,7 +299,7 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
 
   @Override
   public boolean hasReplica(String node, GroupId group) {
-    return member(node).alive && member(node).isOpen(group);
+    return member(node).alive && member(node).isOpen(group) && !member(node).hidden.contains(group);
   }
 
   @Override
@@ -312,6 +312,8 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     boolean alive = true;
     long roomBytes = 1L << 40;
     private final Set<GroupId> held = new HashSet<>();
+    private final Set<GroupId> hidden = new HashSet<>();
+    Runnable beforeDiscard = () -> {};
     private final Caretaker caretaker = new Caretaker(operations, this, PlacedCluster.this);
 
     Member(Node node) {
@@ -397,7 +399,17 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     }
 
     @Override
+    public void hide(GroupId group, boolean hide) {
+      if (hide) {
+        hidden.add(group);
+      } else {
+        hidden.remove(group);
+      }
+    }
+
+    @Override
     public void discard(GroupId group) {
+      beforeDiscard.run();
       if (history.getLast().getShardsList().stream().map(Views::group).anyMatch(group::equals)) {
         assertThat(group(group).voters()).doesNotContain(self());
       }
