@@ -36,6 +36,11 @@ public interface ReplicatedMachine {
   /** Tells that the local division, which leads, serves from now on. */
   default void leaderReady() {}
 
+  /** Whether a snapshot taken now would hold the whole state; if not, a later entry changes it. */
+  default boolean canSnapshot() {
+    return true;
+  }
+
   /**
    * Begins an exact cut of the state as of the last applied position. The cut's writer is called on
    * another thread; the machine keeps applying meanwhile.

@@ -441,7 +441,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     void applied(LogPosition position) {
       counters.swept(keys.size());
       sweeping = false;
-      if (more) {
+      if (more || machine.hasReadyKeys()) {
         maybeSweep();
       }
     }
@@ -452,8 +452,35 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
   }
 
+  /**
+   * Serves the clients that a sweep at feature level 2 left blocked. An eviction of no keys does
+   * that, also on replicas that run a program of level 2.
+   */
+  private final class ServeReadyKeys extends ControlProposal {
+    @Override
+    Entry make(long stampMillis) {
+      return new Entry.Evict(stampMillis, List.of());
+    }
+
+    @Override
+    void applied(LogPosition position) {
+      sweeping = false;
+      maybeSweep();
+    }
+
+    @Override
+    void failed(Failure why) {
+      sweeping = false;
+    }
+  }
+
   private void maybeSweep() {
     if (!leading || sweeping || node.sweepsHeld) {
+      return;
+    }
+    if (machine.featureLevel() < FeatureLevel.SERVE_AFTER_EVERY_ENTRY && machine.hasReadyKeys()) {
+      sweeping = true;
+      propose(new ServeReadyKeys());
       return;
     }
     long now = clock.nowMillis();
@@ -604,6 +631,11 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     if (!leading && read.kind == Request.Kind.READ && read.isCached()) {
       news.lostTrack(false);
     }
+  }
+
+  @Override
+  public boolean canSnapshot() {
+    return !machine.hasReadyKeys();
   }
 
   @Override

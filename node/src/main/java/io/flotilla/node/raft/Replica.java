@@ -394,6 +394,11 @@ final class Replica implements ShardLog {
 
   // ---------------------------------------------------------------------------------------------------------------- snapshots
 
+  /** See {@link ReplicatedMachine#canSnapshot}; on the loop. */
+  boolean canSnapshot() {
+    return machine.canSnapshot();
+  }
+
   /** Begins an exact cut at the last applied position; on the loop. */
   SnapshotCut beginSnapshot() {
     return machine.beginSnapshot();

@@ -176,6 +176,14 @@ final class Snapshots {
       }
       return;
     }
+    if (!replica.canSnapshot()) { // a snapshot that is due by the log's size stays due
+      IOException notNow = new IOException("no snapshot is possible at this entry; try again");
+      answer(null, notNow);
+      if (appointed != null) {
+        appointed.fail(notNow);
+      }
+      return;
+    }
     entriesSince = 0;
     bytesSince = 0;
     SnapshotCut cut;

@@ -38,6 +38,11 @@ abstract class ForwardingMachine implements ReplicatedMachine {
   }
 
   @Override
+  public boolean canSnapshot() {
+    return machine.canSnapshot();
+  }
+
+  @Override
   public SnapshotCut beginSnapshot() {
     return machine.beginSnapshot();
   }

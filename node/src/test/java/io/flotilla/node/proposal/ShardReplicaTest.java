@@ -1228,6 +1228,47 @@ final class ShardReplicaTest {
     assertThat(worker.heard).containsExactly("BLPOP Unknown");
   }
 
+  @Test
+  void atLevel2AnExtraEntryReleasesTheReaderOfAnExpiredStreamAndSnapshotsWaitForIt() {
+    Client worker = readerOfAStreamThatIsSwept(2);
+    assertThat(worker.heard).isEmpty();
+    assertThat(shard.canSnapshot()).isFalse();
+
+    apply();
+    home.pass();
+
+    assertThat(worker.heard).singleElement().asString().contains("NOGROUP");
+    assertThat(shard.canSnapshot()).isTrue();
+  }
+
+  @Test
+  void fromLevel3TheSweepReleasesTheReaderOfAnExpiredStream() {
+    Client worker = readerOfAStreamThatIsSwept(3);
+
+    assertThat(worker.heard).singleElement().asString().contains("NOGROUP");
+    assertThat(shard.canSnapshot()).isTrue();
+  }
+
+  private Client readerOfAStreamThatIsSwept(int level) {
+    lead();
+    var unused = shard.propose(stamp -> new Entry.Raise(stamp, level));
+    apply();
+    write("XGROUP CREATE jobs group $ MKSTREAM");
+    write("PEXPIRE jobs 200");
+    Client worker = write("XREADGROUP GROUP group first BLOCK 0 STREAMS jobs >");
+    tickAfter(200);
+    apply();
+    home.pass();
+    return worker;
+  }
+
+  private Client write(String line) {
+    Client client = client().send(Request.Kind.WRITE, line.split(" ", -1));
+    home.pass();
+    apply();
+    return client;
+  }
+
   private void tickAfter(long millis) {
     pass(millis);
     home.now(() -> shard.tick(nanos));

@@ -82,6 +82,14 @@ public final class JournalMachine implements ReplicatedMachine {
             + (selfIsLeader ? " me" : ""));
   }
 
+  /** No snapshot is possible while this is the last entry. */
+  static final String NO_SNAPSHOT_HERE = "no snapshot here";
+
+  @Override
+  public boolean canSnapshot() {
+    return entries.isEmpty() || !entries.getLast().equals(NO_SNAPSHOT_HERE);
+  }
+
   @Override
   public SnapshotCut beginSnapshot() {
     List<String> frozen = new ArrayList<>(entries);

@@ -61,6 +61,28 @@ class SnapshotTest {
     }
   }
 
+  @Test
+  void noSnapshotIsTakenWhileTheMachineForbidsIt() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      RaftHost host = cluster.host(cluster.nodes().getFirst());
+      cluster.write(group, "before");
+      SnapshotAppointment appointment = host.appointSnapshot(group, () -> true, TestTimeouts.WAIT);
+      appointment.made().join();
+
+      cluster.write(group, JournalMachine.NO_SNAPSHOT_HERE);
+
+      for (CompletableFuture<?> refused : List.of(appointment.kept(), host.takeSnapshot(group))) {
+        assertThat(refused)
+            .failsWithin(TestTimeouts.WAIT)
+            .withThrowableOfType(ExecutionException.class)
+            .withMessageContaining("try again");
+      }
+      LogPosition next = cluster.write(group, "after");
+      assertThat(host.takeSnapshot(group).join()).isEqualTo(next);
+    }
+  }
+
   /** A backup needs the state as of one entry, and reads it for longer than snapshots are kept. */
   @Test
   void aSnapshotBeginsAtTheEntryThatWasAppointedAndIsKeptUntilItIsGivenBack() throws Exception {

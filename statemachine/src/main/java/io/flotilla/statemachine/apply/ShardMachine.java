@@ -112,7 +112,23 @@ public final class ShardMachine {
     state.machineTimeMillis = Math.max(state.machineTimeMillis, entry.stampMillis());
     keyspace.beginWrite(state.machineTimeMillis, state.index);
     state.parcels.dropAbandoned(state.machineTimeMillis);
-    return run(entry, laps);
+    Reply[] replies = run(entry, laps);
+    serveAfterEntry();
+    return replies;
+  }
+
+  /** Below feature level 3, the keys that a sweep made ready stay so: see {@link #hasReadyKeys}. */
+  private void serveAfterEntry() {
+    if (state.featureLevel >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
+      waiting.serve();
+    }
+  }
+
+  /** Only the leader sees a read in a batch, so it must not decide when a waiter is served. */
+  private void serveAfter(Item item) {
+    if (!(item instanceof Item.LocalRead)) {
+      waiting.serve();
+    }
   }
 
   private Reply[] run(Entry entry, ItemListener laps) {
@@ -174,10 +190,7 @@ public final class ShardMachine {
         moves.evicted(each.key());
       }
     }
-    if (state.waiting.waiters
-        .hasReady()) { // who reads a stream as one of a group hears that it is gone
-      waiting.serve();
-    }
+    waiting.serve();
   }
 
   private void raise(int level) {
@@ -254,9 +267,7 @@ public final class ShardMachine {
         }
       }
       execution.observer().itemEnded(i, replies[i]);
-      if (state.waiting.waiters.hasReady()) {
-        waiting.serve();
-      }
+      serveAfter(item);
       laps.answered();
     }
     return replies;
@@ -328,6 +339,16 @@ public final class ShardMachine {
   /** Whether a client waits; its name is of no use on another replica. */
   public boolean isWaiting(Waiter.Name name) {
     return state.waiting.waiters.find(name) != null;
+  }
+
+  /**
+   * Whether a blocked client's key has changed and the client has not been served yet. Between
+   * entries this happens only at feature level 2, from a sweep until the next logged command,
+   * eviction or freeze. Ready keys and their order affect later results but are not part of a
+   * snapshot, so a replica must not take one meanwhile.
+   */
+  public boolean hasReadyKeys() {
+    return state.waiting.waiters.hasWaiterOnReadyKey();
   }
 
   // ---------------------------------------------------------------- reads
@@ -525,7 +546,7 @@ public final class ShardMachine {
 
   /**
    * Begins a snapshot of the state as it is now. Its pieces go to the consumer in order, during
-   * {@link #step} and {@link #apply}; one at a time.
+   * {@link #step} and {@link #apply}; one at a time. It is exact unless {@link #hasReadyKeys}.
    *
    * @throws IllegalStateException if a snapshot is under way
    */
@@ -551,7 +572,9 @@ public final class ShardMachine {
   public void restore(InputStream in) throws IOException {
     ShardState fresh = new ShardState();
     new ChunkReader(in, fresh.parcels::restorePiece).read(fresh::restore);
-    fresh.databases().at(Databases.FIRST).hide(fresh.moving.slots());
+    Keyspace restored = fresh.databases().at(Databases.FIRST);
+    fresh.waiting.recoverReadyKeys(restored);
+    restored.hide(fresh.moving.slots());
     cuts.endCheck();
     cuts.endSnapshot();
     state = fresh;

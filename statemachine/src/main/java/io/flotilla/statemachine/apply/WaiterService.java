@@ -28,7 +28,7 @@ import java.util.List;
  * <p><b>Order.</b> Behind each command, transaction or script, the keys that it has touched are
  * looked at in the order of the changes; at each of them the oldest waiter is served first. What a
  * served command touches (BLMOVE's target) is looked at likewise, until nothing is ready. Who finds
- * nothing keeps his place.
+ * nothing keeps his place. From feature level 3 the same happens at the end of every entry.
  *
  * <p><b>Terms.</b> Only the node that proposed a waiter has its client, and only as the leader of
  * that term can it take the waiter back. So a new term begins without waiters: the clients are sent
@@ -88,9 +88,12 @@ final class WaiterService {
     }
   }
 
-  /** Serves whom the command that has just ended brought something. */
+  /** Serves the clients that wait for ready keys, until no key is ready. */
   void serve() {
     Waiters waiters = waiters();
+    if (!waiters.hasReady()) {
+      return;
+    }
     for (byte[] key = waiters.nextReady(); key != null; key = waiters.nextReady()) {
       serve(key);
     }

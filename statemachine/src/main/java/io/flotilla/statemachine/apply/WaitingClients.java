@@ -9,6 +9,7 @@ import io.flotilla.statemachine.blocking.Waiters;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.command.Wait;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -58,6 +59,23 @@ final class WaitingClients implements HeadPart {
                       .map(ByteString::toByteArray)
                       .toArray(byte[][]::new),
                   saved.getNilArray() ? Reply.NIL_ARRAY : Reply.NIL)));
+    }
+  }
+
+  /**
+   * Marks the keys that were ready when a snapshot was taken, as far as its content shows. Programs
+   * of feature level 2 take snapshots between a sweep and the next command. A group's reader blocks
+   * only on streams that exist and is released once one is gone, so its missing key was ready.
+   *
+   * @param restored the snapshot's keys, at a time before all expiry times
+   */
+  void recoverReadyKeys(Keyspace restored) {
+    for (Waiter waiter : waiters.all()) {
+      if (waiter.awaited().evenGone()) {
+        waiter.awaited().keys().stream()
+            .filter(key -> !restored.exists(key))
+            .forEach(waiters::touched);
+      }
     }
   }
 

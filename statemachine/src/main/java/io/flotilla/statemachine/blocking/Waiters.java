@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * runs the commands takes one after the other and looks at its waiters ({@link #nextReady}).
  *
  * <p>Invariants: a waiter stands at every key that it waits for and at no other; a key without
- * waiters is in no table; between entries nothing is ready.
+ * waiters is in no table; from feature level 3, no key is ready between entries.
  */
 public final class Waiters {
   private final TreeMap<Name, Waiter> all = new TreeMap<>();
@@ -102,6 +102,11 @@ public final class Waiters {
   /** Whether a key that somebody waits for has changed since it was last looked at. */
   public boolean hasReady() {
     return !ready.isEmpty();
+  }
+
+  /** Like {@link #hasReady}, but ignores keys whose waiters have all left since. */
+  public boolean hasWaiterOnReadyKey() {
+    return hasReady() && ready.stream().anyMatch(atKeys::containsKey);
   }
 
   /** The key that has been ready for longest; null if there is none. */

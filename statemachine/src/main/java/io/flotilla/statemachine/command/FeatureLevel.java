@@ -23,8 +23,11 @@ public final class FeatureLevel {
   /** The level that has every row which names none. */
   public static final int FIRST = 1;
 
+  /** From this level on, every kind of entry serves the blocked clients whose keys it changed. */
+  public static final int SERVE_AFTER_EVERY_ENTRY = 3;
+
   /** The newest level that this program knows. */
-  public static final int NEWEST = 2;
+  public static final int NEWEST = 3;
 
   private FeatureLevel() {}
 }
