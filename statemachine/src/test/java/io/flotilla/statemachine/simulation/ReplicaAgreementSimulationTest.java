@@ -1,0 +1,259 @@
+package io.flotilla.statemachine.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.SlotExport;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.log.BatchId;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.simulation.ReplicaTrio.Outcome;
+import io.flotilla.testing.TestSeed;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Why: state that is in neither the log nor a snapshot makes replicas diverge, and shows only when
+ * they reach the same index by different routes.
+ *
+ * <p>A slot moves between two shards, each a {@link ReplicaTrio}, under blocked clients, expiry,
+ * eviction and scripts. {@code -Dagreement.seeds=1000} runs more seeds.
+ */
+final class ReplicaAgreementSimulationTest {
+  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final BatchId BATCH = new BatchId(new NodeId("aa".repeat(20)), 1, 1);
+  private static final SlotSet SLOTS = SlotSet.of(IntStream.of(HashSlot.of(Ascii.bytes("k"))));
+  private static final int MOVES = 4;
+
+  /** What the runs must have exercised. */
+  private enum Event {
+    CLIENT_SERVED,
+    CLIENT_TIMED_OUT,
+    CLIENT_DROPPED_BY_NEW_TERM,
+    CLIENT_REDIRECTED_BY_MOVE,
+    KEY_EXPIRED_UNDER_CLIENT,
+    KEY_EVICTED_UNDER_CLIENT,
+    READ_RIGHT_AFTER_EXPIRY,
+    RESTART_RIGHT_AFTER_EXPIRY,
+    SCRIPT_RAN,
+    MOVE_COMMITTED,
+    MOVE_ABORTED
+  }
+
+  @ParameterizedTest(name = "level {0}, then {1}")
+  @CsvSource({"2, 2", "2, 3", "3, 3"})
+  void replicasAgreeAfterEveryEntry(int firstLevel, int lastLevel) {
+    Set<Event> seen = EnumSet.noneOf(Event.class);
+    long first = TestSeed.get();
+    for (long seed = first; seed < first + Integer.getInteger("agreement.seeds", 10); seed++) {
+      try {
+        new Run(seed, seen).run(firstLevel, lastLevel);
+      } catch (IOException | RuntimeException | AssertionError e) {
+        throw new AssertionError("-Dtests.seed=" + seed + ": " + e, e);
+      }
+    }
+    assertThat(seen).containsExactly(Event.values());
+  }
+
+  private static final class Run {
+    private final Random random;
+    private final Set<Event> seen;
+    private final RandomHistory history;
+    private final BlockingWorkload workload;
+    private final List<Waiter.Name> blocked = new ArrayList<>();
+    private ReplicaTrio owner = new ReplicaTrio(TABLE);
+    private ReplicaTrio other = new ReplicaTrio(TABLE);
+    private long nowMillis;
+    private boolean justExpired;
+
+    Run(long seed, Set<Event> seen) {
+      this.random = new Random(seed);
+      this.seen = seen;
+      this.history = new RandomHistory(TABLE, random);
+      this.workload = new BlockingWorkload(TABLE, history, random);
+    }
+
+    void run(int firstLevel, int lastLevel) throws IOException {
+      Map<String, String> cache = Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru");
+      for (ReplicaTrio shard : List.of(owner, other)) {
+        commit(shard, new Entry.Genesis(0, new SipHash(3, 4)));
+        commit(shard, new Entry.Raise(0, firstLevel));
+        commit(shard, new Entry.Settle(0, Integer.MAX_VALUE, cache));
+      }
+      commit(owner, new Entry.Own(0, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+      for (int move = 1; move <= MOVES; move++) {
+        steps(random.nextInt(120));
+        if (move == MOVES / 2) {
+          sweep();
+          commit(owner, new Entry.Raise(nowMillis, lastLevel));
+          commit(other, new Entry.Raise(nowMillis, lastLevel));
+        }
+        moveSlot(move);
+      }
+    }
+
+    private void steps(int count) throws IOException {
+      for (int i = 0; i < count; i++) {
+        step();
+      }
+    }
+
+    private void step() throws IOException {
+      Entry anyEntry = history.next();
+      nowMillis = Math.max(nowMillis, anyEntry.stampMillis());
+      Item.LocalRead read = workload.read();
+      owner.leader().read(read.command(), read.argv(), nowMillis, random.nextLong());
+      switch (random.nextInt(40)) {
+        case 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 -> sweep();
+        case 10, 11 -> evict();
+        case 12, 13 -> timeOut();
+        case 14, 15 -> commit(owner, anyEntry);
+        case 16 -> {
+          owner.newTerm();
+          commit(owner, new Entry.Advance(nowMillis));
+        }
+        default -> batch();
+      }
+    }
+
+    private void batch() throws IOException {
+      List<Item> items = justExpired && random.nextBoolean() ? workload.refill() : workload.items();
+      note(
+          Event.READ_RIGHT_AFTER_EXPIRY, justExpired && items.getFirst() instanceof Item.LocalRead);
+      justExpired = false;
+      long index = owner.leader().appliedIndex() + 1;
+      List<Reply> replies = commit(owner, new Entry.Batch(BATCH, nowMillis, items)).replies();
+      for (int place = 0; place < replies.size(); place++) {
+        note(Event.SCRIPT_RAN, Shown.reply(replies.get(place)).equals("\"script\""));
+        if (replies.get(place) instanceof Reply.Waits) {
+          blocked.add(new Waiter.Name(index, place));
+        }
+      }
+    }
+
+    private void sweep() throws IOException {
+      ShardMachine leader = owner.leader();
+      boolean wasReady = leader.hasReadyKeys();
+      nowMillis += random.nextInt(20);
+      Outcome outcome = owner.commit(new Entry.Sweep(nowMillis, leader.due(nowMillis, 3)));
+      justExpired |= !outcome.effects().isEmpty() || (leader.hasReadyKeys() && !wasReady);
+      note(Event.KEY_EXPIRED_UNDER_CLIENT, justExpired);
+      boolean restarted = maybeRestart(owner);
+      note(Event.RESTART_RIGHT_AFTER_EXPIRY, justExpired && restarted);
+    }
+
+    private void evict() throws IOException {
+      ShardMachine leader = owner.leader();
+      long before = leader.evictedKeys();
+      boolean wasReady = leader.hasReadyKeys();
+      List<Item.Watched> victims = leader.victims(random.nextInt(2000), nowMillis);
+      Outcome outcome = commit(owner, new Entry.Evict(nowMillis, victims));
+      note(
+          Event.KEY_EVICTED_UNDER_CLIENT,
+          !wasReady && leader.evictedKeys() > before && !outcome.effects().isEmpty());
+    }
+
+    private void timeOut() throws IOException {
+      blocked.removeIf(name -> !owner.leader().isWaiting(name));
+      if (!blocked.isEmpty()) {
+        commit(owner, new Entry.Withdraw(nowMillis, blocked.get(random.nextInt(blocked.size()))));
+      }
+    }
+
+    private void moveSlot(int number) throws IOException {
+      boolean committed;
+      try {
+        copySlot(number);
+        committed = random.nextInt(3) > 0;
+      } catch (SlotExport.Broken flushedMeanwhile) {
+        committed = false;
+      }
+      owner.leader().moves().endExport();
+      MoveStep finish =
+          MoveStep.newBuilder()
+              .setNumber(number)
+              .setFinish(MoveStep.Finish.newBuilder().setEpoch(committed ? number + 1 : 0))
+              .build();
+      commit(owner, new Entry.Move(nowMillis, finish));
+      commit(other, new Entry.Move(nowMillis, finish));
+      seen.add(committed ? Event.MOVE_COMMITTED : Event.MOVE_ABORTED);
+      if (committed) {
+        ReplicaTrio source = owner;
+        owner = other;
+        other = source;
+      }
+    }
+
+    private void copySlot(int number) throws IOException {
+      SlotExport export = owner.leader().moves().beginExport(number, SLOTS);
+      commit(other, new Entry.Move(nowMillis, export.opening()));
+      for (int untilFreeze = random.nextInt(6);
+          !other.leader().moves().standing(number).getSealed();
+          untilFreeze--) {
+        if (untilFreeze == 0) {
+          MoveStep.Builder freeze =
+              MoveStep.newBuilder()
+                  .setNumber(number)
+                  .setFreeze(MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SLOTS)));
+          commit(owner, new Entry.Move(nowMillis, freeze.build()));
+        }
+        steps(random.nextInt(4));
+        commit(other, new Entry.Move(nowMillis, export.next(1 + random.nextInt(2000))));
+      }
+    }
+
+    private Outcome commit(ReplicaTrio shard, Entry entry) throws IOException {
+      Outcome outcome = shard.commit(entry);
+      for (Effect effect : outcome.effects()) {
+        seen.add(
+            switch (effect) {
+              case Effect.Served served -> Event.CLIENT_SERVED;
+              case Effect.Withdrawn withdrawn -> Event.CLIENT_TIMED_OUT;
+              case Effect.Dropped dropped -> Event.CLIENT_DROPPED_BY_NEW_TERM;
+              case Effect.SentAway away -> Event.CLIENT_REDIRECTED_BY_MOVE;
+            });
+      }
+      maybeRestart(shard);
+      return outcome;
+    }
+
+    /** Snapshots and restarts are likelier right after an expiry, where ready keys can be lost. */
+    private boolean maybeRestart(ReplicaTrio shard) throws IOException {
+      int oneIn = justExpired ? 2 : 10;
+      if (random.nextInt(oneIn) == 0) {
+        shard.takeSnapshot();
+      }
+      boolean restarts = random.nextInt(oneIn) == 0;
+      if (restarts) {
+        shard.restart();
+      }
+      return restarts;
+    }
+
+    private void note(Event event, boolean happened) {
+      if (happened) {
+        seen.add(event);
+      }
+    }
+  }
+}

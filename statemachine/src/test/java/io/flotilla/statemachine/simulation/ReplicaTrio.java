@@ -1,0 +1,167 @@
+package io.flotilla.statemachine.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * Three replicas of a shard that reach each state by different routes: a leader whose batches also
+ * hold reads, a follower that only replays the log, and one that restarts from snapshots. Their
+ * replies, effects and digests are compared after every entry.
+ */
+final class ReplicaTrio {
+  private final CommandTable table;
+  private final Replica leader;
+  private final Replica follower;
+  private Replica restarting;
+  private byte[] snapshot;
+  private final List<Logged> sinceSnapshot = new ArrayList<>();
+  private long term = 1;
+  private long index;
+
+  /** What an entry gave clients: the replies to its logged items, and its effects. */
+  record Outcome(List<Reply> replies, List<Effect> effects) {
+    private List<String> shown() {
+      List<String> shown = new ArrayList<>(replies.stream().map(Shown::reply).toList());
+      for (Effect effect : effects) {
+        shown.add(
+            switch (effect) {
+              case Effect.Served served -> served.waiter() + " " + Shown.reply(served.reply());
+              case Effect.SentAway away -> away.waiter().name() + " redirected";
+              default -> effect.toString();
+            });
+      }
+      return shown;
+    }
+  }
+
+  private record Logged(long term, long index, ByteBuffer bytes) {
+    Entry entry() {
+      return EntryCodec.decode(bytes.duplicate());
+    }
+  }
+
+  ReplicaTrio(CommandTable table) {
+    this.table = table;
+    leader = new Replica(table);
+    follower = new Replica(table);
+    restarting = new Replica(table);
+    snapshot = restarting.snapshot();
+  }
+
+  /** The leader's machine, for reads and for what a leader decides. */
+  ShardMachine leader() {
+    return leader.machine;
+  }
+
+  /** Applies an entry everywhere, as the leader has it in memory, and compares the replicas. */
+  Outcome commit(Entry entry) {
+    Outcome outcome = applyEverywhere(entry);
+    for (Replica each : List.of(leader, follower, restarting)) {
+      if (each.machine.featureLevel() >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
+        assertThat(each.machine.hasReadyKeys()).as("a key is ready after %s", entry).isFalse();
+      }
+    }
+    applyEverywhere(new Entry.Check(0, index));
+    String digest = follower.digest();
+    assertThat(leader.digest()).as("the leader's digest after %s", entry).isEqualTo(digest);
+    assertThat(restarting.digest())
+        .as("the restarted replica's digest after %s", entry)
+        .isEqualTo(digest);
+    return outcome;
+  }
+
+  private Outcome applyEverywhere(Entry entry) {
+    Logged logged = new Logged(term, ++index, ByteBuffer.wrap(EntryCodec.encode(entry)));
+    sinceSnapshot.add(logged);
+    Outcome expected = follower.apply(term, index, logged.entry());
+    assertThat(leader.apply(term, index, entry).shown())
+        .as("the leader's results of entry %s", index)
+        .isEqualTo(expected.shown());
+    assertThat(restarting.apply(term, index, logged.entry()).shown())
+        .as("the restarted replica's results of entry %s", index)
+        .isEqualTo(expected.shown());
+    return expected;
+  }
+
+  /** The next entry is the first of a new term. */
+  void newTerm() {
+    term++;
+  }
+
+  /** The third replica takes a snapshot, unless a node would postpone it. */
+  void takeSnapshot() {
+    if (!restarting.machine.hasReadyKeys()) {
+      snapshot = restarting.snapshot();
+      sinceSnapshot.clear();
+    }
+  }
+
+  /** The third replica starts again from its last snapshot and replays the log after it. */
+  void restart() throws IOException {
+    restarting = new Replica(table);
+    restarting.machine.restore(new ByteArrayInputStream(snapshot));
+    sinceSnapshot.forEach(logged -> restarting.apply(logged.term, logged.index, logged.entry()));
+  }
+
+  private static final class Replica {
+    private final List<Check> checks = new ArrayList<>();
+    private final List<Effect> effects = new ArrayList<>();
+    final ShardMachine machine;
+
+    Replica(CommandTable table) {
+      machine = new ShardMachine(table, 42, checks::add);
+      machine.effects().tell(effects::add);
+    }
+
+    Outcome apply(long term, long index, Entry entry) {
+      effects.clear();
+      Reply[] replies = machine.apply(term, index, entry);
+      machine.effects().release();
+      List<Reply> logged =
+          entry instanceof Entry.Batch batch
+              ? IntStream.range(0, replies.length)
+                  .filter(i -> !(batch.items().get(i) instanceof Item.LocalRead))
+                  .mapToObj(i -> replies[i])
+                  .toList()
+              : List.of();
+      return new Outcome(logged, List.copyOf(effects));
+    }
+
+    /** The digest of the CHECK entry that was applied last. */
+    String digest() {
+      finishWork();
+      Check check = checks.removeLast();
+      assertThat(check.index()).isEqualTo(machine.appliedIndex());
+      return check.digest();
+    }
+
+    byte[] snapshot() {
+      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+      machine.beginSnapshot(bytes::writeBytes);
+      finishWork();
+      return bytes.toByteArray();
+    }
+
+    private void finishWork() {
+      while (machine.hasWork()) {
+        machine.step(1 << 20);
+      }
+    }
+  }
+}
