@@ -4,11 +4,18 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
+import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
+import io.flotilla.proto.admin.ImportBegin;
+import io.flotilla.proto.admin.ImportExisting;
+import io.flotilla.proto.admin.ImportRequest;
+import io.flotilla.statemachine.apply.Check;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import java.io.IOException;
@@ -17,6 +24,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.Tag;
@@ -24,10 +32,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Why: whoever starts a new program on the directory of an older one must find all of it. The
- * directory is one that a node of feature level 1 wrote: its identity, and for the metadata and one
- * shard a log, a snapshot, and entries behind it. Beside it stands what that node answered, a
- * question a line and its answer below.
+ * Why: a new program must find everything that a released one wrote. Each directory holds a node's
+ * identity and, for the metadata group and one shard, a snapshot and a log that goes beyond it. The
+ * answers files hold that node's replies, each below its command.
+ *
+ * <p>The script record-level-2.py, beside the fixtures, records those of level 2 from the release.
+ * They include blocked clients, and streams that expired under them before the snapshot and after.
  */
 @Tag("cluster")
 @Tag("smoke")
@@ -53,11 +63,21 @@ class EarlierDataTest {
     }
   }
 
-  private static void holdsAll(NodesInProcess nodes) throws IOException {
-    List<String> lines;
-    try (InputStream in = resource("answers-of-level-1.txt")) {
-      lines = new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().toList();
+  private static byte[] bytes(String name) throws IOException {
+    try (InputStream in = resource(name)) {
+      return in.readAllBytes();
     }
+  }
+
+  private static String text(String name) throws IOException {
+    return new String(bytes(name), StandardCharsets.UTF_8);
+  }
+
+  private static List<String> answers(int level) throws IOException {
+    return text("answers-of-level-" + level + ".txt").lines().toList();
+  }
+
+  private static void holdsAll(NodesInProcess nodes, List<String> lines) {
     try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
       await().until(() -> client.call("DBSIZE").equals(lines.get(1).strip()));
       for (int i = 0; i < lines.size(); i += 2) {
@@ -67,14 +87,51 @@ class EarlierDataTest {
     assertThat(nodes.halted()).isNull();
   }
 
+  private static ManagedChannel adminChannel(NodesInProcess nodes) {
+    return ManagedChannelBuilder.forAddress("127.0.0.1", nodes.port("n1", "admin"))
+        .usePlaintext()
+        .build();
+  }
+
   private static FinalizeUpgradeResponse finalizeUpgrade(NodesInProcess nodes) {
-    ManagedChannel channel =
-        ManagedChannelBuilder.forAddress("127.0.0.1", nodes.port("n1", "admin"))
-            .usePlaintext()
-            .build();
+    ManagedChannel channel = adminChannel(nodes);
     try {
       return AdminGrpc.newBlockingStub(channel)
           .finalizeUpgrade(FinalizeUpgradeRequest.getDefaultInstance());
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  private static void holdsAllBeforeAndAfterTheUpgrade(NodesInProcess nodes, int level)
+      throws Exception {
+    holdsAll(nodes, answers(level));
+
+    FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
+    assertThat(upgrade.getPreviousLevel()).isEqualTo(level);
+    assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
+    assertThat(upgrade.getShardsBehindList()).isEmpty();
+    nodes.stop("n1");
+    nodes.startAll();
+    holdsAll(nodes, answers(level));
+  }
+
+  private static void restore(NodesInProcess nodes, byte[] backup) throws Exception {
+    ManagedChannel channel = adminChannel(nodes);
+    try {
+      var call = AdminGrpc.newBlockingV2Stub(channel).importFile();
+      call.write(
+          ImportRequest.newBuilder()
+              .setBegin(
+                  ImportBegin.newBuilder()
+                      .setExisting(ImportExisting.IMPORT_EXISTING_FAIL)
+                      .setSharedState(true))
+              .build());
+      call.write(ImportRequest.newBuilder().setData(ByteString.copyFrom(backup)).build());
+      call.halfClose();
+      while (!requireNonNull(call.read(), "the import ended early").getDone()) {
+        // Only the last progress report matters.
+      }
     } finally {
       channel.shutdownNow();
     }
@@ -85,15 +142,39 @@ class EarlierDataTest {
     unpack("data-of-level-1.zip", directory.resolve("n1"));
     try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
       nodes.startAll();
-      holdsAll(nodes);
+      holdsAllBeforeAndAfterTheUpgrade(nodes, 1);
+    }
+  }
 
-      FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
-      assertThat(upgrade.getPreviousLevel()).isEqualTo(1);
-      assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
-      assertThat(upgrade.getShardsBehindList()).isEmpty();
-      nodes.stop("n1");
+  @Test
+  void dataOfLevel2ReplaysToTheRecordedDigestAndSurvivesTheUpgrade() throws Exception {
+    unpack("data-of-level-2.zip", directory.resolve("n1"));
+    String[] recorded = text("digest-of-level-2.txt").strip().split(" ", -1);
+    GroupId shard = new GroupId(UUID.fromString(recorded[0]));
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
       nodes.startAll();
-      holdsAll(nodes);
+
+      // The log ends with a CHECK entry, so replaying it computes a digest.
+      assertThat(nodes.node("n1").checks().of(shard, Long.parseLong(recorded[1])))
+          .succeedsWithin(TestTimeouts.WAIT)
+          .extracting(Check::digest)
+          .isEqualTo(recorded[2]);
+      holdsAllBeforeAndAfterTheUpgrade(nodes, 2);
+    }
+  }
+
+  @Test
+  void aBackupOfLevel2IsRestoredIntoANewCluster() throws Exception {
+    byte[] backup = bytes("backup-of-level-2.rdb");
+    List<String> answers = answers(2);
+    int evalsha = answers.size() - 2; // a backup has no script cache
+    assertThat(answers.get(evalsha)).startsWith("EVALSHA");
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
+      nodes.startAll();
+
+      restore(nodes, backup);
+
+      holdsAll(nodes, answers.subList(0, evalsha));
     }
   }
 }
