@@ -1,0 +1,216 @@
+package io.flotilla.node.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.RaftServerProtocol;
+import org.apache.ratis.util.LifeCycle;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A replica that is catching up when it restarts, loses its leader, or is asked for a vote. */
+@Tag("cluster")
+final class InterruptedCatchUpTest {
+  private static final GroupId GROUP = ScriptedLog.GROUP;
+  private static final long SNAPSHOT = 5;
+
+  private RaftCluster cluster;
+  private NodeId lost;
+  private NodeId b;
+  private NodeId c;
+  private NodeId d;
+  private List<NodeId> three;
+  private List<NodeId> four;
+  private ScriptedLog log;
+
+  @BeforeEach
+  void partition(@TempDir Path dir) throws IOException {
+    cluster = RaftCluster.ofJournals(dir, 0, RaftCluster.quick());
+    lost = cluster.addNode();
+    b = cluster.addNode();
+    c = cluster.addNode();
+    d = cluster.addNode();
+    three = List.of(lost, b, c);
+    four = List.of(lost, b, c, d);
+    log = new ScriptedLog(cluster, lost).voters(three);
+    List<NodeId> live = List.of(b, c, d);
+    live.forEach(node -> cluster.firewall().isolate(node, live));
+    for (NodeId node : List.of(b, c)) {
+      cluster.start(node).createGroup(GROUP, cluster.voters(three).voters(), List.of()).join();
+    }
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.close();
+  }
+
+  /** The leader clears "initializing" as soon as it has appended the joint configuration. */
+  @Test
+  void newVoterWithoutTheJointEntryStillVotesAfterItsElectionTimeout() throws IOException {
+    log.joint(three, four);
+    log.deliver(b, 0, 1);
+    log.deliver(c, 0, 1);
+    cluster.start(d).joinEmpty(GROUP).join();
+    log.deliver(d, 0, 0);
+
+    RaftServer.Division joining = cluster.division(d, GROUP);
+    Duration timeouts = RaftCluster.quick().electionTimeoutMax().multipliedBy(3);
+    await("the new voter stays open")
+        .during(timeouts)
+        .failFast("the new voter has closed itself", () -> !joining.getInfo().isAlive())
+        .until(() -> joining.getInfo().isAlive());
+
+    assertServes();
+  }
+
+  @Test
+  void deposedLeaderRestartsDuringASnapshotTransfer() throws Exception {
+    log.joint(three, four).deliver(b, 0, 1);
+    ScriptedLog second = log.successor(0).voters(three).noOps(4);
+    snapshotOf(second);
+    sendFirstChunk(second);
+
+    cluster.stop(b);
+    cluster.start(b);
+
+    assertThat(cluster.status(b, GROUP).logLast()).isEqualTo(1);
+  }
+
+  @Test
+  void startupForgetsTheConfigurationOfADiscardedEntry() throws Exception {
+    log.noOps(2).joint(three, four).deliver(b, 0, 3);
+    ScriptedLog second = log.successor(0).voters(three).noOps(4);
+    Path snapshot = snapshotOf(second);
+    sendFirstChunk(second);
+
+    Path folder = cluster.snapshots(b, GROUP).folder();
+    cluster.stop(b);
+    Files.copy(snapshot, Files.createDirectories(folder).resolve(snapshot.getFileName()));
+    cluster.start(b);
+
+    assertThat(cluster.log(b, GROUP).voters().current()).doesNotContain(d);
+  }
+
+  @Test
+  void replicaThatLoadsASnapshotRejectsACandidateWithAShorterLog() throws Exception {
+    var shorter = log.noOps(1).voteRequest(b);
+    log.noOps(4).deliver(b, 0, 3);
+    Path snapshot = snapshotOf(log);
+    RaftServer.Division voter = cluster.division(b, GROUP);
+
+    CompletableFuture<Void> loaded = new CompletableFuture<>();
+    Objects.requireNonNull(cluster.host(b).replica(GROUP)).post(loaded::join);
+    FutureTask<Boolean> install =
+        new FutureTask<>(
+            () -> {
+              log.install(b, snapshot, SNAPSHOT);
+              return true;
+            });
+    Thread.ofVirtual().start(install);
+    boolean granted;
+    try {
+      await().until(() -> voter.getRaftLog().getLastCommittedIndex() == SNAPSHOT);
+      granted = voter.getRaftServer().requestVote(shorter).getServerReply().getSuccess();
+    } finally {
+      loaded.complete(null);
+    }
+
+    assertThat(install).succeedsWithin(TestTimeouts.WAIT);
+    assertThat(granted).as("vote for a log that ends at entry 1").isFalse();
+  }
+
+  /** A snapshot carries the leader's newest configuration, which need not be committed. */
+  @Test
+  void leaderWhoseLogEndsBeforeTheConfigurationOfItsSnapshotServes() throws Exception {
+    log.noOps(7).joint(three, four);
+    log.install(b, snapshotOf(log), SNAPSHOT);
+    log.deliver(b, SNAPSHOT + 1, SNAPSHOT + 1);
+    cluster.start(d).joinEmpty(GROUP).join();
+    log.deliverToJoining(d, SNAPSHOT);
+    cluster.firewall().heal();
+
+    assertServes();
+  }
+
+  @Test
+  void listenerIsPromotedWhileItsElectionTimerWaitsForTheLock() throws Exception {
+    log.joint(three, four);
+    cluster
+        .start(d)
+        .createGroup(GROUP, cluster.voters(three).voters(), List.of(cluster.peer(d)))
+        .join();
+    log.deliverToJoining(d, 0);
+    RaftServer.Division listener = cluster.division(d, GROUP);
+    assertThat(listener.getInfo().getLifeCycleState()).isEqualTo(LifeCycle.State.RUNNING);
+
+    FutureTask<Boolean> append =
+        new FutureTask<>(
+            () -> {
+              synchronized (listener) {
+                await().until(this::electionTimerIsBlocked);
+                return log.send(d, 1, 1) != null;
+              }
+            });
+    Thread.ofPlatform().daemon().start(append);
+
+    assertThat(append).succeedsWithin(Duration.ofSeconds(10));
+  }
+
+  private boolean electionTimerIsBlocked() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .filter(t -> t.getName().startsWith(d.hex()) && t.getName().endsWith("FollowerState"))
+        .anyMatch(t -> t.getState() == Thread.State.BLOCKED);
+  }
+
+  /** Begins a transfer to b. Every chunk carries the leader's configuration, here entry 1. */
+  private void sendFirstChunk(ScriptedLog leader) throws IOException {
+    InstallSnapshotRequestProto chunk =
+        InstallSnapshotRequestProto.newBuilder()
+            .setServerRequest(leader.voteRequest(b).getServerRequest())
+            .setLeaderTerm(2)
+            .setLastRaftConfigurationLogEntryProto(cluster.division(c, GROUP).getRaftLog().get(1))
+            .setSnapshotChunk(
+                SnapshotChunkProto.newBuilder()
+                    .setRequestId("interrupted")
+                    .setTermIndex(TermIndexProto.newBuilder().setTerm(2).setIndex(SNAPSHOT)))
+            .build();
+    assertThat(((RaftServerProtocol) cluster.division(b, GROUP)).installSnapshot(chunk).getResult())
+        .isEqualTo(InstallSnapshotResult.SUCCESS);
+  }
+
+  private Path snapshotOf(ScriptedLog leader) throws IOException {
+    leader.commit(SNAPSHOT).deliver(c, 0, SNAPSHOT);
+    cluster.awaitApplied(c, GROUP, SNAPSHOT);
+    cluster.host(c).takeSnapshot(GROUP).join();
+    return cluster.snapshots(c, GROUP).named().getFirst().file();
+  }
+
+  private void assertServes() {
+    cluster.firewall().heal();
+    await("a leader with a stable configuration")
+        .failFast("a node has halted", () -> !cluster.halts().isEmpty())
+        .until(() -> cluster.log(cluster.leader(GROUP), GROUP).voters().old().isEmpty());
+    cluster.awaitApplied(c, GROUP, cluster.write(GROUP, "served").index());
+    assertThat(cluster.halts()).isEmpty();
+  }
+}
