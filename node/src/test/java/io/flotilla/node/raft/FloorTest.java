@@ -2,15 +2,23 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -49,6 +57,42 @@ final class FloorTest {
       cluster.host(third).joinAgain(filled, new LogPosition(1, 1000)).join();
       assertThat(cluster.host(third).isFilled(filled)).as("what is opened anew keeps all").isTrue();
       cluster.awaitApplied(third, filled, cluster.write(filled, "three").index());
+    }
+  }
+
+  /** Ratis alone would count it after the first append, which leaves it less than 1000 behind. */
+  @Test
+  void newMemberIsNotCountedBelowItsFloor() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId leader = cluster.leader(group);
+      for (int i = 0; i < Intake.QUEUED_ENTRIES_MOST; i++) {
+        cluster.propose(leader, group, "entry");
+      }
+      LogPosition floor = cluster.write(group, "floor");
+      NodeId third = cluster.addNode();
+      cluster.start(third).joinAgain(group, floor).join();
+      AtomicBoolean held = new AtomicBoolean(true);
+      CodeInjectionForTesting.put(
+          "RaftServerImpl.appendEntries",
+          (local, remote, args) -> {
+            List<LogEntryProto> entries = ((AppendEntriesRequestProto) args[1]).getEntriesList();
+            if (held.get() && entries.stream().anyMatch(e -> e.getIndex() == floor.index())) {
+              throw new IllegalStateException("the append is lost");
+            }
+            return false;
+          });
+
+      CompletableFuture<Void> added =
+          cluster.host(leader).addMembers(group, List.of(cluster.peer(third)), List.of());
+      await("the first append").until(() -> cluster.status(third, group).flushed() > 0);
+      await("no membership change")
+          .during(Duration.ofSeconds(1))
+          .failFast(() -> cluster.log(leader, group).voters().current().contains(third))
+          .until(() -> !added.isDone());
+
+      held.set(false);
+      assertThat(added).succeedsWithin(TestTimeouts.WAIT);
     }
   }
 

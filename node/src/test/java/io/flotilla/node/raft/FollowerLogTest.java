@@ -1,6 +1,7 @@
 package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.GroupId;
@@ -134,6 +135,29 @@ final class FollowerLogTest {
     restartWith(snapshotOf(first.successor(0).voters(voters).noOps(4)));
 
     assertLogSurvivesARestart(SNAPSHOT + 1, SNAPSHOT + 2);
+  }
+
+  @Test
+  void startupDiscardsStaleEntriesOfALaterTermThatIsOlderThanTheSnapshots() throws Exception {
+    first.noOps(5).deliver(follower, 0, SNAPSHOT);
+    first.successor(SNAPSHOT).noOps(2).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 2);
+
+    restartWith(snapshotOf(first.successor(0).successor(0).voters(voters).noOps(4)));
+
+    assertThat(cluster.status(follower, GROUP).logLast()).isEqualTo(SNAPSHOT);
+  }
+
+  @Test
+  void snapshotIsNotInstalledOverAStaleLogThatCannotBeTruncated() throws Exception {
+    first.noOps(9).deliver(follower, 0, 9);
+    ScriptedLog second = first.successor(0).voters(voters).noOps(4);
+    Path snapshot = snapshotOf(second);
+    Path segment = cluster.folder(follower, GROUP).resolve("current/log_inprogress_0");
+    Files.delete(segment);
+    Files.createDirectory(segment);
+
+    assertThatThrownBy(() -> second.install(follower, snapshot, SNAPSHOT))
+        .hasRootCauseInstanceOf(IOException.class);
   }
 
   @Test

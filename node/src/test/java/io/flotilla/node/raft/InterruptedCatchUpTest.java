@@ -121,11 +121,10 @@ final class InterruptedCatchUpTest {
     CompletableFuture<Void> loaded = new CompletableFuture<>();
     Objects.requireNonNull(cluster.host(b).replica(GROUP)).post(loaded::join);
     FutureTask<Boolean> install =
-        new FutureTask<>(
-            () -> {
-              log.install(b, snapshot, SNAPSHOT);
-              return true;
-            });
+        new FutureTask<>(() -> {
+          log.install(b, snapshot, SNAPSHOT);
+          return true;
+        });
     Thread.ofVirtual().start(install);
     boolean granted;
     try {
@@ -164,16 +163,15 @@ final class InterruptedCatchUpTest {
     assertThat(listener.getInfo().getLifeCycleState()).isEqualTo(LifeCycle.State.RUNNING);
 
     FutureTask<Boolean> append =
-        new FutureTask<>(
-            () -> {
-              synchronized (listener) {
-                await().until(this::electionTimerIsBlocked);
-                return log.send(d, 1, 1) != null;
-              }
-            });
+        new FutureTask<>(() -> {
+          synchronized (listener) {
+            await().until(this::electionTimerIsBlocked);
+            return log.send(d, 1, 1) != null;
+          }
+        });
     Thread.ofPlatform().daemon().start(append);
 
-    assertThat(append).succeedsWithin(Duration.ofSeconds(10));
+    assertThat(append).succeedsWithin(TestTimeouts.WAIT);
   }
 
   private boolean electionTimerIsBlocked() {
