@@ -694,8 +694,8 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     if (evictor.canEvict() && log.isLeader()) {
       again(evictor::look); // other shards may want back what this one has borrowed
     }
-    if (waiting.hasLostWithdrawals()) {
-      again(waiting::tryAgain);
+    if (waiting.hasLostWithdrawals() && log.isLeader()) {
+      again(() -> waiting.tryAgain(machine));
     }
     if (waiting.bytes() > 0 && !log.isLeader()) {
       again(() -> maybeGiveUpWaiters(nowNanos));

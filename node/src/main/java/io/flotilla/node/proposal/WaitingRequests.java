@@ -139,15 +139,18 @@ final class WaitingRequests {
     }
   }
 
-  /** Says once more what did not reach the log. */
-  void tryAgain() {
+  /**
+   * Proposes the lost withdrawals again. The machine decides who still waits: a waiter whose client
+   * got {@code -TIMEOUT} has no request here.
+   */
+  void tryAgain(ShardMachine machine) {
     List<Waiter.Name> lost;
     synchronized (again) {
       lost = List.copyOf(again);
       again.clear();
     }
     for (Waiter.Name name : lost) {
-      if (waiting.containsKey(name)) {
+      if (machine.isWaiting(name)) {
         withdraw(name);
       }
     }

@@ -1269,6 +1269,33 @@ final class ShardReplicaTest {
     return client;
   }
 
+  @Test
+  void lostWithdrawalIsRetriedForAClientThatGotTimeout() {
+    lead();
+    var unused = shard.propose(stamp -> new Entry.Raise(stamp, FeatureLevel.NEWEST));
+    apply();
+    Client worker = client().send(Request.Kind.WRITE, "BLPOP", "jobs", "0");
+    home.pass();
+    tickAfter(5001);
+    assertThat(worker.heard).containsExactly("BLPOP Unknown");
+    apply();
+    Proposal withdrawal = log.proposed.removeFirst();
+    assertThat(EntryCodec.decode(withdrawal.entry().duplicate()))
+        .isInstanceOf(Entry.Withdraw.class);
+    loop.runNow(() -> withdrawal.refused(Proposal.Refusal.OVERLOADED));
+
+    tickAfter(100);
+    assertThat(log.proposed).as("the second withdrawal").hasSize(1);
+    apply();
+    Client producer = client().send(Request.Kind.WRITE, "RPUSH", "jobs", "a");
+    home.pass();
+    apply();
+    home.pass();
+    producer.send(Request.Kind.READ, "LLEN", "jobs");
+    home.pass();
+    assertThat(producer.heard).containsExactly("RPUSH 1", "LLEN 1");
+  }
+
   private void tickAfter(long millis) {
     pass(millis);
     home.now(() -> shard.tick(nanos));
