@@ -8,6 +8,7 @@ import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.NodeLinks;
+import io.flotilla.node.metadata.RecoveredVersions;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.migration.RecoveredSlots;
 import io.flotilla.node.proposal.GroupId;
@@ -49,6 +50,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -63,6 +65,7 @@ import java.util.stream.Collectors;
  *   lock the directory · inspect the logs · ask all other nodes            nothing was changed
  *   say what may be lost                                                   without --yes: the end
  *   node.identity: a new cluster id, who is given up, "recovering"         the node does not start
+ *   the metadata log skips the indexes that shards have seen
  *   each group: this node is the only voter
  *   node.identity: done                                                    the node starts, and serves
  * </pre>
@@ -163,16 +166,27 @@ final class DirectoryRecovery {
       throw new Refused("the node is the only one of its cluster: start it");
     }
     refuseIfAnyLives(membership, others);
+    RecoveredVersions versions = RecoveredVersions.NONE;
     for (Shard shard : state.getShardsList()) {
-      refuseIfLogsDisagree(state, shard, Objects.requireNonNull(held.get(Views.group(shard))));
+      SurvivingReplica replica = Objects.requireNonNull(held.get(Views.group(shard)));
+      ShardMachine machine = slotsOf(replica);
+      versions = versions.including(machine);
+      refuseIfLogsDisagree(state, shard, replica, machine);
     }
     tell(state, others, held);
+    for (String what : versions.newerThan(state)) {
+      out.println("The latest changes of the " + what + " are lost: check them after the start.");
+    }
     if (!yes) {
       out.println("Nothing was changed. To do it, give the command again with --yes.");
       return ExitCode.USAGE;
     }
     if (!membership.getRecovering()) {
       directory.beginRecovery(newId(), others.stream().map(Node::getId).toList());
+    }
+    Optional<MetadataState> renumbered = versions.renumber(state, metadata.last().index());
+    if (renumbered.isPresent()) {
+      metadata.skipTo(renumbered.get().getVersion(), MetadataSnapshot.encode(renumbered.get()));
     }
     Peer me =
         new Peer(
@@ -217,7 +231,8 @@ final class DirectoryRecovery {
   }
 
   private static void refuseIfLogsDisagree(
-      MetadataState state, Shard shard, SurvivingReplica replica) throws IOException, Refused {
+      MetadataState state, Shard shard, SurvivingReplica replica, ShardMachine machine)
+      throws Refused {
     if (replica.last().index() < shard.getSettledIndex()
         || replica.last().term() < shard.getSettledTerm()) {
       throw new Refused(
@@ -225,7 +240,7 @@ final class DirectoryRecovery {
               + shard.getNumber()
               + " ends before the last move of its replicas: look for another node, or restore a backup");
     }
-    SlotSet disputed = RecoveredSlots.disputed(state, shard, slotsOf(replica));
+    SlotSet disputed = RecoveredSlots.disputed(state, shard, machine);
     if (!disputed.isEmpty()) {
       throw new Refused(
           "slots "
@@ -237,8 +252,8 @@ final class DirectoryRecovery {
   }
 
   /**
-   * A machine that has the replica's slots as of its last entry; the writes of clients since its
-   * snapshot are left out.
+   * A machine that has the replica's slots and versions as of its last entry; the writes of clients
+   * since its snapshot are left out.
    */
   private static ShardMachine slotsOf(SurvivingReplica replica) throws IOException {
     ShardMachine machine = new ShardMachine(new CommandTable(Families.ALL), 0, check -> {});

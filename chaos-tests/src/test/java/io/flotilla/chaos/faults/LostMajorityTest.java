@@ -30,6 +30,8 @@ final class LostMajorityTest {
       cluster.run(() -> {
         cluster.awaitSettled();
         write(cluster, 0);
+        // With a changed setting, recovery replaces the metadata log with a snapshot.
+        assertThat(cluster.flotilla("config", "set", "maxmemory", "1gb").exitCode()).isZero();
         assertThat(recover(cluster, "--yes").output()).contains("another process uses it");
         cluster.kill(0);
         Launcher.Ended early = recover(cluster, "--yes");

@@ -2,8 +2,10 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.proposal.ReplicatedMachine;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -35,7 +37,7 @@ public final class SurvivingReplica {
   private static final int CHECKSUM_BYTES = 4;
 
   private final GroupFolder folder;
-  private final LogPosition last;
+  private LogPosition last;
 
   private SurvivingReplica(GroupFolder folder, LogPosition last) {
     this.folder = folder;
@@ -143,8 +145,38 @@ public final class SurvivingReplica {
     }
   }
 
+  /**
+   * Replaces the replica's state with a snapshot beyond its last entry. After {@link
+   * #becomeOnlyVoter} the log continues from that index.
+   */
+  public void skipTo(long index, byte[] content) throws IOException {
+    if (index <= last.index()) {
+      throw new IllegalArgumentException("index " + index + " is not beyond " + last);
+    }
+    LogPosition position = new LogPosition(last.term(), index);
+    folder
+        .snapshots()
+        .write(
+            new ReplicatedMachine.SnapshotCut() {
+              @Override
+              public LogPosition position() {
+                return position;
+              }
+
+              @Override
+              public void writeTo(OutputStream out) throws IOException {
+                out.write(content);
+              }
+
+              @Override
+              public void close() {}
+            });
+    last = position;
+  }
+
   /** Makes this replica the group's only voter; the same once more changes nothing. */
   public void becomeOnlyVoter(Peer self) throws IOException {
+    removeLogIfBehindSnapshot();
     LogEntryProto members =
         LogEntryProto.newBuilder()
             .setTerm(last.term())
@@ -155,5 +187,19 @@ public final class SurvivingReplica {
                         GroupChanges.raftPeer(self, RaftPeerRole.FOLLOWER).getRaftPeerProto()))
             .build();
     folder.members(members);
+  }
+
+  /** Ratis would keep the open segment of such a log, and append to it at the wrong index. */
+  private void removeLogIfBehindSnapshot() throws IOException {
+    long[] end = {-1};
+    read((position, entry) -> end[0] = position.index());
+    if (end[0] < snapshot().index()) {
+      for (Path file : Disk.list(folder.log())) {
+        if (SEGMENT.matcher(file.getFileName().toString()).matches()) {
+          Files.delete(file);
+        }
+      }
+      Disk.syncFolder(folder.log());
+    }
   }
 }

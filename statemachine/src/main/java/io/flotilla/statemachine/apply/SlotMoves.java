@@ -270,6 +270,11 @@ public final class SlotMoves {
         .build();
   }
 
+  /** The number of the last migration that the shard has seen; it refuses lower numbers. */
+  public long lastNumber() {
+    return state.moving.now().getNumber();
+  }
+
   /** Which slots are served. */
   public ServedSlots served() {
     return new ServedSlots(
