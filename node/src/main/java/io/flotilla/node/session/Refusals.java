@@ -90,6 +90,11 @@ final class Refusals {
     };
   }
 
+  /** Whether the reply says that the command may have taken effect. */
+  static boolean isOutcomeUnknown(Reply.Error error) {
+    return error.code().equals("TIMEOUT");
+  }
+
   /** Redis's words for what was queued in time and is asked to run too late. */
   static Reply execAborted(Reply.Error why) {
     return Reply.error("EXECABORT Transaction discarded because of: " + why.text());

@@ -30,14 +30,26 @@ enum ShardCoverage {
       return Reply.integer(sum);
     }
   },
-  /** All shards; OK if all say so, else the first that does not. */
+  /**
+   * All shards; OK if all succeed, and an error that promises no effect only if all refuse. Clients
+   * retry after such an error, which would delete what was acknowledged in between.
+   */
   ALL {
     @Override
     Reply fold(List<Reply> replies) {
+      List<Reply.Error> errors = new ArrayList<>();
       for (Reply reply : replies) {
-        if (reply instanceof Reply.Error) {
-          return reply;
+        if (reply instanceof Reply.Error error) {
+          if (Refusals.isOutcomeUnknown(error)) {
+            return error;
+          }
+          errors.add(error);
         }
+      }
+      if (!errors.isEmpty() && errors.size() < replies.size()) {
+        return Reply.error(
+            "TIMEOUT outcome unknown: only some of this node's shards ran the command: "
+                + errors.getFirst().text());
       }
       return replies.isEmpty() ? READ_ONLY : replies.get(0);
     }

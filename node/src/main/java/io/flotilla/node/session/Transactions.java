@@ -174,9 +174,14 @@ final class Transactions {
     if (front.intake().isFull() && bytes > MODEST_BYTES) {
       return Refusals.OVERLOADED;
     }
-    BoundCommand entry = request.entry();
-    return entry.coversShards() && front.router().table().led().size() > 1
-        ? Reply.error(
+    return refusalOfSeveralShards(request.entry(), front.router().table());
+  }
+
+  /** Checked again at EXEC, because the node may have become the leader of another shard. */
+  private static Reply.@Nullable Error refusalOfSeveralShards(
+      BoundCommand entry, RouteTable routes) {
+    return entry.coversShards() && routes.led().size() > 1
+        ? new Reply.Error(
             "ERR '"
                 + entry.command().fullName()
                 + "' covers several shards here, and a transaction is of one")
@@ -303,6 +308,13 @@ final class Transactions {
       slot = its >= 0 ? its : slot;
     }
     RouteTable routes = front.router().table();
+    for (ClientRequest each : commands) {
+      Reply.Error several = refusalOfSeveralShards(each.entry(), routes);
+      if (several != null) {
+        session.path().refuse(request, Refusals.execAborted(several));
+        return;
+      }
+    }
     Shard shard = slot >= 0 ? routes.view().shardOf(slot) : null;
     for (Item.Watched each : conditions) {
       int its = HashSlot.of(each.key());

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -10,6 +11,8 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * To a client the shards that a node leads are one keyspace; each command without keys shows it.
@@ -152,6 +155,52 @@ class ShardCoverageTest {
       assertThat(client.call("DBSIZE"))
           .startsWith("(error) ERR 'dbsize' covers several shards here");
       client.expect("EXEC", "(error) EXECABORT Transaction discarded because of previous errors.");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"FLUSHALL, 0", "FLUSHALL, 1", "FLUSHDB, 1"})
+  void flushThatOnlySomeShardsRefuseHasAnUnknownOutcome(String command, int refusing) {
+    try (TestNode node = TestNode.leading(2);
+        RespClient client = node.connect()) {
+      node.shards.get(refusing).failWith(new Failure.Overloaded("the log is full"));
+      assertThat(client.call(command))
+          .startsWith("(error) TIMEOUT outcome unknown: ")
+          .contains("the log is full");
+    }
+  }
+
+  @Test
+  void flushDuringALeadershipTransferHasAnUnknownOutcome() {
+    try (TestNode node = TestNode.leading(2);
+        RespClient client = node.connect()) {
+      node.shards.get(1).failWith(new Failure.NotLeader(null));
+      client.pipeline("FLUSHALL");
+      node.awaitReceived(client, "flushall");
+      node.hints.offer(TestNode.group(1), new LeaderHint(2, TestNode.B));
+      assertThat(client.reply()).startsWith("(error) TIMEOUT outcome unknown: ");
+    }
+  }
+
+  @Test
+  void flushIsRefusedOnlyIfEveryShardRefuses() {
+    try (TestNode node = TestNode.leading(2);
+        RespClient client = node.connect()) {
+      node.shards.forEach(shard -> shard.failWith(new Failure.Overloaded("the log is full")));
+      assertThat(client.call("FLUSHALL")).startsWith("(error) TRYAGAIN ");
+      node.shards.get(1).failWith(new Failure.Unknown("not applied in time"));
+      client.expect("FLUSHALL", "(error) TIMEOUT outcome unknown: not applied in time");
+    }
+  }
+
+  @Test
+  void queuedFlushIsAbortedIfTheNodeLeadsSeveralShardsAtExec() {
+    try (TestNode node = new TestNode(2, 1, SessionSettings.DEFAULTS);
+        RespClient client = node.connect()) {
+      client.expect("SET b 1", "OK").expect("MULTI", "OK").expect("FLUSHALL", "QUEUED");
+      node.hints.offer(TestNode.group(1), new LeaderHint(2, TestNode.A));
+      assertThat(client.call("EXEC")).startsWith("(error) EXECABORT ").contains("several shards");
+      client.expect("GET b", "\"1\"");
     }
   }
 
