@@ -37,6 +37,12 @@ public interface Connection {
   /** Ends {@link #stall}. May be called where nothing stalls. */
   void resume();
 
+  /**
+   * Tells whether the client is in a blocking command. A missed disconnect would then lose an
+   * element, so the stalled connection reads further ahead.
+   */
+  void blocked(boolean value);
+
   /** Tells whether the client has said who it is; before, only short requests are accepted. */
   void authenticated(boolean value);
 

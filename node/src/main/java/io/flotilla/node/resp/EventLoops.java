@@ -4,7 +4,6 @@ import io.flotilla.node.proposal.ConnectionLoop;
 import io.netty.channel.EventLoop;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
-import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.epoll.EpollSocketChannel;
@@ -28,7 +27,7 @@ public final class EventLoops implements AutoCloseable {
   /** How long a stop waits for the threads. */
   private static final long STOP_SECONDS = 5;
 
-  private final boolean epoll = Epoll.isAvailable();
+  private final boolean epoll;
   private final int count;
   private final MultiThreadIoEventLoopGroup group;
   private final Map<EventLoop, NettyLoop> loops = new ConcurrentHashMap<>();
@@ -36,6 +35,12 @@ public final class EventLoops implements AutoCloseable {
 
   /** As many threads as this; they start as they are used. */
   public EventLoops(int count) {
+    this(count, SocketTransport.preferred());
+  }
+
+  /** The same on the given transport, which must be available. */
+  public EventLoops(int count, SocketTransport transport) {
+    this.epoll = transport == SocketTransport.EPOLL;
     this.count = count;
     this.group =
         new MultiThreadIoEventLoopGroup(

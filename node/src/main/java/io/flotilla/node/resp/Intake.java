@@ -28,6 +28,9 @@ public final class Intake {
    */
   static final long ALWAYS_WELCOME_BYTES = RequestLimits.MAX_LINE_BYTES;
 
+  /** What is buffered behind a blocked command: several times a socket's default receive buffer. */
+  private static final long MAX_READ_AHEAD_BYTES = 1L << 20;
+
   private final long maxPerConnectionBytes;
   private final long maxBytes;
   private final AtomicLong held = new AtomicLong();
@@ -62,6 +65,14 @@ public final class Intake {
   /** Whether the node holds more than it should. */
   public boolean isFull() {
     return held.get() > maxBytes;
+  }
+
+  /**
+   * How many undecoded bytes a blocked connection may buffer. They can stay indefinitely, so the
+   * large allowance ends at half of the node's limit and leaves room for other clients.
+   */
+  long readAheadBytes() {
+    return held.get() < maxBytes / 2 ? MAX_READ_AHEAD_BYTES : ALWAYS_WELCOME_BYTES;
   }
 
   void add(long delta) {

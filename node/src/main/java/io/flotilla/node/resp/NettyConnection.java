@@ -34,8 +34,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Requests are decoded only while {@link #mayDecode}: the session does not stall, the socket
  * takes replies, and neither this connection nor the node holds too many bytes of requests. While
- * they are not decoded the socket is not read either, so that TCP tells the client to wait.
- * Everything that could open a tap ends in {@link #pump}.
+ * they are not decoded the socket is not read either, so that TCP tells the client to wait. The
+ * exception is a stalled session: see {@link #mayReadAhead}. Everything that could open a tap ends
+ * in {@link #pump}.
  */
 final class NettyConnection extends ChannelInboundHandlerAdapter implements Connection {
   private static final Logger log = LoggerFactory.getLogger(NettyConnection.class);
@@ -75,6 +76,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private State state = State.OPEN;
   private boolean stalled;
+  private boolean blocked;
 
   /** Whether the client has closed its sending side. */
   private boolean inputEnded;
@@ -310,6 +312,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         && (inFlight == 0 || !intake.isFull());
   }
 
+  /**
+   * A stalled connection keeps reading into a bounded buffer to see the client's close. NIO does
+   * not report it on a socket that is not read, and epoll only if all earlier bytes have arrived.
+   */
+  private boolean mayReadAhead() {
+    return stalled
+        && decoder.unread() < (blocked ? intake.readAheadBytes() : Intake.ALWAYS_WELCOME_BYTES);
+  }
+
   private void report() {
     inputBytes = decoder.unread() + decoder.gathered();
     long held = inFlight + retained + inputBytes;
@@ -320,7 +331,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   private void tap() {
-    boolean read = state != State.OPEN || mayDecode();
+    boolean read = state != State.OPEN || mayDecode() || mayReadAhead();
     if (socket().config().isAutoRead() != read) {
       socket().config().setAutoRead(read);
     }
@@ -391,6 +402,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       if (!pumping) {
         loop.execute(this::pumpAndFlush);
       }
+    }
+  }
+
+  @Override
+  public void blocked(boolean value) {
+    blocked = value;
+    if (value && !pumping && !inputEnded && state == State.OPEN) {
+      tap();
     }
   }
 
@@ -517,7 +536,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     return Objects.requireNonNull(output);
   }
 
-  private Channel socket() {
+  Channel socket() {
     Channel open = channel;
     if (open == null) {
       throw new IllegalStateException("the connection has no socket yet");

@@ -10,9 +10,11 @@ import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
+import io.netty.channel.socket.nio.NioChannelOption;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import jdk.net.ExtendedSocketOptions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,6 +30,8 @@ public final class RespServer implements AutoCloseable {
 
   /** Redis's tcp-backlog: connections that the kernel may keep before we take them. */
   private static final int BACKLOG = 511;
+
+  private static final int KEEPALIVE_PROBES = 3;
 
   /**
    * Beyond this many unsent bytes a connection's requests are not decoded until half has gone. Far
@@ -90,14 +94,7 @@ public final class RespServer implements AutoCloseable {
                 new WriteBufferWaterMark(OUTPUT_TAP_BYTES / 2, OUTPUT_TAP_BYTES))
             .childHandler(new Initializer());
     if (options.keepAliveSeconds() > 0) {
-      bootstrap.childOption(ChannelOption.SO_KEEPALIVE, true);
-      if (loops.isEpoll()) {
-        bootstrap
-            .childOption(EpollChannelOption.TCP_KEEPIDLE, options.keepAliveSeconds())
-            .childOption(
-                EpollChannelOption.TCP_KEEPINTVL, Math.max(1, options.keepAliveSeconds() / 3))
-            .childOption(EpollChannelOption.TCP_KEEPCNT, 3);
-      }
+      keepAlive(bootstrap, loops.isEpoll(), options.keepAliveSeconds());
     }
     var bound = bootstrap.bind(options.address()).awaitUninterruptibly();
     if (!bound.isSuccess()) {
@@ -116,13 +113,40 @@ public final class RespServer implements AutoCloseable {
         loops.kind());
   }
 
+  /** As in Redis: the first probe after the idle time, and three probes within that time again. */
+  private static void keepAlive(ServerBootstrap bootstrap, boolean epoll, int idleSeconds) {
+    bootstrap
+        .childOption(ChannelOption.SO_KEEPALIVE, true)
+        .childOption(
+            epoll
+                ? EpollChannelOption.TCP_KEEPIDLE
+                : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE),
+            idleSeconds)
+        .childOption(
+            epoll
+                ? EpollChannelOption.TCP_KEEPINTVL
+                : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL),
+            Math.max(1, idleSeconds / KEEPALIVE_PROBES))
+        .childOption(
+            epoll
+                ? EpollChannelOption.TCP_KEEPCNT
+                : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT),
+            KEEPALIVE_PROBES);
+  }
+
   /**
-   * Listens.
+   * Listens, on event loops of its own.
    *
    * @throws IOException if the address cannot be had, for one because the port is in use
    */
+  public static RespServer start(Options options, SocketTransport transport, Sessions sessions)
+      throws IOException {
+    return new RespServer(options, new EventLoops(options.loops(), transport), true, sessions);
+  }
+
+  /** The same on this machine's preferred transport. */
   public static RespServer start(Options options, Sessions sessions) throws IOException {
-    return new RespServer(options, new EventLoops(options.loops()), true, sessions);
+    return start(options, SocketTransport.preferred(), sessions);
   }
 
   /**

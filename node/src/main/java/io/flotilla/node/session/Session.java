@@ -398,8 +398,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   public void block(boolean value) {
     if (value) {
       waits.begin(Reason.BLOCKED);
+      connection.blocked(true);
       endIfBlocked();
     } else {
+      connection.blocked(false);
       waits.end(Reason.BLOCKED);
       waits.resume();
     }

@@ -3,18 +3,28 @@ package io.flotilla.node.blocking;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * A client that waits must get its reply at its place and its connection back, whatever ends the
  * wait: a push, the time, another client, or its own end.
  */
+@ParameterizedClass
+@MethodSource("io.flotilla.node.resp.SocketTransport#available")
 final class BlockingCommandsTest {
-  private final TestNode node = TestNode.leading(1);
+  private final TestNode node;
+
+  BlockingCommandsTest(SocketTransport transport) {
+    node = TestNode.leading(1, transport);
+  }
 
   @AfterEach
   void close() {
@@ -89,6 +99,51 @@ final class BlockingCommandsTest {
       }
       awaitWaiting(0);
       other.expect("RPUSH jobs a", "1").expect("LLEN jobs", "1");
+    }
+  }
+
+  @Test
+  void disconnectIsNoticedBehindCommandsSentWhileBlocked() {
+    try (RespClient other = node.connect()) {
+      try (RespClient worker = node.connect()) {
+        worker.pipeline("BLPOP jobs 0");
+        awaitWaiting(1);
+        worker.raw("INCR behind\r\n".repeat(20_000));
+      }
+      awaitWaiting(0);
+      other.expect("RPUSH jobs a", "1").expect("LLEN jobs", "1").expect("GET behind", "nil");
+    }
+  }
+
+  @Test
+  void halfCloseEndsTheWait() {
+    try (RespClient worker = node.connect()) {
+      worker.pipeline("BLPOP jobs 0");
+      awaitWaiting(1);
+      worker.endSending();
+      assertThat(worker.readToEnd()).isEmpty();
+      awaitWaiting(0);
+    }
+  }
+
+  @Test
+  void pipelineBehindABlockedCommandIsBufferedUpToALimitAndRunsAfterwards() throws Exception {
+    int commands = 100;
+    String command = "SET k " + "v".repeat(40_000) + "\r\n";
+    try (RespClient worker = node.connect();
+        RespClient producer = node.connect()) {
+      worker.pipeline("BLPOP jobs 0");
+      awaitWaiting(1);
+      Thread writer = Thread.ofVirtual().start(() -> worker.raw(command.repeat(commands)));
+      await().until(() -> node.front.intake().heldBytes() >= 1 << 20);
+      await().during(Duration.ofMillis(200)).until(() -> node.front.intake().heldBytes() < 2 << 20);
+
+      producer.expect("RPUSH jobs a", "1");
+      worker.expectNext("[\"jobs\", \"a\"]");
+      for (int i = 0; i < commands; i++) {
+        worker.expectNext("OK");
+      }
+      writer.join();
     }
   }
 

@@ -1,5 +1,11 @@
 package io.flotilla.node.resp;
 
+import org.junit.jupiter.api.io.TempDir;
+import javax.net.ssl.SSLSocketFactory;
+import java.nio.file.Path;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.tls.NodeTls;
+import io.flotilla.node.tls.Authority;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -8,6 +14,9 @@ import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestTimeouts;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.socket.nio.NioChannelOption;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -19,24 +28,36 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Real sockets: what the decoder and the encoder cannot show, the taps and the ways in which a
  * connection ends.
  */
+@ParameterizedClass
+@MethodSource("io.flotilla.node.resp.SocketTransport#available")
 class RespServerTest {
   private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
   private final List<Echo> sessions = new CopyOnWriteArrayList<>();
   private @org.jspecify.annotations.Nullable RespServer server;
+  private PortTls tls = PortTls.PLAIN;
+  private final SocketTransport transport;
+
+  RespServerTest(SocketTransport transport) {
+    this.transport = transport;
+  }
 
   /** Echoes what it is sent; holds back what begins with HOLD until told; leaves at QUIT. */
   private static final class Echo implements ConnectionHandler {
     final Connection connection;
     final AtomicInteger seen = new AtomicInteger();
     final Deque<Long> held = new ArrayDeque<>();
+    volatile boolean inputEnded;
     volatile boolean closed;
 
     Echo(Connection connection) {
@@ -52,6 +73,10 @@ class RespServerTest {
       }
       if (Ascii.spells(argv[0], "STALL")) {
         connection.stall();
+      }
+      if (Ascii.spells(argv[0], "BLOCK")) {
+        connection.stall();
+        connection.blocked(true);
       }
       connection.reply(Reply.bulk(argv[argv.length - 1]), Protocol.RESP2);
       connection.settled(cost);
@@ -84,7 +109,9 @@ class RespServerTest {
     }
 
     @Override
-    public void inputEnded() {}
+    public void inputEnded() {
+ inputEnded = true;
+}
 
     @Override
     public void readComplete() {}
@@ -237,11 +264,64 @@ class RespServerTest {
   }
 
   @Test
+  void blockedConnectionBuffersLittleWhenRequestMemoryIsShort() throws Exception {
+    Intake intake = new Intake(1 << 20, 100_000);
+    String value = "v".repeat(1000);
+    try (Socket client = connect(intake)) {
+      String requests = "BLOCK a\r\n" + ("ECHO " + value + "\r\n").repeat(1000);
+      Thread writer = Thread.ofVirtual().start(() -> send(client, requests));
+      await().until(() -> intake.heldBytes() >= Intake.ALWAYS_WELCOME_BYTES);
+      await().during(java.time.Duration.ofMillis(200)).until(() -> intake.heldBytes() < 200_000);
+      only().connection.loop().execute(only().connection::resume);
+      expect(client, "$1\r\na\r\n" + ("$1000\r\n" + value + "\r\n").repeat(1000));
+      writer.join();
+    }
+  }
+
+  @Test
+  void closeOfABlockedTlsConnectionIsNoticed(@TempDir Path directory) throws Exception {
+    Authority authority = new Authority(directory).issue("node");
+    String yaml =
+        """
+        node: {name: n1, directory: %s}
+        tls: {clients: required, certificate-file: %s, key-file: %s, ca-file: %s}
+        """
+            .formatted(
+                directory, authority.file("node.crt"), authority.file("node.key"), authority.file("ca.crt"));
+    tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml)).clients();
+    SSLSocketFactory sockets = authority.client("node", authority).getSocketFactory();
+    try (Socket plain = connect(Intake.forHeap(1L << 30));
+        Socket client = sockets.createSocket(plain, "localhost", port(), true)) {
+      send(client, "BLOCK a\r\n");
+      expect(client, "$1\r\na\r\n");
+      send(client, "ECHO b\r\n");
+    }
+    await().until(() -> only().inputEnded || only().closed);
+    assertThat(only().seen).hasValue(1);
+  }
+
+  /** Keepalive is how the node notices a blocked client whose host has died. */
+  @Test
+  void keepaliveStartsAfterTheConfiguredIdleTime() throws IOException {
+    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+      send(client, "ECHO a\r\n");
+      expect(client, "$1\r\na\r\n");
+      ChannelOption<Integer> idleSeconds =
+          transport == SocketTransport.EPOLL
+              ? EpollChannelOption.TCP_KEEPIDLE
+              : NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE);
+      NettyConnection connection = (NettyConnection) only().connection;
+      assertThat(connection.socket().config().getOption(idleSeconds)).isEqualTo(300);
+    }
+  }
+
+  @Test
   void aPortInUseIsSaid() throws IOException {
     try (Socket client = connect(Intake.forHeap(1L << 30))) {
       assertThat(client.isConnected()).isTrue();
       InetSocketAddress taken = new InetSocketAddress(InetAddress.getLoopbackAddress(), port());
-      assertThatThrownBy(() -> RespServer.start(options(taken, Intake.forHeap(1 << 20)), Echo::new))
+      assertThatThrownBy(
+              () -> RespServer.start(options(taken, Intake.forHeap(1 << 20)), transport, Echo::new))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("cannot listen for clients on")
           .hasMessageContaining(String.valueOf(port()));
@@ -260,6 +340,7 @@ class RespServerTest {
     server =
         RespServer.start(
             options(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), intake),
+            transport,
             connection -> {
               Echo session = new Echo(connection);
               sessions.add(session);
@@ -270,9 +351,9 @@ class RespServerTest {
     return client;
   }
 
-  private static RespServer.Options options(InetSocketAddress address, Intake intake) {
+  private RespServer.Options options(InetSocketAddress address, Intake intake) {
     return new RespServer.Options(
-        address, 1, RequestLimits.DEFAULTS, intake, true, 300, PortTls.PLAIN);
+        address, 1, RequestLimits.DEFAULTS, intake, true, 300, tls);
   }
 
   private static void send(Socket client, String bytes) {

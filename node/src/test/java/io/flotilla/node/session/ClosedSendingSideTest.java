@@ -3,16 +3,25 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.testing.TestTimeouts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Why: {@code printf 'INCR n\r\n' | nc -N host 6379} closes its sending side as soon as it has sent
  * all. A script that sees no answer tries again, and counts twice.
  */
+@ParameterizedClass
+@MethodSource("io.flotilla.node.resp.SocketTransport#available")
 class ClosedSendingSideTest {
-  private final TestNode node = TestNode.leading(1);
+  private final TestNode node;
+
+  ClosedSendingSideTest(SocketTransport transport) {
+    node = TestNode.leading(1, transport);
+  }
 
   @AfterEach
   void stop() {

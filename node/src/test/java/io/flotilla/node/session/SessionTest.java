@@ -1,5 +1,8 @@
 package io.flotilla.node.session;
 
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.ParameterizedClass;
+import io.flotilla.node.resp.SocketTransport;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -19,8 +22,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** The order of replies, MULTI's edges, and what a client is told when its command cannot run. */
+@ParameterizedClass
+@MethodSource("io.flotilla.node.resp.SocketTransport#available")
 class SessionTest {
-  private TestNode node = TestNode.leading(1).freezeClock();
+  private TestNode node;
+
+  SessionTest(SocketTransport transport) {
+ node = TestNode.leading(1, transport).freezeClock();
+}
 
   private TestNode use(TestNode other) {
     node.close();

@@ -33,6 +33,7 @@ import io.flotilla.node.pubsub.ShardMessages;
 import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.node.scripts.ScriptCommands;
@@ -83,6 +84,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
 
   public final List<MachineShard> shards = new ArrayList<>();
   public final MachineCluster cluster = new MachineCluster(shards);
+  public final MovingCluster moves = new MovingCluster();
   public final ClusterViews views = new ClusterViews();
   public final LeaderHints hints = new LeaderHints();
   public final AtomicLong wallMillis = new AtomicLong(1_700_000_000_000L);
@@ -126,6 +128,11 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     return new TestNode(shards, shards, SessionSettings.DEFAULTS);
   }
 
+  /** The same on the given transport. */
+  public static TestNode leading(int shards, SocketTransport transport) {
+    return new TestNode(shards, shards, SessionSettings.DEFAULTS, List.of(), List.of(), transport);
+  }
+
   /** A node that leads the first shards and believes B to lead the others. */
   public TestNode(int count, int led, SessionSettings initial) {
     this(count, led, initial, List.of(), List.of());
@@ -139,7 +146,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
         new BlockingCommands(MAX_WAITING_BYTES),
         new PubSubCommands(exchange, new ToOthers()),
         new TrackingCommands(tracked),
-        new SlotMoveCommands(new SlotOperations(new MovingCluster(), () -> 0)));
+        new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
 
   private AccessRules access() {
@@ -188,6 +195,16 @@ public final class TestNode implements AutoCloseable, NodeFacts {
       SessionSettings initial,
       List<Family> furtherRows,
       List<NodeFeature> features) {
+    this(count, led, initial, furtherRows, features, SocketTransport.preferred());
+  }
+
+  private TestNode(
+      int count,
+      int led,
+      SessionSettings initial,
+      List<Family> furtherRows,
+      List<NodeFeature> features,
+      SocketTransport transport) {
     List<NodeFeature> all = new ArrayList<>(features());
     all.addAll(features);
     List<Family> families = new ArrayList<>(Families.ALL);
@@ -238,6 +255,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
                   true,
                   300,
                   PortTls.PLAIN),
+              transport,
               front);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -453,7 +471,8 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   public void holdSweeps(boolean held) {} // its shards never sweep
 
   @Override
-  public void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done) {
+  public void changeSettings(
+      Map<String, String> changes, Consumer<@Nullable String> done) {
     if (settingsProblem == null) {
       settings.putAll(changes);
       shards.forEach(shard -> shard.settle(version, settings));
