@@ -1,6 +1,7 @@
 package io.flotilla.node;
 
 import io.flotilla.node.commands.NodeFacts;
+import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.guards.MemoryGuard;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.proposal.GroupId;
@@ -292,10 +293,11 @@ final class RunningNodeFacts implements NodeFacts {
   }
 
   @Override
-  public void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done) {
+  public void changeSettings(
+      Map<String, String> changes, Consumer<@Nullable SettingsFailure> done) {
     ClusterMember member = node.member();
     if (member == null) {
-      done.accept("the node belongs to no cluster yet");
+      done.accept(new SettingsFailure("the node belongs to no cluster yet", false));
       return;
     }
     PutSetting.Builder all = PutSetting.newBuilder();
@@ -314,7 +316,7 @@ final class RunningNodeFacts implements NodeFacts {
             .client()
             .change(entry, CHANGE_TIMEOUT)
             .handle((verdict, e) -> {
-              String problem = e == null ? problem(verdict) : String.valueOf(e.getMessage());
+              SettingsFailure problem = e == null ? problem(verdict) : SettingsFailure.of(e);
               if (problem == null) {
                 awaitInForce(member, verdict.version(), System.nanoTime(), done);
               } else {
@@ -332,14 +334,19 @@ final class RunningNodeFacts implements NodeFacts {
    * shard's leader takes from now on, wherever that is.
    */
   private void awaitInForce(
-      ClusterMember member, long version, long sinceNanos, Consumer<@Nullable String> done) {
+      ClusterMember member,
+      long version,
+      long sinceNanos,
+      Consumer<@Nullable SettingsFailure> done) {
     CompletableFuture<?> unused =
         isInForce(member, version)
             .handle((yes, e) -> {
               if (e == null && yes && !isMakingRoom(member, sinceNanos)) {
                 done.accept(null);
               } else if (System.nanoTime() - sinceNanos > CHANGE_TIMEOUT.toNanos()) {
-                done.accept("it is committed, but not yet in force on every shard of this node");
+                done.accept(
+                    new SettingsFailure(
+                        "it is committed, but not yet in force on every shard of this node", true));
               } else {
                 SOON.execute(() -> awaitInForce(member, version, sinceNanos, done));
               }
@@ -368,12 +375,12 @@ final class RunningNodeFacts implements NodeFacts {
     return all;
   }
 
-  private static @Nullable String problem(Verdict verdict) {
+  private static @Nullable SettingsFailure problem(Verdict verdict) {
     return switch (verdict) {
       case Verdict.Applied a -> null;
       case Verdict.Already a -> null;
-      case Verdict.Conflict c -> c.why();
-      case Verdict.Invalid i -> i.why();
+      case Verdict.Conflict c -> new SettingsFailure(c.why(), false);
+      case Verdict.Invalid i -> new SettingsFailure(i.why(), false);
     };
   }
 

@@ -2,11 +2,14 @@ package io.flotilla.node.acl;
 
 import io.flotilla.node.errands.ClusterReach;
 import io.flotilla.node.errands.MetadataEdits;
+import io.flotilla.node.errands.MetadataEdits.Finding;
+import io.flotilla.node.errands.MultiStepChange;
 import io.flotilla.node.errands.Patience;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.PutUser;
+import io.flotilla.proto.metadata.User;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.metadata.MetadataLimits;
@@ -81,12 +84,12 @@ public final class ClusterUsers {
     if (names.contains(Account.DEFAULT_NAME)) {
       throw new CommandException("ERR The 'default' user cannot be removed");
     }
-    int deleted = 0;
+    MultiStepChange deletions = new MultiStepChange();
     for (String name : names) {
-      deleted += put(name, stored -> Optional.empty()) ? 1 : 0;
+      deletions.step(() -> put(name, stored -> Optional.empty()));
     }
     awaitAllNodes();
-    return deleted;
+    return deletions.changes();
   }
 
   /**
@@ -112,10 +115,12 @@ public final class ClusterUsers {
     Set<String> all = new HashSet<>(accounts.keySet());
     cluster.metadata().getUsersList().forEach(user -> all.add(user.getName()));
     checkCount(all.size());
+    MultiStepChange puts = new MultiStepChange();
     // The default user last: if this breaks off, nobody is locked out.
     accounts.values().stream()
         .sorted(Comparator.comparing(account -> account.name().equals(Account.DEFAULT_NAME)))
-        .forEachOrdered(account -> put(account.name(), stored -> Optional.of(account)));
+        .forEachOrdered(
+            account -> puts.change(() -> put(account.name(), stored -> Optional.of(account))));
     awaitAllNodes();
     return accounts.keySet().stream()
         .map(name -> new String(Ascii.bytes(name), StandardCharsets.UTF_8))
@@ -154,9 +159,7 @@ public final class ClusterUsers {
         throw new CommandException("ERR users come with 'flotilla upgrade finalize'");
       }
       Optional<Account> before =
-          state.getUsersList().stream()
-              .filter(user -> user.getName().equals(name))
-              .findAny()
+          find(state, name)
               .map(NodeUsers::accountOf)
               .or(() ->
                   Optional.of(Account.DEFAULT).filter(unchanged -> unchanged.name().equals(name)));
@@ -169,12 +172,28 @@ public final class ClusterUsers {
       checkCount(state.getUsersCount() + (before.isEmpty() ? 1 : 0));
       if (edits.commit(
               MetadataEntry.newBuilder().setIfVersion(state.getVersion()).setPutUser(put).build(),
-              patience)
+              patience,
+              now -> inspect(put.build(), state, now))
           != null) {
         return before.isPresent();
       }
     }
     throw new CommandException("TIMEOUT outcome unknown: others keep changing the metadata");
+  }
+
+  private static Optional<User> find(MetadataState state, String name) {
+    return state.getUsersList().stream().filter(user -> user.getName().equals(name)).findAny();
+  }
+
+  /** Whether an attempt whose reply was lost has changed the user. */
+  private static Finding inspect(PutUser put, MetadataState before, MetadataState now) {
+    Optional<User> user = find(now, put.getName());
+    if (user.equals(find(before, put.getName()))) {
+      return Finding.NOT_APPLIED;
+    }
+    boolean asWanted =
+        user.map(found -> found.getRules().equals(put.getRules())).orElse(!put.hasRules());
+    return asWanted ? Finding.APPLIED : Finding.UNKNOWN;
   }
 
   /**

@@ -4,6 +4,7 @@ import static io.flotilla.node.admin.NodeCalls.admin;
 import static io.flotilla.node.admin.NodeCalls.remote;
 
 import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.metadata.AmbiguousConflictException;
 import io.flotilla.node.metadata.PreferredLeaders;
 import io.flotilla.node.metadata.Views;
 import io.flotilla.node.proposal.GroupId;
@@ -22,6 +23,7 @@ import io.flotilla.statemachine.metadata.Verdict;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 
 /** Moves the leadership of a group at an operator's word, and keeps it there. */
@@ -75,20 +77,22 @@ final class LeaderTransfer {
               + " is no voting replica of it");
     }
     refuseDrained(Names.node(state, to));
-    if (moved != null) {
-      prefer(cluster, moved.getId(), to);
-    }
+    boolean preferenceChanged = moved != null && prefer(cluster, moved.getId(), to);
     if (!to.equals(from)) {
-      remote(
-          Names.nodeName(state, from),
-          () ->
-              links
-                  .node(admin(Names.node(state, from)), timeout)
-                  .handOver(
-                      HandOverRequest.newBuilder()
-                          .setGroupId(group.toString())
-                          .setToNodeId(to)
-                          .build()));
+      try {
+        remote(
+            Names.nodeName(state, from),
+            () ->
+                links
+                    .node(admin(Names.node(state, from)), timeout)
+                    .handOver(
+                        HandOverRequest.newBuilder()
+                            .setGroupId(group.toString())
+                            .setToNodeId(to)
+                            .build()));
+      } catch (AdminException e) {
+        throw preferenceChanged ? afterPreference(e, Names.nodeName(state, to)) : e;
+      }
     }
     LeaderHint now = calls.statuses(cluster, false).leader(group);
     return TransferLeaderResponse.newBuilder()
@@ -115,14 +119,27 @@ final class LeaderTransfer {
     }
   }
 
-  /** From now on the shard should be led there, so that nobody brings it back. */
-  private static void prefer(ClusterContext cluster, String shard, String to) {
+  /** The cluster acts on the stored preference, so the transfer may still happen. */
+  private static AdminException afterPreference(AdminException failure, String to) {
+    return new AdminException(
+        Kind.UNKNOWN_OUTCOME,
+        failure.reason(),
+        to + " is now the preferred leader, but the transfer failed: " + failure.message());
+  }
+
+  /**
+   * Makes the node the shard's preferred leader, so that the cluster does not undo the transfer.
+   *
+   * @return whether this call has changed the preference, or may have
+   */
+  private static boolean prefer(ClusterContext cluster, String shard, String to) {
+    AmbiguousConflictException ambiguous = null;
     for (int attempt = 1; ; attempt++) {
       MetadataState state = cluster.state().get();
       Map<String, String> changes =
           PreferredLeaders.moved(state.getShardsList(), Names.shard(state, shard), to);
       if (changes.isEmpty()) {
-        return;
+        return ambiguous != null;
       }
       PreferLeaders.Builder preferences = PreferLeaders.newBuilder();
       changes.forEach((id, node) ->
@@ -135,13 +152,21 @@ final class LeaderTransfer {
                     .setIfVersion(state.getVersion())
                     .setPreferLeaders(preferences)
                     .build());
-        return;
-      } catch (AdminException e) {
-        // The metadata's leader writes down other things all the time.
-        if (e.kind() != Kind.OVERTAKEN || attempt == PREFER_ATTEMPTS) {
-          throw e;
+        return true;
+      } catch (AdminException | CompletionException e) {
+        if (e.getCause() instanceof AmbiguousConflictException conflict) {
+          ambiguous = conflict;
+        }
+        // Conflicts are routine: the metadata leader records other changes all the time.
+        if (!isConflict(e) || attempt == PREFER_ATTEMPTS) {
+          throw ambiguous == null ? e : ambiguous;
         }
       }
     }
+  }
+
+  private static boolean isConflict(RuntimeException e) {
+    return e.getCause() instanceof AmbiguousConflictException
+        || (e instanceof AdminException failure && failure.kind() == Kind.OVERTAKEN);
   }
 }

@@ -161,6 +161,12 @@ final class ConfigCommands {
                 }));
   }
 
+  private static Reply failed(String name, SettingsFailure failure) {
+    return failure.mayTakeEffect()
+        ? Reply.error("TIMEOUT outcome unknown: " + failure.why())
+        : failed(name, failure.why());
+  }
+
   private static Reply failed(String name, String why) {
     return Reply.error(
         "ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why);

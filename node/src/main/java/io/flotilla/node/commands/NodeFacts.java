@@ -76,7 +76,7 @@ public interface NodeFacts {
    *
    * @param done is told null when the change is committed, else what is wrong; on any thread
    */
-  void changeSettings(Map<String, String> changes, Consumer<@Nullable String> done);
+  void changeSettings(Map<String, String> changes, Consumer<@Nullable SettingsFailure> done);
 
   /**
    * Stops the node's process, soon.

@@ -1,6 +1,8 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.errands.ClusterErrand;
+import io.flotilla.node.errands.MetadataEdits;
+import io.flotilla.node.errands.MultiStepChange;
 import io.flotilla.node.errands.Patience;
 import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.migration.MoveException;
@@ -91,18 +93,17 @@ public final class SlotMoveCommands implements NodeFeature {
 
   private static ClusterErrand errand(Function<Arguments, Reply> work) {
     return new ClusterErrand(
-        Target.NODE,
-        argv -> {
-          try {
-            return work.apply(new Arguments(argv));
-          } catch (MoveException e) {
-            return Reply.error("ERR " + e.getMessage());
-          } catch (MetadataUnavailableException e) {
-            return Reply.error(
-                (e.outcomeUnknown() ? "TIMEOUT outcome unknown: " : "CLUSTERDOWN ")
-                    + e.getMessage());
-          }
-        });
+        Target.NODE, argv -> withClientErrors(() -> work.apply(new Arguments(argv))));
+  }
+
+  private static <T> T withClientErrors(Supplier<T> work) {
+    try {
+      return work.get();
+    } catch (MoveException e) {
+      throw new CommandException("ERR " + e.getMessage());
+    } catch (MetadataUnavailableException e) {
+      throw MetadataEdits.errorOf(e);
+    }
   }
 
   private Reply setSlot(Arguments arguments) {
@@ -254,7 +255,10 @@ public final class SlotMoveCommands implements NodeFeature {
         .ifPresent(both -> {
           throw new CommandException("ERR slot " + both.first() + " is moving already");
         });
-    nodes.forEach((slots, node) -> operations.begin(slots, shardFor(state, node), false));
+    MultiStepChange moves = new MultiStepChange();
+    nodes.forEach((slots, node) ->
+        moves.change(
+            () -> withClientErrors(() -> operations.begin(slots, shardFor(state, node), false))));
     return Reply.OK;
   }
 
@@ -298,7 +302,9 @@ public final class SlotMoveCommands implements NodeFeature {
   private Reply cancelAll() {
     List<Operation> running =
         SlotOperations.running(operations.newest()).filter(Operation::hasMoveSlots).toList();
-    running.forEach(move -> operations.cancel(move.getNumber()));
+    MultiStepChange cancellations = new MultiStepChange();
+    running.forEach(move ->
+        cancellations.change(() -> withClientErrors(() -> operations.cancel(move.getNumber()))));
     return running.isEmpty() ? Reply.error("ERR No migrations ongoing") : Reply.OK;
   }
 }

@@ -27,6 +27,10 @@ import org.jspecify.annotations.Nullable;
  * log order behind the first. What must not be done twice by two different people at once carries
  * {@code if_version} or its like; the caller sees to that.
  *
+ * <p>A {@link Verdict.Conflict} promises that nothing was changed. After an attempt with an unknown
+ * outcome that promise cannot be made, and the change fails with {@link
+ * AmbiguousConflictException}.
+ *
  * <p>Nothing blocks; futures complete on the executor's thread.
  */
 public final class MetadataClient {
@@ -144,9 +148,9 @@ public final class MetadataClient {
       switch (outcome) {
         case Outcome.Decided decided -> {
           try {
-            executor.execute(() -> result.complete(decided.verdict()));
+            executor.execute(() -> finish(decided.verdict()));
           } catch (RejectedExecutionException e) {
-            result.complete(decided.verdict());
+            finish(decided.verdict());
           }
         }
         case Outcome.NotDone notDone -> {
@@ -158,6 +162,14 @@ public final class MetadataClient {
           lastWhy = unknown.why();
           later();
         }
+      }
+    }
+
+    private void finish(Verdict verdict) {
+      if (everUnknown && verdict instanceof Verdict.Conflict conflict) {
+        result.completeExceptionally(new AmbiguousConflictException(conflict.why()));
+      } else {
+        result.complete(verdict);
       }
     }
 

@@ -1,7 +1,8 @@
 package io.flotilla.node.metadata;
 
 /** A change of the metadata has no verdict: there was no leader in time, or the answer was lost. */
-public final class MetadataUnavailableException extends RuntimeException {
+public sealed class MetadataUnavailableException extends RuntimeException
+    permits AmbiguousConflictException {
   private static final long serialVersionUID = 1L;
 
   private final boolean outcomeUnknown;

@@ -2,6 +2,7 @@ package io.flotilla.node.scripts;
 
 import io.flotilla.node.errands.ClusterErrand;
 import io.flotilla.node.errands.ClusterReach;
+import io.flotilla.node.errands.MultiStepChange;
 import io.flotilla.node.errands.Patience;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
@@ -67,7 +68,9 @@ public final class ScriptCommands implements NodeFeature {
     if (!patience.until(() -> cluster.metadata().getFeatureLevel() >= ClusterLibraries.LEVEL)) {
       throw new CommandException("CLUSTERDOWN The cluster is down");
     }
-    patience.untilEachShard(cluster::metadata, shard -> isDone(cluster.run(shard, argv)));
+    MultiStepChange shards = new MultiStepChange();
+    patience.untilEachShard(
+        cluster::metadata, shard -> shards.step(() -> isDone(cluster.run(shard, argv))));
   }
 
   private static boolean isDone(LoadOutcome outcome) {

@@ -200,6 +200,16 @@ class AdminServiceTest {
         () -> admin.transferLeader(TransferLeaderRequest.newBuilder().setShard("7").build()));
   }
 
+  @Test
+  void refusedTransferHasAnUnknownOutcomeIfItChangedThePreferredLeader() {
+    cluster.refusesTransfers = true;
+    TransferLeaderRequest request =
+        TransferLeaderRequest.newBuilder().setShard("0").setToNode("n3").build();
+    refused(Status.Code.DEADLINE_EXCEEDED, () -> admin.transferLeader(request));
+    assertThat(cluster.state().getShards(0).getPreferredLeader()).isEqualTo(N3);
+    refused(Status.Code.FAILED_PRECONDITION, () -> admin.transferLeader(request));
+  }
+
   private String length() {
     return admin
         .getConfig(GetConfigRequest.newBuilder().setPattern("length").build())

@@ -90,6 +90,8 @@ final class ModelCluster implements AutoCloseable {
   /** Called with the name of each step, and whether it is done yet. */
   volatile BiConsumer<String, Boolean> fault = (step, done) -> {};
 
+  volatile boolean refusesTransfers;
+
   private long index;
 
   ModelCluster() throws IOException {
@@ -382,6 +384,9 @@ final class ModelCluster implements AutoCloseable {
 
     @Override
     public void transferLeadership(GroupId id, NodeId to, Duration timeout) {
+      if (refusesTransfers) {
+        throw new AdminException(Kind.FORBIDDEN_NOW, "busy", "another transfer is under way");
+      }
       group(id).leader = to.hex();
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.DebugAccess;
+import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.session.CommandBook;
@@ -314,11 +315,14 @@ class NodeCommandsTest {
           "CONFIG GET list-max-*-size timeout",
           "[\"list-max-listpack-size\", \"7\", \"list-max-ziplist-size\", \"7\", \"timeout\","
               + " \"9\"]");
-      node.refuseSettings("no metadata leader");
+      node.refuseSettings(SettingsFailure.of(new MetadataUnavailableException(true, "no reply")));
+      assertThat(client.call("CONFIG SET maxmemory 1gb"))
+          .startsWith("(error) TIMEOUT outcome unknown: ");
+      node.refuseSettings(SettingsFailure.of(new MetadataUnavailableException(false, "no leader")));
       client.expect(
           "CONFIG SET timeout 5 maxmemory 1gb",
-          "(error) ERR CONFIG SET failed (possibly related to argument 'maxmemory') - no metadata"
-              + " leader");
+          "(error) ERR CONFIG SET failed (possibly related to argument 'maxmemory') - the change was"
+              + " not made: no leader");
       client
           .expect("CONFIG GET timeout", "[\"timeout\", \"9\"]")
           .expect("CONFIG GET maxmemory", "[\"maxmemory\", \"0\"]");

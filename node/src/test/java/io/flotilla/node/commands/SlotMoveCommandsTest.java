@@ -2,7 +2,11 @@ package io.flotilla.node.commands;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.session.TestNode;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -35,6 +39,36 @@ final class SlotMoveCommandsTest {
       assertThat(client.call("CLUSTER CANCELSLOTMIGRATIONS")).isEqualTo("OK");
       assertThat(client.call("CLUSTER GETSLOTMIGRATIONS")).doesNotContain("replicating");
     }
+  }
+
+  @Test
+  void commandThatFailsAfterItsFirstMoveHasAnUnknownOutcome() {
+    String unknown = "(error) TIMEOUT outcome unknown: ";
+    try (TestNode node = TestNode.leading(1);
+        var client = node.connect()) {
+      loseQuorumWhen(node, () -> SlotOperations.running(node.moves.metadata()).count() == 1);
+      assertThat(
+              client.call(
+                  "CLUSTER MIGRATESLOTS SLOTSRANGE 1 2 NODE %s SLOTSRANGE 3 4 NODE %s"
+                      .formatted(OTHER, OTHER)))
+          .startsWith(unknown);
+
+      node.moves.between = () -> {};
+      client.expect("CLUSTER MIGRATESLOTS SLOTSRANGE 3 4 NODE " + OTHER, "OK");
+      loseQuorumWhen(node, () -> SlotOperations.running(node.moves.metadata()).count() == 1);
+      assertThat(client.call("CLUSTER CANCELSLOTMIGRATIONS")).startsWith(unknown);
+    }
+  }
+
+  /** Refuses every change after the one that makes the condition true. */
+  private static void loseQuorumWhen(TestNode node, BooleanSupplier condition) {
+    AtomicBoolean lost = new AtomicBoolean();
+    node.moves.between =
+        () -> {
+          if (lost.getAndSet(condition.getAsBoolean())) {
+            throw new MetadataUnavailableException(false, "no leader");
+          }
+        };
   }
 
   @ParameterizedTest

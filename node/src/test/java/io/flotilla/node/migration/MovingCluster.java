@@ -48,7 +48,7 @@ public final class MovingCluster implements MoveLinks {
   final long[] clocks = {1_000_000, 1_000_000};
 
   /** Runs before and after each entry of a mover. */
-  Runnable between = () -> {};
+  public volatile Runnable between = () -> {};
 
   /** Every step so far, to be said again. */
   final List<Runnable> echoes = new ArrayList<>();

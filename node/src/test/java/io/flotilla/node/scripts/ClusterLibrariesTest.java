@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
+import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportExisting;
@@ -65,6 +66,19 @@ final class ClusterLibrariesTest {
 
     assertThatThrownBy(() -> load(new ClusterLibraries(cluster, Duration.ZERO), "lib", "f"))
         .hasMessageStartingWith("TIMEOUT outcome unknown: shard 0");
+  }
+
+  @Test
+  void scriptLoadThatFailsAfterTheFirstShardHasAnUnknownOutcome() {
+    try (TestNode node = TestNode.leading(2);
+        RespClient client = node.connect()) {
+      node.cluster.failing = TestNode.group(0);
+      client.expect("SCRIPT LOAD return(1)", "(error) OOM no room");
+      node.cluster.failing = TestNode.group(1);
+      assertThat(client.call("SCRIPT LOAD return(1)"))
+          .startsWith("(error) TIMEOUT outcome unknown: ")
+          .contains("no room");
+    }
   }
 
   @Test

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -32,11 +33,17 @@ public final class MachineCluster implements ClusterReach {
   /** The shard that does not answer, if any. */
   volatile @Nullable GroupId down;
 
+  /** The shard that answers every command with an error, if any. */
+  volatile @Nullable GroupId failing;
+
   /** Runs once, just before the next change of the libraries is applied. */
   volatile Runnable overtaker = () -> {};
 
   /** Has its one node follow the metadata's users; how far it obeys them then. */
   public volatile LongSupplier users = () -> 0;
+
+  /** Carries the node's proposals to {@link #commit}; tests replace it to inject faults. */
+  public volatile Function<MetadataEntry, Verdict> proposer = this::commit;
 
   private final List<MachineShard> shards;
   private final MetadataMachine machine =
@@ -63,7 +70,12 @@ public final class MachineCluster implements ClusterReach {
   }
 
   @Override
-  public synchronized Verdict change(MetadataEntry entry, Duration timeout) {
+  public Verdict change(MetadataEntry entry, Duration timeout) {
+    return proposer.apply(entry);
+  }
+
+  /** Applies an entry to the metadata, bypassing {@link #proposer}. */
+  public synchronized Verdict commit(MetadataEntry entry) {
     if (entry.hasReplaceLibraries()) {
       Runnable first = overtaker;
       overtaker = () -> {};
@@ -94,10 +106,12 @@ public final class MachineCluster implements ClusterReach {
       return LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_NOT_DONE).build();
     }
     Reply reply =
-        apply(
-            shard,
-            new Entry.Batch(new BatchId(TestNode.A, 1, 0), 0, List.of(new Item.Single(command))))[
-            0];
+        shard.equals(failing)
+            ? Reply.error("OOM no room")
+            : apply(
+                shard,
+                new Entry.Batch(
+                    new BatchId(TestNode.A, 1, 0), 0, List.of(new Item.Single(command))))[0];
     return LoadOutcome.newBuilder()
         .setVerdict(LoadVerdict.LOAD_VERDICT_DONE)
         .setError(reply instanceof Reply.Error error ? error.text() : "")

@@ -11,6 +11,7 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeFacts;
 import io.flotilla.node.commands.NodeFacts.Follower;
 import io.flotilla.node.commands.Parameters;
+import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.Unsupported;
 import io.flotilla.node.metadata.ClusterView;
@@ -121,7 +122,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   private final Map<GroupId, LocalShard> local = new HashMap<>();
   private long version = 1;
   private volatile LongSupplier realNanos = System::nanoTime;
-  private @Nullable String settingsProblem;
+  private @Nullable SettingsFailure settingsProblem;
 
   /** A node that leads all of its shards. */
   public static TestNode leading(int shards) {
@@ -354,7 +355,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   }
 
   /** CONFIG SET of a shared setting fails with this; null: it works. */
-  public void refuseSettings(@Nullable String problem) {
+  public void refuseSettings(@Nullable SettingsFailure problem) {
     settingsProblem = problem;
   }
 
@@ -472,7 +473,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
 
   @Override
   public void changeSettings(
-      Map<String, String> changes, Consumer<@Nullable String> done) {
+      Map<String, String> changes, Consumer<@Nullable SettingsFailure> done) {
     if (settingsProblem == null) {
       settings.putAll(changes);
       shards.forEach(shard -> shard.settle(version, settings));
