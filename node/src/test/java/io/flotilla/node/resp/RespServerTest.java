@@ -1,15 +1,12 @@
 package io.flotilla.node.resp;
 
-import org.junit.jupiter.api.io.TempDir;
-import javax.net.ssl.SSLSocketFactory;
-import java.nio.file.Path;
-import io.flotilla.node.config.NodeConfig;
-import io.flotilla.node.tls.NodeTls;
-import io.flotilla.node.tls.Authority;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.tls.Authority;
+import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
@@ -23,14 +20,17 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.SSLSocketFactory;
 import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -110,8 +110,8 @@ class RespServerTest {
 
     @Override
     public void inputEnded() {
- inputEnded = true;
-}
+      inputEnded = true;
+    }
 
     @Override
     public void readComplete() {}
@@ -287,7 +287,10 @@ class RespServerTest {
         tls: {clients: required, certificate-file: %s, key-file: %s, ca-file: %s}
         """
             .formatted(
-                directory, authority.file("node.crt"), authority.file("node.key"), authority.file("ca.crt"));
+                directory,
+                authority.file("node.crt"),
+                authority.file("node.key"),
+                authority.file("ca.crt"));
     tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml)).clients();
     SSLSocketFactory sockets = authority.client("node", authority).getSocketFactory();
     try (Socket plain = connect(Intake.forHeap(1L << 30));
@@ -352,8 +355,7 @@ class RespServerTest {
   }
 
   private RespServer.Options options(InetSocketAddress address, Intake intake) {
-    return new RespServer.Options(
-        address, 1, RequestLimits.DEFAULTS, intake, true, 300, tls);
+    return new RespServer.Options(address, 1, RequestLimits.DEFAULTS, intake, true, 300, tls);
   }
 
   private static void send(Socket client, String bytes) {

@@ -1,14 +1,12 @@
 package io.flotilla.node.session;
 
-import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.ParameterizedClass;
-import io.flotilla.node.resp.SocketTransport;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -20,6 +18,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** The order of replies, MULTI's edges, and what a client is told when its command cannot run. */
 @ParameterizedClass
@@ -28,8 +28,8 @@ class SessionTest {
   private TestNode node;
 
   SessionTest(SocketTransport transport) {
- node = TestNode.leading(1, transport).freezeClock();
-}
+    node = TestNode.leading(1, transport).freezeClock();
+  }
 
   private TestNode use(TestNode other) {
     node.close();
