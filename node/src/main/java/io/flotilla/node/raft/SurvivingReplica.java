@@ -176,7 +176,6 @@ public final class SurvivingReplica {
 
   /** Makes this replica the group's only voter; the same once more changes nothing. */
   public void becomeOnlyVoter(Peer self) throws IOException {
-    removeLogIfBehindSnapshot();
     LogEntryProto members =
         LogEntryProto.newBuilder()
             .setTerm(last.term())
@@ -187,19 +186,5 @@ public final class SurvivingReplica {
                         GroupChanges.raftPeer(self, RaftPeerRole.FOLLOWER).getRaftPeerProto()))
             .build();
     folder.members(members);
-  }
-
-  /** Ratis would keep the open segment of such a log, and append to it at the wrong index. */
-  private void removeLogIfBehindSnapshot() throws IOException {
-    long[] end = {-1};
-    read((position, entry) -> end[0] = position.index());
-    if (end[0] < snapshot().index()) {
-      for (Path file : Disk.list(folder.log())) {
-        if (SEGMENT.matcher(file.getFileName().toString()).matches()) {
-          Files.delete(file);
-        }
-      }
-      Disk.syncFolder(folder.log());
-    }
   }
 }
