@@ -2,7 +2,6 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.proposal.GroupId;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,10 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.zip.CRC32C;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
-import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
-import org.apache.ratis.thirdparty.com.google.protobuf.WireFormat;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,8 +29,8 @@ import org.slf4j.LoggerFactory;
  * <table>
  *   <caption>What is found, and what follows</caption>
  *   <tr><td>a whole chain of records up to the {@link DurabilityMarker} or beyond</td><td>start</td></tr>
- *   <tr><td>at the end of the last segment a bad record, beyond the marker, with only zeros behind</td>
- *       <td>it was being written when the process or the machine died, and nobody was told of it: cut it</td></tr>
+ *   <tr><td>a torn write in the open segment, beyond the marker</td>
+ *       <td>a crash or a power loss interrupted it before its fsync: truncate the segment there</td></tr>
  *   <tr><td>the last segment ends at a whole record, before what its name says, at the marker or beyond</td>
  *       <td>the log was being cut behind another leader's: give the segment its new name</td></tr>
  *   <tr><td>the log ends before the marker</td><td>refuse</td></tr>
@@ -47,33 +43,20 @@ import org.slf4j.LoggerFactory;
  *   <tr><td>segments before a gap that a snapshot covers (a purge or an install was interrupted)</td><td>remove them</td></tr>
  * </table>
  *
- * <p>A segment is the header {@code RaftLog1}, then records: a varint length, a protobuf entry, a
- * CRC-32C of both; the open one is filled up with zeros. A record torn by a loss of power, whose
- * later pages reached the disk while an earlier did not, has foreign bytes behind zeros and is
- * refused: it cannot be told from damage.
+ * <p>The marker proves that the entries up to it were fsynced. It lags, so it proves nothing about
+ * later entries, which may have been acknowledged too. A bad record beyond the marker is therefore
+ * truncated only if the bytes have the shape of a torn write ({@link SegmentBytes#isTornAt}), and
+ * always with a warning.
  */
 final class LogPreflight {
   private static final Logger log = LoggerFactory.getLogger(LogPreflight.class);
 
-  private static final byte[] HEADER = {'R', 'a', 'f', 't', 'L', 'o', 'g', '1'};
   private static final Pattern CLOSED = Pattern.compile("log_(\\d+)-(\\d+)");
   private static final Pattern OPEN = Pattern.compile("log_inprogress_(\\d+)");
-
-  /** The longest varint of a 32-bit length. */
-  private static final int LENGTH_BYTES_MAX = 5;
-
-  private static final int CHECKSUM_BYTES = 4;
-
-  /** The number of the field that holds the index in Ratis' log entry. */
-  private static final int INDEX_FIELD = 2;
 
   private final GroupFolder folder;
   private final GroupId group;
   private final int recordBytesMax;
-
-  /** The largest record that a node may ever have written, whatever its settings were then. */
-  private static final int RECORD_BYTES_EVER =
-      RaftSettings.ENTRY_BYTES_MOST + RatisSettings.ENTRY_ENVELOPE_BYTES;
 
   private record Segment(Path file, long first, long last, boolean open) {}
 
@@ -336,9 +319,9 @@ final class LogPreflight {
     boolean torn;
     try (FileChannel channel = FileChannel.open(s.file, StandardOpenOption.READ)) {
       size = channel.size();
-      ByteBuffer b = channel.map(FileChannel.MapMode.READ_ONLY, 0, size);
-      if (!startsWithHeader(b)) {
-        if (last && s.open && next > mark.index() && isTornHeader(b)) {
+      SegmentBytes b = new SegmentBytes(channel.map(FileChannel.MapMode.READ_ONLY, 0, size));
+      if (!b.startsWithHeader()) {
+        if (last && s.open && next > mark.index() && b.isTornHeader()) {
           log.warn(
               "group {}: removes {}: it was being created when the process died", group, s.file);
           Files.delete(s.file);
@@ -347,13 +330,13 @@ final class LogPreflight {
         }
         throw refuse(s.file, "it does not begin as a segment of the log");
       }
-      int at = HEADER.length;
+      int at = SegmentBytes.HEADER_BYTES;
       while (true) {
-        int end = recordEnd(b, at, next);
+        int end = b.recordEnd(at, next);
         if (end < 0) {
           break;
         }
-        if (end - at > recordBytesMax + LENGTH_BYTES_MAX + CHECKSUM_BYTES) {
+        if (end - at > recordBytesMax + SegmentBytes.FRAME_BYTES_MAX) {
           throw new IOException(
               "group "
                   + group
@@ -370,6 +353,11 @@ final class LogPreflight {
       }
       good = at;
       torn = inspectTail(s, b, at, next, last, mark);
+      if (s.open) {
+        // A killed process may have left entries in the page cache only. Ratis counts all entries
+        // that it loads as flushed, and the replica acknowledges them.
+        channel.force(false);
+      }
     }
     long end = next - 1;
     if (!s.open && last && end >= s.first && end < s.last && end >= mark.index() && good == size) {
@@ -385,12 +373,14 @@ final class LogPreflight {
     }
     if (torn) {
       log.warn(
-          "group {}: cuts {} from {} to {} bytes: entry {} was being written when the process died, and was never acknowledged",
+          "group {}: cuts {} from {} to {} bytes: entry {} is torn, as by a crash or power loss before its fsync."
+              + " The log is known to be durable up to entry {}. If there was no crash, check the disk",
           group,
           s.file,
           size,
           good,
-          next);
+          next,
+          mark.index());
       try (FileChannel channel = FileChannel.open(s.file, StandardOpenOption.WRITE)) {
         channel.truncate(good);
         channel.force(true);
@@ -420,122 +410,25 @@ final class LogPreflight {
    * @return whether it is a torn record that may be cut
    */
   private boolean inspectTail(
-      Segment s, ByteBuffer b, int at, long next, boolean last, DurabilityMarker.Mark mark)
+      Segment s, SegmentBytes b, int at, long next, boolean last, DurabilityMarker.Mark mark)
       throws IOException {
-    if (onlyZeros(b, at)) {
+    if (b.onlyZerosFrom(at)) {
       return false;
     }
     boolean mayBeTorn = last && s.open && next > mark.index();
-    if (mayBeTorn && b.get(at) != 0 && onlyZeros(b, Math.min(b.limit(), claimedEnd(b, at)))) {
+    boolean wasDurable = next <= mark.index() || b.provesFsyncOf(at, next);
+    if (mayBeTorn && !wasDurable && b.isTornAt(at, next)) {
       return true;
     }
     throw refuse(
         s.file,
-        next <= mark.index()
+        wasDurable
             ? "entry " + next + ", at byte " + at + ", is damaged, and was durable"
             : "entry "
                 + next
                 + ", at byte "
                 + at
                 + ", is damaged, and other bytes stand behind it");
-  }
-
-  /** The end of the record at {@code at} if it is whole and is entry {@code index}, else -1. */
-  private int recordEnd(ByteBuffer b, int at, long index) {
-    if (at >= b.limit() || b.get(at) == 0) {
-      return -1;
-    }
-    int length = length(b, at);
-    int body = at + lengthBytes(b, at);
-    if (length < 0
-        || length > RECORD_BYTES_EVER
-        || (long) body + length + CHECKSUM_BYTES > b.limit()) {
-      return -1;
-    }
-    CRC32C crc = new CRC32C();
-    crc.update(b.slice(at, body - at + length));
-    if ((int) crc.getValue() != b.getInt(body + length)) {
-      return -1;
-    }
-    return indexOf(b.slice(body, length)) == index ? body + length + CHECKSUM_BYTES : -1;
-  }
-
-  /** Where the record at {@code at} says that it ends, however damaged. */
-  private int claimedEnd(ByteBuffer b, int at) {
-    int length = length(b, at);
-    if (length < 0 || length > RECORD_BYTES_EVER) {
-      return at + 1;
-    }
-    return (int) Math.min(b.limit(), (long) at + lengthBytes(b, at) + length + CHECKSUM_BYTES);
-  }
-
-  /** The varint at {@code at}; -1 if it does not end. */
-  private static int length(ByteBuffer b, int at) {
-    int value = 0;
-    for (int i = 0; i < LENGTH_BYTES_MAX && at + i < b.limit(); i++) {
-      byte next = b.get(at + i);
-      value |= (next & 0x7F) << (7 * i);
-      if (next >= 0) {
-        return value;
-      }
-    }
-    return -1;
-  }
-
-  private static int lengthBytes(ByteBuffer b, int at) {
-    int n = 1;
-    while (n < LENGTH_BYTES_MAX && at + n <= b.limit() && b.get(at + n - 1) < 0) {
-      n++;
-    }
-    return n;
-  }
-
-  /** The index in an entry's protobuf; -1 if it has none. Proto3 leaves a zero out. */
-  private static long indexOf(ByteBuffer entry) {
-    try {
-      CodedInputStream in = CodedInputStream.newInstance(entry);
-      long index = 0;
-      for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-        if (WireFormat.getTagFieldNumber(tag) == INDEX_FIELD) {
-          index = in.readUInt64();
-        } else if (WireFormat.getTagFieldNumber(tag) > INDEX_FIELD) {
-          break; // Fields are written in the order of their numbers: the body follows.
-        } else {
-          in.skipField(tag);
-        }
-      }
-      return index;
-    } catch (IOException e) {
-      return -1;
-    }
-  }
-
-  private static boolean startsWithHeader(ByteBuffer b) {
-    return b.limit() >= HEADER.length && b.slice(0, HEADER.length).equals(ByteBuffer.wrap(HEADER));
-  }
-
-  /** Some bytes of the header, and only zeros behind. */
-  private static boolean isTornHeader(ByteBuffer b) {
-    int i = 0;
-    while (i < b.limit() && i < HEADER.length && b.get(i) == HEADER[i]) {
-      i++;
-    }
-    return onlyZeros(b, i);
-  }
-
-  private static boolean onlyZeros(ByteBuffer b, int from) {
-    int i = from;
-    for (; i + Long.BYTES <= b.limit(); i += Long.BYTES) {
-      if (b.getLong(i) != 0) {
-        return false;
-      }
-    }
-    for (; i < b.limit(); i++) {
-      if (b.get(i) != 0) {
-        return false;
-      }
-    }
-    return true;
   }
 
   private UntrustedDataException refuse(Path file, @Nullable String what) {

@@ -154,7 +154,7 @@ final class RatisSettings {
     Log.setSegmentCacheSizeMax(p, SizeInBytes.valueOf(s.logCacheBytesMax()));
     // Flush at the latest after so many entries written in a row; with one to four in flight it is
     // never reached.
-    Log.setForceSyncNum(p, 128);
+    Log.setForceSyncNum(p, SegmentBytes.UNSYNCED_ENTRIES_MAX);
     // Tasks that wait for the log's writer thread. Full means that the appending thread waits: it
     // never is, because the batches
     // in flight are bounded far below (and a follower gets them in requests of bounded size).
