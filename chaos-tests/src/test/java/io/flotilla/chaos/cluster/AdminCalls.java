@@ -63,6 +63,8 @@ final class AdminCalls implements AutoCloseable {
       return Optional.of(call.get());
     } catch (StatusRuntimeException e) {
       lastFailure = Cluster.nameOf(node) + ": " + e.getStatus();
+      // Otherwise calls go on failing for a while after the node has started.
+      channel(node).resetConnectBackoff();
       return Optional.empty();
     }
   }

@@ -58,6 +58,11 @@ public interface Cluster extends AutoCloseable {
     return "n" + (node + 1);
   }
 
+  /** The inverse of {@link #nameOf}. */
+  static int numberOf(String name) {
+    return Integer.parseInt(name.substring(1)) - 1;
+  }
+
   /** Whether an exit code is that of SIGKILL. */
   static boolean isKilled(int exitCode) {
     return exitCode == KILLED;
@@ -168,7 +173,11 @@ public interface Cluster extends AutoCloseable {
    * @return what is wrong if it was not done in time
    */
   default Optional<String> replace(int node, Duration patience) {
-    ReplaceNodeRequest request = ReplaceNodeRequest.newBuilder().setOldNode(nameOf(node)).build();
+    return replace(ReplaceNodeRequest.newBuilder().setOldNode(nameOf(node)).build(), patience);
+  }
+
+  /** The same for any replacement. */
+  default Optional<String> replace(ReplaceNodeRequest request, Duration patience) {
     long deadline = System.nanoTime() + patience.toNanos();
     String last = "";
     while (System.nanoTime() < deadline) {
@@ -232,7 +241,7 @@ public interface Cluster extends AutoCloseable {
 
   private static Optional<Integer> leaderOf(GroupStatus group) {
     String name = group.getLeaderName();
-    return name.isEmpty() ? Optional.empty() : Optional.of(Integer.parseInt(name.substring(1)) - 1);
+    return name.isEmpty() ? Optional.empty() : Optional.of(numberOf(name));
   }
 
   /** Waits until nothing is amiss: all nodes reached, all shards whole. */

@@ -46,8 +46,21 @@ public final class Launcher {
   }
 
   /** The repository. */
-  static Path root() {
+  public static Path root() {
     return Objects.requireNonNull(Objects.requireNonNull(LAUNCHER.getParent()).getParent());
+  }
+
+  /** The distribution that the launcher runs, which is built first if necessary. */
+  public static Path distribution() throws IOException {
+    String given = System.getenv("FLOTILLA_DIST");
+    if (given != null) {
+      return Path.of(given).toRealPath();
+    }
+    Ended built = run(root(), "--version");
+    if (built.exitCode() != 0) {
+      throw new IOException("the distribution cannot be built: " + built.output());
+    }
+    return root().resolve("target/dist/current").toRealPath();
   }
 
   /** Runs a command to its end. */

@@ -1,6 +1,7 @@
 package io.flotilla.chaos.cluster;
 
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
+import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.nodes.NodeLinkGrpc.NodeLinkBlockingStub;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
@@ -49,6 +50,12 @@ public final class NodeProcesses implements Cluster {
   /** Names the file by whose presence an edition with {@link Extra#HELD_DISKS} writes no logs. */
   public static final String HELD_DISK = "FLOTILLA_CHAOS_HELD_DISK";
 
+  /** The variable that names {@link #syncRecords}. */
+  public static final String SYNC_RECORDS = "FLOTILLA_CHAOS_SYNC_RECORDS";
+
+  /** The variable that names {@link #powerSwitch}. */
+  public static final String POWER_SWITCH = "FLOTILLA_CHAOS_POWER_SWITCH";
+
   private static final Duration END_PATIENCE = Duration.ofSeconds(90);
 
   private final Path directory;
@@ -96,12 +103,12 @@ public final class NodeProcesses implements Cluster {
         new NodeProcesses(
             directory,
             nodes,
-            TestPorts.cluster(nodes),
+            TestPorts.cluster(nodes + 1),
             new TreeMap<>(settings),
             Map.copyOf(environment));
     try {
       cluster.prepare(extras);
-      for (int node = 0; node < nodes; node++) {
+      for (int node = 0; node <= cluster.spare(); node++) {
         cluster.told.put(node, cluster.reached(node, relayed));
       }
       cluster.configure();
@@ -144,11 +151,13 @@ public final class NodeProcesses implements Cluster {
     /** The nodes are of an edition whose disks can be held: {@link Cluster#holdDisk}. */
     HELD_DISKS,
     /** The nodes are of an edition whose moves of slots can be stopped at each step. */
-    FAIL_POINTS
+    FAIL_POINTS,
+    /** The nodes are of an edition that records its fsyncs: {@link #syncRecords}. */
+    POWER_LOSS
   }
 
   private void prepare(Set<Extra> extras) throws IOException {
-    for (int node = 0; node < nodes; node++) {
+    for (int node = 0; node <= spare(); node++) {
       Path disk = Files.createDirectories(disk(node));
       if (extras.contains(Extra.SMALL_DISKS)) {
         Machine.mount(disk, DISK_MEBIBYTES);
@@ -221,7 +230,7 @@ public final class NodeProcesses implements Cluster {
         IntStream.range(0, nodes)
             .mapToObj(n -> Cluster.nameOf(n) + "=127.0.0.1:" + toldOf(n).admin())
             .collect(Collectors.joining(", "));
-    for (int node = 0; node < nodes; node++) {
+    for (int node = 0; node <= spare(); node++) {
       Files.createDirectories(home(node));
       StringBuilder yaml =
           new StringBuilder(
@@ -239,7 +248,6 @@ public final class NodeProcesses implements Cluster {
                 raft: 127.0.0.1:%d
                 peer: 127.0.0.1:%d
                 admin: 127.0.0.1:%d
-              cluster.members: [%s]
               """
                   .formatted(
                       Cluster.nameOf(node),
@@ -251,8 +259,10 @@ public final class NodeProcesses implements Cluster {
                       port + HTTP + node,
                       toldOf(node).raft(),
                       toldOf(node).peer(),
-                      toldOf(node).admin(),
-                      members));
+                      toldOf(node).admin()));
+      if (node != spare()) {
+        yaml.append("cluster.members: [").append(members).append("]\n");
+      }
       settings.forEach((key, value) -> yaml.append(key).append(": ").append(value).append('\n'));
       Files.writeString(home(node).resolve("node.yaml"), yaml, StandardCharsets.UTF_8);
     }
@@ -289,6 +299,31 @@ public final class NodeProcesses implements Cluster {
     return nodes;
   }
 
+  /** The number of a further node that is configured, but no member and not started. */
+  public int spare() {
+    return nodes;
+  }
+
+  /** Where other nodes reach a node's admin service. */
+  public Endpoint advertisedAdmin(int node) {
+    return Endpoint.newBuilder().setHost("127.0.0.1").setPort(toldOf(node).admin()).build();
+  }
+
+  /** Where clients connect to a node, which may be the spare. */
+  public InetSocketAddress client(int node) {
+    return InetSocketAddress.createUnresolved("127.0.0.1", port + node);
+  }
+
+  /** Where an edition with {@link Extra#POWER_LOSS} records how far a node's logs are fsynced. */
+  public Path syncRecords(int node) {
+    return home(node).resolve("synced");
+  }
+
+  /** The file that stalls fsyncs on all nodes of an edition with {@link Extra#POWER_LOSS}. */
+  public Path powerSwitch() {
+    return directory.resolve("power-loss");
+  }
+
   @Override
   public Path home(int node) {
     return directory.resolve(Cluster.nameOf(node));
@@ -301,9 +336,7 @@ public final class NodeProcesses implements Cluster {
 
   @Override
   public List<InetSocketAddress> clients() {
-    return IntStream.range(0, nodes)
-        .mapToObj(n -> InetSocketAddress.createUnresolved("127.0.0.1", port + n))
-        .toList();
+    return IntStream.range(0, nodes).mapToObj(this::client).toList();
   }
 
   @Override
@@ -313,7 +346,14 @@ public final class NodeProcesses implements Cluster {
 
   @Override
   public void start(int node) {
-    Map<String, String> all = new HashMap<>(environment);
+    start(node, environment);
+  }
+
+  /** Starts a node with another environment, such as that of another release. */
+  public void start(int node, Map<String, String> nodeEnvironment) {
+    Map<String, String> all = new HashMap<>(nodeEnvironment);
+    all.put(SYNC_RECORDS, syncRecords(node).toString());
+    all.put(POWER_SWITCH, powerSwitch().toString());
     all.put(CLOCK, clock(node).toString());
     all.put(HELD_DISK, heldDisk(node).toString());
     Process process =
@@ -349,6 +389,12 @@ public final class NodeProcesses implements Cluster {
       process.destroyForcibly();
       awaitEnd(node, process);
     }
+  }
+
+  /** Sends SIGKILL to all nodes before it waits for any. */
+  public void killAll() {
+    processes.values().forEach(Process::destroyForcibly);
+    processes.forEach(this::awaitEnd);
   }
 
   @Override
@@ -410,7 +456,7 @@ public final class NodeProcesses implements Cluster {
   @Override
   public <T> Optional<T> maybeAsk(Duration patience, Function<AdminBlockingStub, T> call) {
     return admin.maybeAsk(
-        IntStream.range(0, nodes).filter(this::isRunning).toArray(), patience, call);
+        IntStream.rangeClosed(0, spare()).filter(this::isRunning).toArray(), patience, call);
   }
 
   @Override

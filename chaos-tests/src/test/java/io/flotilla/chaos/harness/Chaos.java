@@ -1,5 +1,6 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.nemesis.Faults;
 import io.flotilla.chaos.workload.Workloads;
 import java.io.IOException;
@@ -162,20 +163,21 @@ public final class Chaos implements Callable<Integer> {
         Editions.make(
             Faults.extras(plan.faults()),
             Path.of("").toAbsolutePath(),
-            distribution(),
+            Launcher.distribution(),
             directory.resolve("edition"));
     Result result = new ChaosRun(plan, directory, environment, System.out).run();
     Path page = Report.write(result, report);
     result.violations().forEach(each -> System.out.println("VIOLATION: " + each));
     System.out.printf(
-        "%d s, %d done, %d certainly not done, %d unknown, %d faults, %d violations%nreport:"
-            + " %s%nrepeat: %s%n",
+        "%d s, %d done, %d certainly not done, %d unknown, %d faults, %d violations%n"
+            + "liveness: %s%nreport: %s%nrepeat: %s%n",
         result.tookSeconds(),
         result.ok(),
         result.fail(),
         result.info(),
         result.faultsDone(),
         result.violations().size(),
+        result.liveness(),
         page,
         result.command());
     if (result.passes()) {
@@ -184,11 +186,6 @@ public final class Chaos implements Callable<Integer> {
     }
     System.out.println("the nodes' files are kept: " + directory);
     return FAILED;
-  }
-
-  private static Path distribution() throws IOException {
-    String given = System.getenv("FLOTILLA_DIST");
-    return (given == null ? Path.of("target/dist/current") : Path.of(given)).toRealPath();
   }
 
   private int proveItself() throws IOException {
@@ -203,7 +200,8 @@ public final class Chaos implements Callable<Integer> {
     Files.createDirectories(report);
     Path work = Files.createTempDirectory(report.toAbsolutePath(), "self-test-");
     List<SelfTest.Found> all =
-        new SelfTest(Path.of("").toAbsolutePath(), distribution(), work, settings, System.out)
+        new SelfTest(
+                Path.of("").toAbsolutePath(), Launcher.distribution(), work, settings, System.out)
             .run(faults, seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31));
     Directories.remove(work);
     all.forEach(found ->

@@ -42,6 +42,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -128,6 +130,11 @@ final class ChaosRun {
   }
 
   Result run() {
+    return runUntil(violation -> false);
+  }
+
+  /** Runs, but ends without judging once a fault has caused such a violation. */
+  Result runUntil(Predicate<String> decisive) {
     say("starting " + plan.nodes() + " nodes; to repeat: " + plan.command());
     Cluster cluster = start();
     // Whoever interrupts a run shall not have to look for its nodes.
@@ -138,7 +145,7 @@ final class ChaosRun {
         });
     Runtime.getRuntime().addShutdownHook(atExit);
     try {
-      return run(cluster);
+      return run(cluster, () -> violations.stream().anyMatch(decisive));
     } finally {
       stopping = true;
       cluster.close();
@@ -162,17 +169,24 @@ final class ChaosRun {
         directory, plan.nodes(), settings(), relayed, environment, Faults.extras(plan.faults()));
   }
 
-  private Result run(Cluster cluster) {
+  private Result run(Cluster cluster, BooleanSupplier isDecided) {
     make(cluster);
     @Nullable LogArchive archive = archive(cluster);
-    Stage stage = new Stage(cluster, clients, this::violation);
+    Stage stage = new Stage(cluster, clients, transcript, this::violation);
     Random random = new Random(plan.seed());
-    begin(cluster, random);
+    begin(stage, random);
     watch(cluster, stage);
     awaitProgress("the start");
     long endMillis = millis() + plan.time().toMillis();
     while (millis() < endMillis) {
-      hurt(stage, random);
+      hurt(stage, random, isDecided);
+      if (isDecided.getAsBoolean()) {
+        stop();
+        if (archive != null) {
+          archive.close();
+        }
+        return result("not compared", stage);
+      }
     }
     stage.heal();
     try {
@@ -185,7 +199,7 @@ final class ChaosRun {
     String verify = verify(cluster);
     judge();
     compareWithLog(archive);
-    return result(verify);
+    return result(verify, stage);
   }
 
   private void make(Cluster cluster) {
@@ -264,7 +278,8 @@ final class ChaosRun {
     return new Actor(number, client, random, meter);
   }
 
-  private void begin(Cluster cluster, Random random) {
+  private void begin(Stage stage, Random random) {
+    Cluster cluster = stage.cluster();
     meters.forEach((workload, meter) -> {
       workload.begin(actor(cluster, 0, meter, random.nextLong()));
       for (int i = 0; i < workload.clients(plan.nodes()); i++) {
@@ -274,19 +289,21 @@ final class ChaosRun {
             Thread.ofPlatform()
                 .name(workload.name() + "-" + i)
                 .daemon(true)
-                .start(() -> use(workload, meter, actor)));
+                .start(() -> use(stage, workload, meter, actor)));
       }
     });
   }
 
-  private void use(Workload workload, Meter meter, Actor actor) {
+  private void use(Stage stage, Workload workload, Meter meter, Actor actor) {
     long breath = (workload instanceof ProbeWorkload ? PROBE_BREATH : BREATH).toNanos();
     // Who asks where he may be told no goes on asking.
     long pause = (workload instanceof PinnedWorkload ? PINNED_PAUSE : PAUSE).toNanos();
     try {
       while (!stopping) {
         long before = meter.ok();
-        workload.step(actor);
+        if (!stage.areClientsPaused()) {
+          workload.step(actor);
+        }
         LockSupport.parkNanos(meter.ok() > before ? breath : pause);
       }
     } catch (RuntimeException | Error e) {
@@ -323,7 +340,7 @@ final class ChaosRun {
     threads.add(watcher);
   }
 
-  private void hurt(Stage stage, Random random) {
+  private void hurt(Stage stage, Random random, BooleanSupplier isDecided) {
     LockSupport.parkNanos(Duration.ofMillis(500 + random.nextInt(1_500)).toNanos());
     if (plan.faults().isEmpty()) {
       progress("no fault");
@@ -332,6 +349,11 @@ final class ChaosRun {
     List<String> names = new ArrayList<>(plan.faults());
     Collections.shuffle(names, random);
     int together = random.nextInt(10) < 3 ? 2 : 1;
+    if (Faults.runsAlone(names.getFirst())) {
+      together = 1;
+    } else {
+      names.removeIf(Faults::runsAlone);
+    }
     Map<Fault.Injected, String> injected = new LinkedHashMap<>();
     meters.values().forEach(Meter::takeLongestGapNanos);
     long from = millis();
@@ -345,11 +367,17 @@ final class ChaosRun {
       injected.put(one, name);
       dwell = dwell.compareTo(one.dwell()) < 0 ? one.dwell() : dwell;
     }
+    if (isDecided.getAsBoolean()) {
+      return;
+    }
     LockSupport.parkNanos(dwell.toNanos());
     injected.entrySet().stream()
         .sorted(Comparator.comparingInt(entry -> Faults.turnToHeal(entry.getValue())))
         .forEachOrdered(entry -> entry.getKey().heal().run());
     stage.healed();
+    if (isDecided.getAsBoolean()) {
+      return;
+    }
     String told = String.join(" + ", injected.values());
     awaitProgress(told);
     long gap =
@@ -497,7 +525,7 @@ final class ChaosRun {
     });
   }
 
-  private Result result(String verify) {
+  private Result result(String verify, Stage stage) {
     Map<String, List<Long>> gaps = new TreeMap<>();
     timeline.forEach(event ->
         gaps.computeIfAbsent(event.fault(), f -> new ArrayList<>()).add(event.longestGapMillis()));
@@ -531,6 +559,7 @@ final class ChaosRun {
         List.copyOf(leaders),
         unavailability,
         verify,
-        witnessed);
+        witnessed,
+        stage.liveness().summary());
   }
 }

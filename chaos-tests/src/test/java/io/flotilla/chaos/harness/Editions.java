@@ -29,6 +29,10 @@ final class Editions {
     }
     if (extras.contains(Extra.HELD_DISKS)) {
       edits.add(heldDisk());
+      edits.add(heldTruncation());
+    }
+    if (extras.contains(Extra.POWER_LOSS)) {
+      edits.addAll(PowerLossEdition.edits());
     }
     if (extras.contains(Extra.FAIL_POINTS)) {
       edits.add(failPoints());
@@ -76,6 +80,21 @@ try {
 
           @Override
           public void notifyLeaderReady() {\
+        """
+            .formatted(NodeProcesses.HELD_DISK));
+  }
+
+  /** A held disk also stalls a log truncation, which begins by trimming the open segment. */
+  private static SeededFault.Edit heldTruncation() {
+    return new SeededFault.Edit(
+        PowerLossEdition.LOG_FILE,
+        "    changing().truncate(bytes);",
+        """
+        String held = System.getenv("%s");
+        while (held != null && java.nio.file.Files.exists(java.nio.file.Path.of(held))) {
+          java.util.concurrent.locks.LockSupport.parkNanos(5_000_000);
+        }
+        changing().truncate(bytes);
         """
             .formatted(NodeProcesses.HELD_DISK));
   }

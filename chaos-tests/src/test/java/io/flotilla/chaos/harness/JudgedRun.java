@@ -3,7 +3,9 @@ package io.flotilla.chaos.harness;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.RedisServer;
+import io.flotilla.chaos.nemesis.Faults;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -19,7 +21,13 @@ final class JudgedRun {
    * @param report the directory of the report, within the module's
    */
   static void holds(Plan plan, Path directory, String report) throws IOException {
-    Result result = new ChaosRun(plan, directory, Map.of(), System.out).run();
+    Map<String, String> environment =
+        Editions.make(
+            Faults.extras(plan.faults()),
+            Launcher.root(),
+            Launcher.distribution(),
+            directory.resolve("edition"));
+    Result result = new ChaosRun(plan, directory, environment, System.out).run();
     Report.write(result, Path.of("target", report));
     assertThat(result.violations())
         .withFailMessage(

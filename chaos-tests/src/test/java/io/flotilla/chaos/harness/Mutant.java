@@ -8,6 +8,7 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -60,7 +61,7 @@ final class Mutant {
     for (SeededFault.Edit edit : edits) {
       String source = sources.get(edit.file());
       if (source == null) {
-        source = Files.readString(root.resolve(edit.file()));
+        source = Files.readString(sourceOf(edit.file(), root));
       }
       sources.put(edit.file(), edited(name, edit, source));
     }
@@ -106,6 +107,17 @@ final class Mutant {
       }
     }
     return classes;
+  }
+
+  /** A source file; of Ratis, the one that the launcher's or Maven's last build generated. */
+  private static Path sourceOf(String file, Path root) {
+    if (!file.startsWith(SeededFault.RATIS)) {
+      return root.resolve(file);
+    }
+    return Stream.of("node/ratis/target", "node/ratis/target/launcher")
+        .map(build -> root.resolve(build).resolve("generated-sources/ratis").resolve(file))
+        .max(Comparator.comparingLong(source -> source.toFile().lastModified()))
+        .orElseThrow();
   }
 
   private static String edited(String name, SeededFault.Edit edit, String source)

@@ -67,6 +67,8 @@ final class Report {
         .append(escaped(result.verify()))
         .append(". Logs: ")
         .append(escaped(result.witnessed()))
+        .append(". Liveness: ")
+        .append(escaped(result.liveness()))
         .append("</p>");
     if (result.passes()) {
       page.append("<p class=good>Nothing that the promise rules out was seen.</p>");

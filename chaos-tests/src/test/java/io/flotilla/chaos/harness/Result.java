@@ -13,6 +13,7 @@ import java.util.Map;
  * @param unavailability by kind of fault
  * @param verify what was found when the replicas' digests were compared
  * @param witnessed what was found in the logs
+ * @param liveness the totals of the liveness checks
  */
 record Result(
     String command,
@@ -28,7 +29,8 @@ record Result(
     List<Leader> leaders,
     Map<String, Gap> unavailability,
     String verify,
-    String witnessed) {
+    String witnessed,
+    String liveness) {
   /** How the operations of a workload ended. */
   record Counts(
       String name, long ok, long fail, long info, long longestMillis, Map<Long, long[]> seconds) {}

@@ -1,5 +1,7 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.nemesis.LivenessCheck;
+import io.flotilla.chaos.nemesis.StalledTruncation;
 import java.util.List;
 
 /**
@@ -30,7 +32,7 @@ record SeededFault(
   /**
    * One change of one source file.
    *
-   * @param file from the root of the repository
+   * @param file from the root of the repository, or a patched source below {@link #RATIS}
    * @param find what must stand there exactly once
    * @param replace what stands there instead
    */
@@ -56,6 +58,9 @@ record SeededFault(
 
   private static final String NODE = "node/src/main/java/io/flotilla/node/";
   private static final String MACHINE = "statemachine/src/main/java/io/flotilla/statemachine/";
+
+  /** The prefix of Ratis's sources, which the build generates by applying the patches. */
+  static final String RATIS = "org/apache/ratis/";
 
   /** All of them, in the order in which they are run. */
   static List<SeededFault> all() {
@@ -253,6 +258,59 @@ record SeededFault(
             60,
             List.of(
                 "LOST_APPEND: ", "not linearizable", "and in the log 0 times", "does not have it")),
+        new SeededFault(
+            "torn-tail-refused",
+            "a node refuses a log whose unsynced sectors reached the disk out of order",
+            List.of(new Edit(NODE + "raft/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
+            List.of("power-loss"),
+            List.of("append", "register"),
+            60,
+            List.of("ended by itself with exit code 65")),
+        new SeededFault(
+            "stale-flush-index",
+            "a leader counts its own disk by the flush index from before a queued truncation",
+            List.of(
+                new Edit(
+                    RATIS + "server/raftlog/segmented/SegmentedRaftLogWorker.java",
+                    "return Math.min(flushIndexLimit, flushIndex.get());",
+                    "return flushIndex.get();"),
+                // Otherwise the marker rises to the stale index, and the node refuses to restart.
+                new Edit(
+                    NODE + "raft/Watchdog.java",
+                    "raiseTo(raftLog::getFlushIndex, term)",
+                    "raiseTo(() -> -1, term)")),
+            List.of("stalled-truncation"),
+            List.of("register"),
+            60,
+            List.of(StalledTruncation.LOST, "and in the log 0 times")),
+        new SeededFault(
+            "vote-by-configuration",
+            "a voter refuses a candidate that is not in its own, outdated configuration",
+            List.of(
+                new Edit(
+                    RATIS + "server/impl/VoteContext.java",
+                    "return RaftPeer.newBuilder().setId(candidateId).build();",
+                    "return null;")),
+            List.of("lose-after-change"),
+            List.of("register"),
+            10,
+            List.of(LivenessCheck.NO_SERVICE)),
+        new SeededFault(
+            "unserved-after-sweep",
+            "a sweep leaves blocked clients to the next command, which may be a read on the leader",
+            List.of(
+                new Edit(
+                    MACHINE + "apply/ShardMachine.java",
+                    "state.featureLevel >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY",
+                    "state.featureLevel < 0"),
+                new Edit(
+                    MACHINE + "apply/ShardMachine.java",
+                    "!(item instanceof Item.LocalRead)",
+                    "item != null")),
+            List.of("clients"),
+            List.of("stream"),
+            30,
+            List.of(DIGESTS_DIFFER, "were never delivered")),
         new SeededFault(
             "cut-one-by-one",
             "a backup cuts one shard after the other, and holds each by itself",

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -30,15 +31,35 @@ final class SeededFaultTest {
     return directory;
   }
 
+  /** Ratis's sources exist only after a build, so its faults must edit a line of a patch. */
+  private static String sourceOf(String file) throws IOException {
+    if (!file.startsWith(SeededFault.RATIS)) {
+      Path source = root().resolve(file);
+      return Files.exists(source) ? Files.readString(source) : "";
+    }
+    StringBuilder added = new StringBuilder();
+    try (Stream<Path> patches = Files.list(root().resolve("node/ratis/src/main/patches"))) {
+      for (Path patch : patches.toList()) {
+        boolean inFile = false;
+        for (String line : Files.readAllLines(patch)) {
+          inFile = line.startsWith("+++ ") ? line.endsWith(file) : inFile;
+          if (inFile && line.startsWith("+")) {
+            added.append(line.substring(1)).append('\n');
+          }
+        }
+      }
+    }
+    return added.toString();
+  }
+
   @Test
   void eachSeededFaultFindsItsPlaceInTheSourcesOnce() throws IOException {
-    assertThat(SeededFault.all()).hasSize(17);
+    assertThat(SeededFault.all()).hasSize(21);
     List<SeededFault.Edit> edits = new ArrayList<>(Editions.edits(EnumSet.allOf(Extra.class)));
     SeededFault.all().forEach(fault -> edits.addAll(fault.edits()));
     List<String> lost = new ArrayList<>();
     for (SeededFault.Edit edit : edits) {
-      Path file = root().resolve(edit.file());
-      String source = Files.exists(file) ? Files.readString(file) : "";
+      String source = sourceOf(edit.file());
       if (source.split(Pattern.quote(edit.find()), -1).length != 2) {
         lost.add(edit.file() + ": " + edit.find());
       }

@@ -76,7 +76,7 @@ final class SelfTest {
               seed + attempt,
               settings);
       Path nodes = Files.createDirectories(place.resolve("nodes-" + attempt));
-      Result result = new ChaosRun(plan, nodes, environment, out).run();
+      Result result = new ChaosRun(plan, nodes, environment, out).runUntil(fault::isShownBy);
       Optional<String> proof = result.violations().stream().filter(fault::isShownBy).findFirst();
       if (proof.isPresent()) {
         String first = proof.get();

@@ -327,7 +327,7 @@ final class ChangingMembers {
         : Optional.empty();
   }
 
-  private static Optional<Node> greet(Cluster cluster, int node) {
+  static Optional<Node> greet(Cluster cluster, int node) {
     return cluster
         .maybeAskAsNode(node, CALL, a -> a.greet(GreetRequest.getDefaultInstance()))
         .map(Greeting::getNode);

@@ -63,6 +63,12 @@ public final class Faults {
 
   private static final String DISK_FULL_NAME = "disk-full";
 
+  private static final String POWER_LOSS_NAME = "power-loss";
+  private static final String STALLED_TRUNCATION_NAME = "stalled-truncation";
+  private static final String LOSE_NAME = "lose";
+  private static final String LOSE_DURING_CHANGE_NAME = "lose-during-change";
+  private static final String LOSE_AFTER_CHANGE_NAME = "lose-after-change";
+
   private static final Duration ADMIN_PATIENCE = Duration.ofSeconds(10);
   private static final int TRANSFER_MILLIS = 5_000;
 
@@ -136,6 +142,11 @@ public final class Faults {
             new Named(LEAVE_NAME, Where.PROCESSES, ChangingShape::leave),
             new Named(DRAIN_NAME, Where.PROCESSES, ChangingShape::drain),
             new Named(STILL_DISK_NAME, Where.PROCESSES, StillDisk::inject),
+            new Named(STALLED_TRUNCATION_NAME, Where.PROCESSES, StalledTruncation::inject),
+            new Named(POWER_LOSS_NAME, Where.PROCESSES, PowerLoss::inject),
+            new Named(LOSE_NAME, Where.PROCESSES, PermanentLoss::lose),
+            new Named(LOSE_DURING_CHANGE_NAME, Where.PROCESSES, PermanentLoss::loseDuringChange),
+            new Named(LOSE_AFTER_CHANGE_NAME, Where.PROCESSES, PermanentLoss::loseAfterChange),
             new Named(FAIL_POINT_NAME, Where.PROCESSES, FailPoints::inject),
             new Named("clock-jump", Where.PROCESSES, Faults::clockJump),
             new Named("clock-strobe", Where.PROCESSES, Faults::clockStrobe),
@@ -161,7 +172,7 @@ public final class Faults {
           Map.entry(DISK_FULL_NAME, "mounts file systems, which takes root"),
           Map.entry("clock-jump", "runs an edition of the nodes whose clocks can be set"),
           Map.entry("clock-strobe", "runs an edition of the nodes whose clocks can be set"),
-          Map.entry(STILL_DISK_NAME, "runs an edition of the nodes whose disks can be held"),
+          Map.entry(STILL_DISK_NAME, "freezes and kills a majority, and takes long"),
           Map.entry(
               FAIL_POINT_NAME,
               "runs an edition of the nodes whose moves of slots can be stopped at each step"),
@@ -220,6 +231,17 @@ public final class Faults {
     };
   }
 
+  /** Whether a fault must control the whole cluster, so that no other is injected with it. */
+  public static boolean runsAlone(String name) {
+    return List.of(
+            POWER_LOSS_NAME,
+            STALLED_TRUNCATION_NAME,
+            LOSE_NAME,
+            LOSE_DURING_CHANGE_NAME,
+            LOSE_AFTER_CHANGE_NAME)
+        .contains(name);
+  }
+
   /** What the cluster must be started with for these faults. */
   public static Set<NodeProcesses.Extra> extras(Collection<String> names) {
     Set<NodeProcesses.Extra> extras = EnumSet.noneOf(NodeProcesses.Extra.class);
@@ -229,7 +251,10 @@ public final class Faults {
     if (names.contains("clock-jump") || names.contains("clock-strobe")) {
       extras.add(NodeProcesses.Extra.CLOCKS);
     }
-    if (names.contains(STILL_DISK_NAME)) {
+    if (names.contains(POWER_LOSS_NAME)) {
+      extras.add(NodeProcesses.Extra.POWER_LOSS);
+    }
+    if (names.contains(STILL_DISK_NAME) || names.contains(STALLED_TRUNCATION_NAME)) {
       extras.add(NodeProcesses.Extra.HELD_DISKS);
     }
     if (names.contains(FAIL_POINT_NAME)) {
@@ -249,6 +274,7 @@ public final class Faults {
             "lossy",
             "install",
             MOVE_NAME,
+            STALLED_TRUNCATION_NAME,
             STILL_DISK_NAME)
         .contains(name);
   }

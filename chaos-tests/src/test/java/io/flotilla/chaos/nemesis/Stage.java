@@ -2,9 +2,13 @@ package io.flotilla.chaos.nemesis;
 
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeContainers;
+import io.flotilla.chaos.cluster.NodeProcesses;
+import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.chaos.workload.RawClient;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -23,7 +27,9 @@ public final class Stage {
 
   private final Cluster cluster;
   private final List<RawClient> clients;
+  private final Transcript transcript;
   private final Consumer<String> violations;
+  private final LivenessCheck liveness = new LivenessCheck(this);
 
   /** For each node how many faults have said so and not started it again since. */
   private final Map<Integer, Integer> mayEnd = new ConcurrentHashMap<>();
@@ -31,8 +37,14 @@ public final class Stage {
   private final Set<Integer> mayHalt = ConcurrentHashMap.newKeySet();
   private boolean whole = true;
   private int turns;
+  private volatile boolean clientsPaused;
 
-  public Stage(Cluster cluster, List<RawClient> clients, Consumer<String> violations) {
+  public Stage(
+      Cluster cluster,
+      List<RawClient> clients,
+      Transcript transcript,
+      Consumer<String> violations) {
+    this.transcript = transcript;
     this.cluster = cluster;
     this.clients = clients;
     this.violations = violations;
@@ -48,6 +60,39 @@ public final class Stage {
       return containers;
     }
     throw new IllegalStateException("this fault is for containers only");
+  }
+
+  /** The cluster, for a fault that the plan allows only with processes. */
+  NodeProcesses processes() {
+    if (cluster instanceof NodeProcesses processes) {
+      return processes;
+    }
+    throw new IllegalStateException("this fault is for processes only");
+  }
+
+  /** The run's liveness check. */
+  public LivenessCheck liveness() {
+    return liveness;
+  }
+
+  /** A new client that knows only this node. The log witness checks its commands too. */
+  RawClient clientOf(int node, Duration timeout) {
+    return new RawClient(List.of(processes().client(node)), timeout, new Random(0), transcript);
+  }
+
+  /** Stops or resumes the workloads, for a fault that must control what the logs contain. */
+  void pauseClients(boolean paused) {
+    clientsPaused = paused;
+  }
+
+  /** Whether workloads must not begin an operation. */
+  public boolean areClientsPaused() {
+    return clientsPaused;
+  }
+
+  /** Whether a node has exited because it was replaced or removed. */
+  boolean isRetired(int node) {
+    return cluster.exitCode(node).filter(code -> code == RETIRED).isPresent();
   }
 
   List<RawClient> clients() {

@@ -51,6 +51,11 @@ public final class RawClient implements Closeable {
     return nodes;
   }
 
+  /** Another client of the same nodes, for commands that the log witness has no model of. */
+  RawClient unwitnessed() {
+    return new RawClient(nodes, patience, random, new Transcript());
+  }
+
   Transcript transcript() {
     return transcript;
   }
@@ -62,8 +67,12 @@ public final class RawClient implements Closeable {
 
   /** Says a command whose key is its second word. */
   public Ending<RespValue> say(String... command) {
-    return talk(
-        command[1], List.of(List.of(command)), false, connection -> connection.call(command));
+    return sayAbout(command[1], command);
+  }
+
+  /** Sends a command to the node that serves this key. */
+  Ending<RespValue> sayAbout(String key, String... command) {
+    return talk(key, List.of(List.of(command)), false, connection -> connection.call(command));
   }
 
   /** Says a command to this node, whoever serves its key: it may refuse. */

@@ -19,6 +19,7 @@ public final class Workloads {
     all.put("set", SetWorkload::new);
     all.put("queue", QueueWorkload::queues);
     all.put("blpop", QueueWorkload::waiting);
+    all.put("stream", ExpiringStreamWorkload::new);
     all.put("pop", PopWorkload::new);
     all.put("bank", BankWorkload::new);
     all.put("ttl", ExpiryWorkload::new);
