@@ -1,0 +1,49 @@
+package io.flotilla.chaos.cluster;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+
+/** Builds an earlier release from the git history and caches it in {@code target/releases}. */
+public final class Release {
+  private Release() {}
+
+  /** The distribution of this commit. Skips the test if the checkout lacks the commit. */
+  public static Path distribution(String commit) throws IOException, InterruptedException {
+    Path releases = Files.createDirectories(Launcher.root().resolve("target/releases"));
+    Path tree = releases.resolve(commit);
+    Path distribution = tree.resolve("target/dist/current");
+    if (!Files.exists(distribution)) {
+      Path log = releases.resolve(commit + ".log");
+      String archive = releases.resolve(commit + ".tar").toString();
+      assumeTrue(
+          run(Launcher.root(), log, "git", "archive", "--output", archive, commit),
+          "the git history with commit " + commit + " is not available");
+      Files.createDirectories(tree);
+      if (!run(tree, log, "tar", "-xf", archive)
+          || !run(tree, log, tree.resolve("bin/flotilla").toString(), "--version")) {
+        throw new IOException("release " + commit + " cannot be built: " + Launcher.read(log));
+      }
+    }
+    return distribution.toRealPath();
+  }
+
+  private static boolean run(Path directory, Path log, String... command)
+      throws IOException, InterruptedException {
+    ProcessBuilder builder =
+        new ProcessBuilder(command)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(log.toFile());
+    // These would point the release's launcher and Maven at this checkout's build.
+    builder
+        .environment()
+        .keySet()
+        .removeAll(Set.of("FLOTILLA_DIST", "FLOTILLA_PACKAGED", "MAVEN_PROJECTBASEDIR"));
+    builder.environment().put("FLOTILLA_AOT", "off");
+    return builder.start().waitFor() == 0;
+  }
+}

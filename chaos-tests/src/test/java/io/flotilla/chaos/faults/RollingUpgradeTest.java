@@ -1,0 +1,159 @@
+package io.flotilla.chaos.faults;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.chaos.cluster.Cluster;
+import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.chaos.cluster.NodeProcesses;
+import io.flotilla.chaos.cluster.Release;
+import io.flotilla.chaos.ledger.Loader;
+import io.flotilla.proto.admin.FinalizeUpgradeRequest;
+import io.flotilla.proto.admin.FinalizeUpgradeResponse;
+import io.flotilla.proto.admin.GetUpgradeRequest;
+import io.flotilla.proto.admin.NodeProgram;
+import io.flotilla.proto.admin.ShardVerification;
+import io.flotilla.proto.admin.UpgradeStatus;
+import io.flotilla.proto.admin.VerifyRequest;
+import io.flotilla.proto.admin.VerifyVerdict;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Under load, a cluster of the previous release is upgraded node by node, downgraded, upgraded
+ * again and finalized. No acknowledged write is lost, and mixed replicas have equal digests.
+ */
+@Tag("cluster")
+@Tag("soak")
+final class RollingUpgradeTest {
+  private static final String PREVIOUS_RELEASE = "e28f21d";
+  private static final int PREVIOUS_LEVEL = 2;
+  private static final int NODES = 3;
+
+  /** Frequent snapshots, so that each release loads and installs those of the other. */
+  private static final Map<String, String> SETTINGS =
+      Map.of("snapshot.every-entries", "300", "snapshot.keep-entries", "100");
+
+  @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+  private Path directory = Path.of("");
+
+  @Test
+  void nodesChangeReleaseInBothDirectionsUntilTheUpgradeIsFinalized() throws Exception {
+    Map<String, String> previous =
+        Map.of(
+            "FLOTILLA_DIST",
+            Release.distribution(PREVIOUS_RELEASE).toString(),
+            "FLOTILLA_AOT",
+            "off");
+    Map<String, String> current = Map.of("FLOTILLA_DIST", Launcher.distribution().toString());
+    try (NodeProcesses cluster =
+            NodeProcesses.start(directory, NODES, SETTINGS, false, previous, Set.of());
+        Loader loader = Loader.start(cluster.clients(), TestSeed.get())) {
+      loader.awaitProgress(TestTimeouts.WAIT);
+
+      roll(cluster, loader, current);
+      int newLevel = upgradeStatus(cluster).getNewestLevel();
+      assertThat(newLevel).isGreaterThan(PREVIOUS_LEVEL);
+      awaitNodeLevels(cluster, newLevel, newLevel, newLevel);
+      roll(cluster, loader, previous);
+      awaitNodeLevels(cluster, PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_LEVEL);
+
+      restart(cluster, loader, 0, current);
+      restart(cluster, loader, 1, current);
+      awaitNodeLevels(cluster, newLevel, newLevel, PREVIOUS_LEVEL);
+      assertThat(finalizeUpgrade(cluster)).as("finalizing while n3 is not upgraded").isEmpty();
+      restart(cluster, loader, 2, current);
+      assertThat(upgradeStatus(cluster).getFeatureLevel()).isEqualTo(PREVIOUS_LEVEL);
+      await("all shards reach the new level")
+          .atMost(TestTimeouts.WAIT)
+          .until(() ->
+              finalizeUpgrade(cluster)
+                  .filter(done ->
+                      done.getFeatureLevel() == newLevel && done.getShardsBehindCount() == 0)
+                  .isPresent());
+      loader.awaitProgress(TestTimeouts.WAIT);
+
+      assertThat(cluster.terminate(0).get()).isPresent();
+      int logged = cluster.log(0).length();
+      cluster.start(0, previous);
+      await("the previous release exits")
+          .atMost(TestTimeouts.WAIT)
+          .until(() -> !cluster.isRunning(0));
+      assertThat(cluster.exitCode(0).orElseThrow()).isNotZero();
+      assertThat(cluster.log(0).substring(logged)).contains("feature level " + newLevel);
+      restart(cluster, loader, 0, current);
+
+      loader.stop();
+      assertThat(loader.violations()).as(loader.summary()).isEmpty();
+    }
+  }
+
+  private static void roll(NodeProcesses cluster, Loader loader, Map<String, String> release) {
+    for (int node = 0; node < NODES; node++) {
+      restart(cluster, loader, node, release);
+    }
+  }
+
+  private static void restart(
+      NodeProcesses cluster, Loader loader, int node, Map<String, String> release) {
+    assertThat(cluster.terminate(node).get()).isPresent();
+    loader.awaitProgress(TestTimeouts.WAIT);
+    cluster.start(node, release);
+    cluster.awaitHealthy();
+    loader.awaitProgress(TestTimeouts.WAIT);
+    // A leader change during the comparison leaves a group without a verdict.
+    List<VerifyVerdict> verdicts =
+        await("every replica reports its digest")
+            .atMost(TestTimeouts.WAIT)
+            .until(
+                () -> verify(cluster),
+                all -> !all.isEmpty() && !all.contains(VerifyVerdict.VERIFY_VERDICT_INCOMPLETE));
+    assertThat(verdicts).containsOnly(VerifyVerdict.VERIFY_VERDICT_AGREE);
+  }
+
+  private static List<VerifyVerdict> verify(Cluster cluster) {
+    return cluster
+        .maybeAsk(TestTimeouts.WAIT, admin -> admin.verify(VerifyRequest.getDefaultInstance()))
+        .stream()
+        .flatMap(all -> Stream.concat(all.getShardsList().stream(), Stream.of(all.getMetadata())))
+        .map(ShardVerification::getVerdict)
+        .toList();
+  }
+
+  private static void awaitNodeLevels(Cluster cluster, Integer... levels) {
+    await("the nodes report their feature levels")
+        .atMost(TestTimeouts.WAIT)
+        .untilAsserted(() ->
+            assertThat(upgradeStatus(cluster).getNodesList())
+                .extracting(NodeProgram::getFeatureLevel)
+                .containsExactlyInAnyOrder(levels));
+  }
+
+  private static UpgradeStatus upgradeStatus(Cluster cluster) {
+    return await("a node reports the upgrade status")
+        .atMost(TestTimeouts.WAIT)
+        .until(
+            () ->
+                cluster.maybeAsk(
+                    Cluster.CALL_PATIENCE,
+                    admin -> admin.getUpgrade(GetUpgradeRequest.getDefaultInstance())),
+            Optional::isPresent)
+        .orElseThrow();
+  }
+
+  private static Optional<FinalizeUpgradeResponse> finalizeUpgrade(Cluster cluster) {
+    return cluster.maybeAsk(
+        TestTimeouts.WAIT,
+        admin -> admin.finalizeUpgrade(FinalizeUpgradeRequest.getDefaultInstance()));
+  }
+}
