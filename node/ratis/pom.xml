@@ -18,6 +18,7 @@
     <ratis.sources.sha256>81e013410aa646a9aafe8442d510dbc2ce83c84cdd9c7cbf0fd76af7a52e9b41</ratis.sources.sha256>
     <!-- Patches to leave out, as file name patterns separated by commas. Shows that a patch's test fails without it. -->
     <ratis.patches.skip>none</ratis.patches.skip>
+    <spotless.skip>true</spotless.skip>
     <ratis.sources.jar>${project.build.directory}/upstream/ratis-server-${ratis.version}-sources.jar</ratis.sources.jar>
     <ratis.staging>${project.build.directory}/staging</ratis.staging>
     <ratis.patched>${project.build.directory}/generated-sources/ratis</ratis.patched>

@@ -39,7 +39,7 @@ final class TidyTest {
       String text = Files.readString(file, StandardCharsets.ISO_8859_1);
       String path = ROOT.relativize(file).toString().replace('\\', '/');
       if (text.indexOf('\0') < 0 && !NOT_OURS.contains(path)) {
-        complaints.addAll(Tidy.complaints(path, text));
+        complaints.addAll(Tidy.complaints(path, path.endsWith(".patch") ? ownLines(text) : text));
       }
     }
 
@@ -48,6 +48,11 @@ final class TidyTest {
         .hasSizeGreaterThan(50)
         .contains(ROOT.resolve("pom.xml"));
     assertThat(complaints).isEmpty();
+  }
+
+  /** Blanks the context and the removed lines of a patch, which are another project's. */
+  private static String ownLines(String patch) {
+    return patch.replaceAll("(?m)^[ -].*$", "-");
   }
 
   /** Pages are read in terminals and differences too; .editorconfig says how wide they are. */
