@@ -12,17 +12,19 @@ import java.util.Optional;
  * <p>Versions of settings and libraries, and numbers of migrations, are indexes of the metadata
  * log, and a shard ignores any that is not above its own. If the survivor's metadata replica lagged
  * behind its shards, the recovered log would use those indexes again. It must continue above them.
+ * The same holds for the epochs of slots, which the metadata counts separately.
  */
-public record RecoveredVersions(long settings, long libraries, long migration) {
+public record RecoveredVersions(long settings, long libraries, long migration, long epoch) {
   /** Before any shard is included. */
-  public static final RecoveredVersions NONE = new RecoveredVersions(0, 0, 0);
+  public static final RecoveredVersions NONE = new RecoveredVersions(0, 0, 0, 0);
 
   /** These versions, raised to those of the shard. */
   public RecoveredVersions including(ShardMachine shard) {
     return new RecoveredVersions(
         Math.max(settings, shard.settingsVersion()),
         Math.max(libraries, shard.librariesVersion()),
-        Math.max(migration, shard.moves().lastNumber()));
+        Math.max(migration, shard.moves().lastNumber()),
+        Math.max(epoch, shard.moves().highestEpoch()));
   }
 
   /** What a shard has in a newer version than the metadata, in words for the operator. */
@@ -49,12 +51,13 @@ public record RecoveredVersions(long settings, long libraries, long migration) {
     long version = Math.max(Math.max(settings, libraries), Math.max(migration, lastIndex)) + 1;
     boolean ofSettings = settings > 0 && settings >= state.getSettingsVersion();
     boolean ofLibraries = libraries > 0 && libraries >= state.getLibrariesVersion();
-    if (!ofSettings && !ofLibraries && migration <= lastIndex) {
+    if (!ofSettings && !ofLibraries && migration <= lastIndex && epoch <= state.getEpoch()) {
       return Optional.empty();
     }
     return Optional.of(
         state.toBuilder()
             .setVersion(version)
+            .setEpoch(Math.max(epoch, state.getEpoch()))
             .setSettingsVersion(ofSettings ? version : state.getSettingsVersion())
             .setLibrariesVersion(ofLibraries ? version : state.getLibrariesVersion())
             .build());

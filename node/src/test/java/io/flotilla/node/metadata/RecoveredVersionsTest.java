@@ -2,7 +2,17 @@ package io.flotilla.node.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryCodec;
+import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -15,7 +25,35 @@ final class RecoveredVersionsTest {
 
   @Test
   void metadataAheadOfTheShardsIsLeftAlone() {
-    assertThat(new RecoveredVersions(9, 0, LAST_INDEX).renumber(STATE, LAST_INDEX)).isEmpty();
+    assertThat(new RecoveredVersions(9, 0, LAST_INDEX, 0).renumber(STATE, LAST_INDEX)).isEmpty();
+  }
+
+  /**
+   * The metadata missed a move to this shard and back, so the owners agree but the epochs do not.
+   */
+  @Test
+  void shardAcceptsASlotThatItHadReleasedAtALostEpoch() {
+    ShardMachine shard = new ShardMachine(new CommandTable(Families.ALL), 0, check -> {});
+    List<Entry.SlotRange> slot = List.of(new Entry.SlotRange(7, 7, 9));
+    MoveStep.Freeze.Builder freeze =
+        MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SlotSet.of(IntStream.of(7))));
+    MoveStep.Finish.Builder finish = MoveStep.Finish.newBuilder().setEpoch(10);
+    apply(shard, new Entry.Genesis(0, new SipHash(1, 2)));
+    apply(shard, new Entry.Own(0, slot));
+    apply(shard, new Entry.Move(0, MoveStep.newBuilder().setNumber(30).setFreeze(freeze).build()));
+    apply(shard, new Entry.Move(0, MoveStep.newBuilder().setNumber(30).setFinish(finish).build()));
+    assertThat(shard.owns(7)).isFalse();
+    MetadataState lagging = STATE.toBuilder().setEpoch(3).build();
+
+    MetadataState recovered =
+        RecoveredVersions.NONE.including(shard).renumber(lagging, LAST_INDEX).orElseThrow();
+
+    apply(shard, new Entry.Own(0, List.of(new Entry.SlotRange(7, 7, recovered.getEpoch() + 1))));
+    assertThat(shard.owns(7)).isTrue();
+  }
+
+  private static void apply(ShardMachine shard, Entry entry) {
+    shard.apply(1, shard.appliedIndex() + 1, entry);
   }
 
   @ParameterizedTest
@@ -33,7 +71,7 @@ final class RecoveredVersionsTest {
       long version,
       long newSettings,
       long newLibraries) {
-    assertThat(new RecoveredVersions(settings, libraries, migration).renumber(STATE, LAST_INDEX))
+    assertThat(new RecoveredVersions(settings, libraries, migration, 0).renumber(STATE, LAST_INDEX))
         .contains(
             MetadataState.newBuilder()
                 .setVersion(version)

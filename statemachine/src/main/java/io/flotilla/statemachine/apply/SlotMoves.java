@@ -275,6 +275,13 @@ public final class SlotMoves {
     return state.moving.now().getNumber();
   }
 
+  /**
+   * The highest epoch at which the shard has owned a slot; it regains a slot only at a higher one.
+   */
+  public long highestEpoch() {
+    return state.ownership.highestEpoch();
+  }
+
   /** Which slots are served. */
   public ServedSlots served() {
     return new ServedSlots(

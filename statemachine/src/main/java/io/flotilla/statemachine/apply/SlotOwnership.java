@@ -6,6 +6,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.log.Entry.SlotRange;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -53,6 +54,11 @@ final class SlotOwnership implements HeadPart {
     slots.stream()
         .filter(slot -> owns(slot) != on)
         .forEach(slot -> owned[slot >>> 6] ^= 1L << slot);
+  }
+
+  /** Released slots count too. */
+  long highestEpoch() {
+    return Arrays.stream(epochs).max().orElse(NONE);
   }
 
   SlotSet served() {
