@@ -53,7 +53,7 @@ final class BlockedClient implements SessionFeature {
     waiting = true;
     blocking = request;
     session.front().clients().blocked(1);
-    session.block(true);
+    session.blockInShard();
     deadlineNanos =
         timeoutNanos == TimeoutPlace.FOR_EVER
             ? TimeoutPlace.FOR_EVER
@@ -61,6 +61,17 @@ final class BlockedClient implements SessionFeature {
     endWait = session.askToWait(request, this::end);
     if (waiting) { // it may have been refused at once
       setTimer();
+    }
+    if (session.hasInputEnded()) {
+      inputEnded();
+    }
+  }
+
+  /** An element that the command has taken by now is still delivered. */
+  @Override
+  public void inputEnded() {
+    if (waiting) {
+      endWait();
     }
   }
 
@@ -111,6 +122,9 @@ final class BlockedClient implements SessionFeature {
     }
     unblockers.clear();
     Reply told = inVain && instead != null ? instead : reply;
+    if (inVain && session.hasInputEnded() && blocking != null) {
+      session.leaveWithoutReply(blocking); // as in Redis, the rest of the pipeline does not run
+    }
     instead = null;
     blocking = null;
     session.block(false);

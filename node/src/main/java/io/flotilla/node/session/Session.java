@@ -48,6 +48,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean muteAll;
   private boolean muteNext;
   private boolean inputEnded;
+  private boolean blockedInShard;
   private boolean closed;
 
   /** When the requests of this pass over the socket arrived; 0 until it is asked for. */
@@ -148,12 +149,13 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   @Override
   public void inputEnded() {
     inputEnded = true;
+    features.forEach(SessionFeature::inputEnded);
     endIfBlocked();
   }
 
   /** As in Redis: nobody would take what the client waits for. */
   private void endIfBlocked() {
-    if (inputEnded && waits.has(Reason.BLOCKED)) {
+    if (inputEnded && waits.has(Reason.BLOCKED) && !blockedInShard) {
       connection.closeAfterReplies();
     }
   }
@@ -401,10 +403,25 @@ public final class Session implements ConnectionHandler, ConnectionListener {
       connection.blocked(true);
       endIfBlocked();
     } else {
+      blockedInShard = false;
       connection.blocked(false);
       waits.end(Reason.BLOCKED);
       waits.resume();
     }
+  }
+
+  /**
+   * As {@code block(true)}, for a command that may already have taken an element. The connection
+   * stays open at the end of the input: the caller must withdraw the command and await its reply.
+   */
+  public void blockInShard() {
+    blockedInShard = true;
+    block(true);
+  }
+
+  /** Whether the client has closed its sending side. */
+  public boolean hasInputEnded() {
+    return inputEnded;
   }
 
   /**
@@ -519,6 +536,12 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     if (!path.isBusy()) {
       drain();
     }
+  }
+
+  /** As {@link #leave}, but the request that is being answered gets no reply. */
+  public void leaveWithoutReply(ClientRequest request) {
+    request.muted(true);
+    leave();
   }
 
   /** Closes the connection from elsewhere, at once. Any thread. */

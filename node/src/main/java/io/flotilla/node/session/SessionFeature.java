@@ -15,6 +15,9 @@ public interface SessionFeature {
   /** The client is told nothing new any more, though its socket may linger. */
   default void leaving() {}
 
+  /** The client has closed its sending side, and may still read replies. */
+  default void inputEnded() {}
+
   /** The connection is gone. Called once; nothing is called behind it. */
   default void closed() {}
 

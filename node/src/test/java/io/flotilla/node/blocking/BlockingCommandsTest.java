@@ -127,6 +127,24 @@ final class BlockingCommandsTest {
   }
 
   @Test
+  void halfCloseLosesNoElementThatIsAvailable() {
+    try (RespClient producer = node.connect();
+        RespClient worker = node.connect()) {
+      producer.expect("RPUSH jobs a b", "2");
+      node.shards.get(0).hold();
+      worker.pipeline("BLPOP jobs 0", "BLPOP jobs 0", "SET k v", "BLPOP jobs 0", "SET behind v");
+      worker.endSending();
+      // The end of the input reaches the node before the first reply.
+      await().during(Duration.ofMillis(200)).until(() -> node.shards.get(0).held() == 1);
+      node.shards.get(0).releaseAll();
+
+      worker.expectNext("[\"jobs\", \"a\"]").expectNext("[\"jobs\", \"b\"]").expectNext("OK");
+      assertThat(worker.readToEnd()).isEmpty();
+      producer.expect("RPUSH jobs c", "1").expect("LLEN jobs", "1").expect("GET behind", "nil");
+    }
+  }
+
+  @Test
   void pipelineBehindABlockedCommandIsBufferedUpToALimitAndRunsAfterwards() throws Exception {
     int commands = 100;
     String command = "SET k " + "v".repeat(40_000) + "\r\n";
