@@ -108,6 +108,18 @@ final class FollowerLogTest {
     assertThat(cluster.log(follower, GROUP).voters().current()).contains(added);
   }
 
+  @Test
+  void supersededConfigurationOfASnapshotDoesNotReturnAtStartup() throws Exception {
+    NodeId added = cluster.addNode();
+    first.install(follower, snapshotOf(first.noOps(7).voters(cluster.nodes())), SNAPSHOT);
+    first.successor(SNAPSHOT).voters(voters).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 1);
+
+    cluster.stop(follower);
+    cluster.start(follower);
+
+    assertThat(cluster.log(follower, GROUP).voters().current()).doesNotContain(added);
+  }
+
   /** A crash can come after the snapshot is in place and before the log is discarded. */
   @ParameterizedTest(name = "stale entries up to {0}, crash: {1}")
   @CsvSource({"3, false", "5, false", "9, false", "3, true", "5, true", "9, true"})
