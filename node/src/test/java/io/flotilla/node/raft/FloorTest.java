@@ -66,10 +66,7 @@ final class FloorTest {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId leader = cluster.leader(group);
-      for (int i = 0; i < Intake.QUEUED_ENTRIES_MOST; i++) {
-        cluster.propose(leader, group, "entry");
-      }
-      LogPosition floor = cluster.write(group, "floor");
+      LogPosition floor = writeBeyondOneAppend(cluster, group);
       NodeId third = cluster.addNode();
       cluster.start(third).joinAgain(group, floor).join();
       AtomicBoolean held = new AtomicBoolean(true);
@@ -85,7 +82,9 @@ final class FloorTest {
 
       CompletableFuture<Void> added =
           cluster.host(leader).addMembers(group, List.of(cluster.peer(third)), List.of());
-      await("the first append").until(() -> cluster.status(third, group).flushed() > 0);
+      await("the first append")
+          .failFast(added::isDone)
+          .until(() -> cluster.status(third, group).flushed() > 0);
       await("no membership change")
           .during(Duration.ofSeconds(1))
           .failFast(() -> cluster.log(leader, group).voters().current().contains(third))
@@ -94,6 +93,19 @@ final class FloorTest {
       held.set(false);
       assertThat(added).succeedsWithin(TestTimeouts.WAIT);
     }
+  }
+
+  /** Of a burst of proposals, some may be refused or overtaken, so the index decides. */
+  private static LogPosition writeBeyondOneAppend(RaftCluster cluster, GroupId group) {
+    NodeId leader = cluster.leader(group);
+    LogPosition last;
+    do {
+      for (int i = 0; i < 100; i++) {
+        cluster.propose(leader, group, "entry");
+      }
+      last = cluster.write(group, "last");
+    } while (last.index() <= Intake.QUEUED_ENTRIES_MOST);
+    return last;
   }
 
   @Test

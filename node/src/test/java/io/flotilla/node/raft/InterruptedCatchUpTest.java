@@ -3,14 +3,11 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
@@ -21,47 +18,19 @@ import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.apache.ratis.util.LifeCycle;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** A replica that is catching up when it restarts, loses its leader, or is asked for a vote. */
 @Tag("cluster")
-final class InterruptedCatchUpTest {
-  private static final GroupId GROUP = ScriptedLog.GROUP;
+final class InterruptedCatchUpTest extends LostLeaderFixture {
   private static final long SNAPSHOT = 5;
 
-  private RaftCluster cluster;
-  private NodeId lost;
-  private NodeId b;
-  private NodeId c;
-  private NodeId d;
-  private List<NodeId> three;
-  private List<NodeId> four;
-  private ScriptedLog log;
-
   @BeforeEach
-  void partition(@TempDir Path dir) throws IOException {
-    cluster = RaftCluster.ofJournals(dir, 0, RaftCluster.quick());
-    lost = cluster.addNode();
-    b = cluster.addNode();
-    c = cluster.addNode();
-    d = cluster.addNode();
-    three = List.of(lost, b, c);
-    four = List.of(lost, b, c, d);
-    log = new ScriptedLog(cluster, lost).voters(three);
-    List<NodeId> live = List.of(b, c, d);
-    live.forEach(node -> cluster.firewall().isolate(node, live));
-    for (NodeId node : List.of(b, c)) {
-      cluster.start(node).createGroup(GROUP, cluster.voters(three).voters(), List.of()).join();
-    }
-  }
-
-  @AfterEach
-  void stop() {
-    cluster.close();
+  void createGroup() throws IOException {
+    log.voters(three);
+    create(three, b, c);
   }
 
   /** The leader clears "initializing" as soon as it has appended the joint configuration. */
@@ -70,7 +39,7 @@ final class InterruptedCatchUpTest {
     log.joint(three, four);
     log.deliver(b, 0, 1);
     log.deliver(c, 0, 1);
-    cluster.start(d).joinEmpty(GROUP).join();
+    join(d);
     log.deliver(d, 0, 0);
 
     RaftServer.Division joining = cluster.division(d, GROUP);
@@ -90,8 +59,7 @@ final class InterruptedCatchUpTest {
     snapshotOf(second);
     sendFirstChunk(second);
 
-    cluster.stop(b);
-    cluster.start(b);
+    restart(b);
 
     assertThat(cluster.status(b, GROUP).logLast()).isEqualTo(1);
   }
@@ -144,7 +112,7 @@ final class InterruptedCatchUpTest {
     log.noOps(7).joint(three, four);
     log.install(b, snapshotOf(log), SNAPSHOT);
     log.deliver(b, SNAPSHOT + 1, SNAPSHOT + 1);
-    cluster.start(d).joinEmpty(GROUP).join();
+    join(d);
     log.deliverToJoining(d, SNAPSHOT);
     cluster.firewall().heal();
 
@@ -154,10 +122,7 @@ final class InterruptedCatchUpTest {
   @Test
   void listenerIsPromotedWhileItsElectionTimerWaitsForTheLock() throws Exception {
     log.joint(three, four);
-    cluster
-        .start(d)
-        .createGroup(GROUP, cluster.voters(three).voters(), List.of(cluster.peer(d)))
-        .join();
+    createListener(d);
     log.deliverToJoining(d, 0);
     RaftServer.Division listener = cluster.division(d, GROUP);
     assertThat(listener.getInfo().getLifeCycleState()).isEqualTo(LifeCycle.State.RUNNING);
@@ -201,14 +166,5 @@ final class InterruptedCatchUpTest {
     cluster.awaitApplied(c, GROUP, SNAPSHOT);
     cluster.host(c).takeSnapshot(GROUP).join();
     return cluster.snapshots(c, GROUP).named().getFirst().file();
-  }
-
-  private void assertServes() {
-    cluster.firewall().heal();
-    await("a leader with a stable configuration")
-        .failFast("a node has halted", () -> !cluster.halts().isEmpty())
-        .until(() -> cluster.log(cluster.leader(GROUP), GROUP).voters().old().isEmpty());
-    cluster.awaitApplied(c, GROUP, cluster.write(GROUP, "served").index());
-    assertThat(cluster.halts()).isEmpty();
   }
 }

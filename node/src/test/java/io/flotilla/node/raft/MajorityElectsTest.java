@@ -2,20 +2,14 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 import org.apache.ratis.server.RaftServer;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -24,37 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * each test the previous leader is lost for good, and every remaining vote is needed.
  */
 @Tag("cluster")
-final class MajorityElectsTest {
-  private static final GroupId GROUP = ScriptedLog.GROUP;
-
-  private RaftCluster cluster;
-  private NodeId lost;
-  private NodeId b;
-  private NodeId c;
-  private NodeId d;
-  private List<NodeId> three;
-  private List<NodeId> four;
-  private ScriptedLog log;
-
-  @BeforeEach
-  void partition(@TempDir Path dir) throws IOException {
-    cluster = RaftCluster.ofJournals(dir, 0, RaftCluster.quick());
-    lost = cluster.addNode();
-    b = cluster.addNode();
-    c = cluster.addNode();
-    d = cluster.addNode();
-    three = List.of(lost, b, c);
-    four = List.of(lost, b, c, d);
-    log = new ScriptedLog(cluster, lost);
-    List<NodeId> live = List.of(b, c, d);
-    live.forEach(node -> cluster.firewall().isolate(node, live));
-  }
-
-  @AfterEach
-  void stop() {
-    cluster.close();
-  }
-
+final class MajorityElectsTest extends LostLeaderFixture {
   @Test
   void voterThatMissedAReplacementVotesForTheNewMember() throws IOException {
     List<NodeId> replaced = List.of(lost, b, d);
@@ -64,7 +28,7 @@ final class MajorityElectsTest {
     join(d);
     log.deliver(d, 0, 4);
 
-    assertServes(replaced);
+    assertServesWith(replaced);
   }
 
   @Test
@@ -76,7 +40,7 @@ final class MajorityElectsTest {
     join(d);
     log.deliverToJoining(d, 0);
 
-    assertServes(four);
+    assertServesWith(four);
   }
 
   @Test
@@ -88,7 +52,7 @@ final class MajorityElectsTest {
     createListener(d);
     log.deliverToJoining(d, 0);
 
-    assertServes(four);
+    assertServesWith(four);
   }
 
   @Test
@@ -97,7 +61,7 @@ final class MajorityElectsTest {
     create(three, b, c);
     log.deliver(b, 0, 0);
 
-    assertServes(three);
+    assertServesWith(three);
   }
 
   @ParameterizedTest(name = "restarted: {0}")
@@ -112,7 +76,7 @@ final class MajorityElectsTest {
       restart(d);
     }
 
-    assertServes(three);
+    assertServesWith(three);
   }
 
   @ParameterizedTest(name = "a listener until then: {0}")
@@ -131,7 +95,7 @@ final class MajorityElectsTest {
       restart(d);
     }
 
-    assertServes(four);
+    assertServesWith(four);
   }
 
   @Test
@@ -157,40 +121,9 @@ final class MajorityElectsTest {
     assertThat(server.requestVote(log.voteRequest(d)).getServerReply().getSuccess()).isTrue();
   }
 
-  private void create(List<NodeId> voters, NodeId... nodes) throws IOException {
-    for (NodeId node : nodes) {
-      cluster.start(node).createGroup(GROUP, cluster.voters(voters).voters(), List.of()).join();
-    }
-  }
-
-  private void createListener(NodeId node) throws IOException {
-    cluster
-        .start(node)
-        .createGroup(GROUP, cluster.voters(three).voters(), List.of(cluster.peer(node)))
-        .join();
-  }
-
-  private void join(NodeId node) throws IOException {
-    cluster.start(node).joinEmpty(GROUP).join();
-  }
-
-  private void restart(NodeId node) throws IOException {
-    cluster.stop(node);
-    cluster.start(node);
-  }
-
-  private void assertServes(List<NodeId> voters) {
-    cluster.firewall().heal();
-    await("the end of the membership change")
-        .until(() -> {
-          NodeId leader = cluster.leader(GROUP);
-          return cluster.log(leader, GROUP).voters().old().isEmpty();
-        });
-    long index = cluster.write(GROUP, "served").index();
-    cluster.awaitApplied(b, GROUP, index);
-    assertThat(cluster.journal(b, GROUP).entries()).endsWith("served");
+  private void assertServesWith(List<NodeId> voters) {
+    assertServes();
     assertThat(cluster.log(b, GROUP).voters().current())
         .containsExactlyInAnyOrderElementsOf(voters);
-    assertThat(cluster.halts()).isEmpty();
   }
 }
