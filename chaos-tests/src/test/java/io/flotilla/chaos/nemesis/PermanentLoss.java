@@ -179,7 +179,10 @@ final class PermanentLoss {
   private void moveBack(int leaving) {
     cluster.wipe(leaving);
     cluster.start(leaving);
-    replace(ChangingMembers.greet(cluster, cluster.spare()).orElseThrow().getId(), leaving);
+    ChangingMembers.greet(cluster, cluster.spare())
+        .ifPresentOrElse(
+            spare -> replace(spare.getId(), leaving),
+            () -> stage.violation("the spare node does not answer"));
     stage.start(leaving);
     cluster.kill(cluster.spare());
     cluster.wipe(cluster.spare());
