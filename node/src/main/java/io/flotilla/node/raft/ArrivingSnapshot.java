@@ -41,6 +41,11 @@ final class ArrivingSnapshot {
   /** The piece that came last; touched in the lane only. */
   private @Nullable Piece last;
 
+  /** The transfer that began last, and the removal of all earlier ones; in the lane only. */
+  private @Nullable String currentTransfer;
+
+  private CompletableFuture<Void> removal = CompletableFuture.completedFuture(null);
+
   private record Piece(
       String transfer, int number, CompletableFuture<InstallSnapshotReplyProto> answer) {
     boolean is(SnapshotChunkProto piece) {
@@ -76,12 +81,26 @@ final class ArrivingSnapshot {
       first.require();
       CompletableFuture<InstallSnapshotReplyProto> answer =
           piece.getRequestIndex() == 0
-              ? patiently(() -> removeEarlier(request))
-                  .thenCompose(removed -> lane.call(() -> write(request)))
+              ? begin(request).thenCompose(removed -> lane.call(() -> write(request)))
               : write(request);
       last = new Piece(piece.getRequestId(), piece.getRequestIndex(), answer);
       return answer;
     });
+  }
+
+  /**
+   * Supersedes the earlier transfers and removes their files, unless the sender is deposed.
+   * Removals run one after another, so that a slow one cannot remove a later transfer's files.
+   */
+  private CompletableFuture<Void> begin(InstallSnapshotRequestProto request) {
+    if (request.getLeaderTerm() >= replica.getInfo().getCurrentTerm()) {
+      currentTransfer = request.getSnapshotChunk().getRequestId();
+      removal =
+          removal
+              .exceptionally(failure -> null)
+              .thenCompose(done -> patiently(this::removeEarlier));
+    }
+    return removal;
   }
 
   private CompletableFuture<InstallSnapshotReplyProto> write(InstallSnapshotRequestProto request)
@@ -126,6 +145,10 @@ final class ArrivingSnapshot {
     if (request.getLeaderTerm() < replica.getInfo().getCurrentTerm()) {
       return notLeader(request);
     }
+    if (currentTransfer != null
+        && !currentTransfer.equals(request.getSnapshotChunk().getRequestId())) {
+      throw new IOException("a later snapshot transfer has superseded this one");
+    }
     boolean committed =
         request.getSnapshotChunk().getTermIndex().getIndex()
             <= replica.getRaftLog().getLastCommittedIndex();
@@ -157,12 +180,9 @@ final class ArrivingSnapshot {
     return replica.getStateMachine().getStateMachineStorage().getTmpDir().toPath();
   }
 
-  /** Unless a deposed leader asks: then what is there may be the new one's. */
-  private void removeEarlier(InstallSnapshotRequestProto request) throws IOException {
-    if (request.getLeaderTerm() >= replica.getInfo().getCurrentTerm()) {
-      for (Path transfer : Disk.list(arrived())) {
-        Disk.removeTree(transfer);
-      }
+  private void removeEarlier() throws IOException {
+    for (Path transfer : Disk.list(arrived())) {
+      Disk.removeTree(transfer);
     }
   }
 

@@ -164,6 +164,24 @@ class IntakeTest {
     assertThat(replica.pieces).hasSize(1);
   }
 
+  /** The later transfer removes the files that the earlier one is about to publish. */
+  @Test
+  void transferThatIsSupersededBeforeItsEndIsNotPublished() {
+    AppendEntriesRequestProto append = append(5, 1, 1);
+    var unused = intake.appendNow(append);
+    CompletableFuture<InstallSnapshotReplyProto> earlier = intake.install(piece(0, true), NOTHING);
+    othersRun();
+    InstallSnapshotRequestProto.Builder later = piece(0, false).toBuilder();
+    later.getSnapshotChunkBuilder().setRequestId("later");
+    arrives(later.build());
+
+    replica.written(0, append);
+    othersRun();
+
+    assertThat(replica.pieces).noneMatch(piece -> piece.getSnapshotChunk().getDone());
+    assertThat(earlier).isCompletedExceptionally();
+  }
+
   /** Ratis takes the members that stand in a piece for the newest, whatever it answers. */
   @Test
   void membersOfALongGoneTimeDoNotReachRatis() {
