@@ -1,12 +1,18 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LogPosition;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.zip.CRC32C;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
 
 /**
  * An entry that was committed before a replica began to be filled.
@@ -38,15 +44,21 @@ final class Floor {
   }
 
   /**
-   * Throws if this replica must not vote, or not for this candidate.
+   * Passes a vote request to the server, for either transport.
    *
-   * @param lastIndex where the replica's own log ends
+   * @throws IOException if the candidate's log or the replica's own ends before the group's floor
    */
-  void admitVote(TermIndexProto candidateLast, long lastIndex) throws IOException {
-    admitCandidate(candidateLast);
-    if (!isReachedBy(lastIndex)) {
+  static RequestVoteReplyProto vote(RaftServer server, RequestVoteRequestProto request)
+      throws IOException {
+    RaftGroupId group = RaftGroupId.valueOf(request.getServerRequest().getRaftGroupId().getId());
+    long lastIndex = server.getDivision(group).getRaftLog().getNextIndex() - 1;
+    Path groups = RaftServerConfigKeys.storageDir(server.getProperties()).getFirst().toPath();
+    Floor floor = new GroupFolder(new GroupId(group.getUuid()), groups).floor();
+    floor.admitCandidate(request.getCandidateLastEntry());
+    if (!floor.isReachedBy(lastIndex)) {
       throw new IOException("this replica is still catching up");
     }
+    return server.requestVote(request);
   }
 
   /** Throws if the leader of this term was deposed long ago. */

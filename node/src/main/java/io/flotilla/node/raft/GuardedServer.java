@@ -1,21 +1,15 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
-import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
-import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.RaftServerConfigKeys;
-import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.IOUtils;
 
 /**
@@ -28,11 +22,9 @@ import org.apache.ratis.util.IOUtils;
 final class GuardedServer {
   private static final Intake.Check NOTHING = () -> {};
 
-  private final RaftServer server;
   private final Intakes intakes;
 
   private GuardedServer(RaftServer server) {
-    this.server = server;
     this.intakes = new Intakes(server, Intakes.patientThreads());
   }
 
@@ -49,7 +41,7 @@ final class GuardedServer {
                       guard.append((AppendEntriesRequestProto) arguments[0]);
                   case "installSnapshot" ->
                       guard.install((InstallSnapshotRequestProto) arguments[0]);
-                  case "requestVote" -> guard.vote((RequestVoteRequestProto) arguments[0]);
+                  case "requestVote" -> Floor.vote(server, (RequestVoteRequestProto) arguments[0]);
                   default -> RecipientCheck.call(server, method, arguments);
                 });
   }
@@ -64,16 +56,6 @@ final class GuardedServer {
   private InstallSnapshotReplyProto install(InstallSnapshotRequestProto piece) throws IOException {
     return IOUtils.getFromFuture(
         intake(piece.getServerRequest()).install(piece, NOTHING), () -> "a piece of a snapshot");
-  }
-
-  private RequestVoteReplyProto vote(RequestVoteRequestProto request) throws IOException {
-    RaftGroupId group = RaftGroupId.valueOf(request.getServerRequest().getRaftGroupId().getId());
-    Path groups = RaftServerConfigKeys.storageDir(server.getProperties()).getFirst().toPath();
-    RaftLog log = server.getDivision(group).getRaftLog();
-    new GroupFolder(new GroupId(group.getUuid()), groups)
-        .floor()
-        .admitVote(request.getCandidateLastEntry(), log.getNextIndex() - 1);
-    return server.requestVote(request);
   }
 
   private Intake intake(RaftRpcRequestProto header) throws IOException {

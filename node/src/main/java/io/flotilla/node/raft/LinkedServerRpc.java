@@ -40,7 +40,6 @@ import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.RaftServerRpc;
-import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.AbstractMessage;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.Parser;
@@ -181,7 +180,7 @@ final class LinkedServerRpc implements RaftServerRpc {
         case APPEND -> append(AppendEntriesRequestProto.parseFrom(body));
         case VOTE -> {
           RequestVoteRequestProto request = RequestVoteRequestProto.parseFrom(body);
-          yield promising(request.getServerRequest(), () -> vote(request));
+          yield promising(request.getServerRequest(), () -> Floor.vote(server, request));
         }
         case SNAPSHOT -> {
           InstallSnapshotRequestProto request = InstallSnapshotRequestProto.parseFrom(body);
@@ -200,13 +199,6 @@ final class LinkedServerRpc implements RaftServerRpc {
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
-  }
-
-  private RequestVoteReplyProto vote(RequestVoteRequestProto request) throws IOException {
-    GroupFolder folder = folder(request.getServerRequest());
-    RaftLog log = server.getDivision(RatisRequests.id(folder.group())).getRaftLog();
-    folder.floor().admitVote(request.getCandidateLastEntry(), log.getNextIndex() - 1);
-    return server.requestVote(request);
   }
 
   private CompletableFuture<byte[]> append(AppendEntriesRequestProto request) {
