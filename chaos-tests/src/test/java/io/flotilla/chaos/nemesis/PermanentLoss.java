@@ -17,7 +17,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 
 /**
- * Faults that lose a node for good and then require the remaining majority to serve ({@link
+ * Faults that lose a node permanently and then require the remaining majority to serve ({@link
  * LivenessCheck}).
  *
  * <p>The membership change is a {@code node replace} of a live node by a spare process, so it also
@@ -50,7 +50,7 @@ final class PermanentLoss {
     String what = target.told(down) + " went down";
     boolean served = stage.liveness().passes(fault.running(), "after " + what);
     return new Injected(
-        what + ", " + Cluster.nameOf(down.getFirst()) + " for good",
+        what + ", " + Cluster.nameOf(down.getFirst()) + " permanently",
         Duration.ZERO,
         () -> {
           down.subList(1, down.size()).forEach(stage::start);

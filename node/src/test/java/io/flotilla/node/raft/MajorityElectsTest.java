@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A live majority elects a leader, whatever each member has received of a membership change. In
- * each test the previous leader is lost for good, and every remaining vote is needed.
+ * each test the previous leader is lost permanently, and every remaining vote is needed.
  */
 @Tag("cluster")
 final class MajorityElectsTest extends LostLeaderFixture {
