@@ -17,4 +17,12 @@ public interface ConnectionListener {
    * read on.
    */
   void relieved();
+
+  /**
+   * Runs the task on the connection's loop once the connection has room for more replies, or has
+   * closed; at once if that is so already.
+   */
+  default void whenDrained(Runnable task) {
+    task.run();
+  }
 }

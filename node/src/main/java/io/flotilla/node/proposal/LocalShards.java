@@ -51,6 +51,7 @@ public final class LocalShards implements AutoCloseable {
   volatile int commandBytesMax;
   volatile Runnable slotsChanged = () -> {};
   volatile MemoryShares memoryShares = MemoryShares.UNDIVIDED;
+  volatile EntryBudgets budgets = EntryBudgets.UNLIMITED;
 
   private final ReadRounds rounds;
   private final ReplicaProgress progress;
@@ -122,6 +123,11 @@ public final class LocalShards implements AutoCloseable {
   /** While held, leaders here propose no removal of expired keys; for DEBUG. */
   public void holdSweeps(boolean held) {
     sweepsHeld = held;
+  }
+
+  /** Batches and reads are limited by these budgets from now on. */
+  public void limitBy(EntryBudgets newBudgets) {
+    budgets = newBudgets;
   }
 
   /** Commands up to this size are taken from now on, in pieces where no entry holds them. */

@@ -105,6 +105,8 @@ final class ReplyEncoder {
       case Reply.Elsewhere elsewhere ->
           throw new IllegalStateException(
               "slot " + elsewhere.slot() + " is elsewhere: the session must say where");
+      case Reply.Deferred deferred ->
+          throw new IllegalArgumentException("a deferred request has no reply yet");
       case Reply.Waits waits ->
           throw new IllegalStateException("a client that waits has no reply yet");
     }

@@ -1,5 +1,9 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Flag;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -40,7 +44,14 @@ final class Execution {
 
   private static final int OWNED = -1;
 
+  /** What an argument takes in the heap beside its bytes, about. */
+  private static final int ARGUMENT_BYTES = 32;
+
+  /** The work of finding and checking a command, and of looking up one key. */
+  private static final int COMMAND_STEPS = 16;
+
   private final CommandTable table;
+  private final EntryAccount account = new EntryAccount();
   private final Dice dice = new Dice(0);
   private final ScriptService scripts;
   private ShardState state;
@@ -50,6 +61,10 @@ final class Execution {
   private boolean overLimit;
   private boolean withinScript;
   private long publishedBytes;
+  private boolean repliesNeeded = true;
+  private long readLimitBytes = Long.MAX_VALUE;
+  private long lastReadBytes;
+  private long lastReadSteps;
   private Rights caller = Rights.ALL;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
   private MachineObserver observer = MachineObserver.NONE;
@@ -103,8 +118,33 @@ final class Execution {
 
   // ---------------------------------------------------------------- in the log
 
+  /** Starts an entry under this budget, which counts from feature level 3 on. */
+  void beginEntry(EntryBudget budget) {
+    if (state.featureLevel >= FeatureLevel.ENTRY_BUDGET) {
+      account.begin(budget, state.settings.maxSteps());
+    } else {
+      account.beginUnlimited();
+    }
+  }
+
+  /** Whether the entry's budget is used up, so that no further item may begin. */
+  boolean isExhausted() {
+    return account.isExhausted();
+  }
+
+  /** Says whether a client of this replica may read the replies to logged commands. */
+  void repliesNeeded(boolean needed) {
+    repliesNeeded = needed;
+  }
+
+  /** Charges the item that has run to its entry. */
+  void end() {
+    account.charge(context.meter());
+  }
+
   /** An item begins, whose commands throw these dice. */
   void begin(boolean transaction, long diceSeed) {
+    context.meter().beginItem(account.itemLimits(), repliesNeeded);
     context.begin(transaction);
     overLimit = false;
     publishedBytes = 0;
@@ -158,11 +198,44 @@ final class Execution {
         return Reply.NIL_ARRAY;
       }
     }
+    if (storedArgumentBytes(transaction) > Math.max(0, context.meter().limits().freeBytes())) {
+      return new Reply.Error(
+          "EXECABORT Transaction discarded because of: " + Meter.OUT_OF_MEMORY.text());
+    }
     List<Reply> replies = new ArrayList<>(transaction.commands().size());
     for (byte[][] argv : transaction.commands()) {
-      replies.add(call(find(argv), argv));
+      Reply reply = call(find(argv), argv);
+      replies.add(repliesNeeded ? reply : Reply.NIL);
     }
     return Reply.array(replies);
+  }
+
+  private long storedArgumentBytes(Item.Transaction transaction) {
+    long bytes = 0;
+    for (byte[][] argv : transaction.commands()) {
+      Command command = find(argv);
+      bytes += command != null && command.has(Flag.DENYOOM) ? argumentBytes(argv) : 0;
+    }
+    return bytes;
+  }
+
+  private static long argumentBytes(byte[][] argv) {
+    long bytes = 0;
+    for (byte[] argument : argv) {
+      bytes += ARGUMENT_BYTES + argument.length;
+    }
+    return bytes;
+  }
+
+  /** Charges a command's arguments; throws if it may not run. */
+  private void beginCommand(Meter meter, Command command, byte[][] argv) {
+    long bytes = argumentBytes(argv);
+    if (!withinScript) {
+      meter.received(bytes);
+    }
+    meter.beginCommand(
+        command.has(Flag.DENYOOM) ? bytes : 0,
+        COMMAND_STEPS + (long) Meter.ELEMENT_STEPS * argv.length + bytes / Meter.BYTES_PER_STEP);
   }
 
   /** Runs one command, as {@link #find} has found it, with all checks. */
@@ -180,7 +253,17 @@ final class Execution {
     if (elsewhere != OWNED) {
       return new Reply.Elsewhere(elsewhere);
     }
+    Meter meter = context.meter();
+    // The commands of a script have charged their own growth by the time that it ends.
+    long unchargedBytes = keyspace.bytes() - meter.grownBytes();
+    Reply reply = run(command, argv);
+    meter.endCommand(reply, keyspace.bytes() - meter.grownBytes() - unchargedBytes);
+    return reply;
+  }
+
+  private Reply run(Command command, byte[][] argv) {
     try {
+      beginCommand(context.meter(), command, argv);
       return switch (command.body()) {
         case Body.Write write -> call(write, argv);
         case Body.Read read -> answer(command, read, context, argv);
@@ -254,7 +337,7 @@ final class Execution {
       return new Reply.Elsewhere(elsewhere);
     }
     return switch (command.body()) {
-      case Body.Read read -> answer(command, read, outer, argv);
+      case Body.Read read -> metered(command, read, outer, argv);
       case Body.Fixed fixed -> fixed.reply();
       default -> new Reply.Error("ERR '" + command.fullName() + "' is not a read");
     };
@@ -267,6 +350,19 @@ final class Execution {
     }
     observer.published(channel, text, inShard);
     return Reply.ZERO;
+  }
+
+  /** Answers a read that is not in the log. */
+  private Reply metered(Command command, Body.Read read, ReadContext reading, byte[][] argv) {
+    Reply reply;
+    try {
+      beginCommand(reading.meter(), command, argv);
+      reply = answer(command, read, reading, argv);
+    } catch (CommandException refused) {
+      reply = refused.reply();
+    }
+    reading.meter().endCommand(reply, 0);
+    return reply;
   }
 
   private Reply answer(Command command, Body.Read read, ReadContext reading, byte[][] argv) {
@@ -330,8 +426,23 @@ final class Execution {
 
   // ---------------------------------------------------------------- on one replica
 
+  /** See {@link ShardMachine#limitReads}. */
+  void limitReads(long replyBytes) {
+    readLimitBytes = replyBytes;
+  }
+
+  long lastReadBytes() {
+    return lastReadBytes;
+  }
+
+  long lastReadSteps() {
+    return lastReadSteps;
+  }
+
   /** Answers a read; see {@link ShardMachine#read}. */
   @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long diceSeed) {
+    lastReadBytes = 0;
+    lastReadSteps = 0;
     if (!(command.body() instanceof Body.Read read)) {
       return new Reply.Error("ERR '" + command.fullName() + "' is not a read");
     }
@@ -350,7 +461,11 @@ final class Execution {
     ReadContext reading =
         new ReadContext(
             keyspace, state.settings.limits(state.featureLevel), dice, state.featureLevel, scripts);
-    Reply reply = answer(command, read, reading, argv);
+    Meter meter = reading.meter();
+    meter.beginItem(new Meter.Limits(0, 0, readLimitBytes, state.settings.maxSteps()), true);
+    Reply reply = metered(command, read, reading, argv);
+    lastReadBytes = meter.usedReplyBytes();
+    lastReadSteps = meter.usedSteps();
     if (keyspace.metDeadlineAhead()) {
       keyspace.giveUpRead();
       return null;

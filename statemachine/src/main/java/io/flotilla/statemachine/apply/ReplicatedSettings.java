@@ -10,6 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The cluster's settings that change results, under the version of the metadata group. */
 final class ReplicatedSettings implements HeadPart {
+  private static final long DEFAULT_MAX_STEPS = 300_000_000;
+
   private long version;
   private Map<String, String> values = Map.of();
 
@@ -39,6 +41,11 @@ final class ReplicatedSettings implements HeadPart {
 
   MemorySettings memory(int featureLevel) {
     return MemorySettings.of(values, featureLevel);
+  }
+
+  /** How much work one command, script or transaction may do. */
+  long maxSteps() {
+    return DEFAULT_MAX_STEPS;
   }
 
   KeyEventChoice keyEvents() {

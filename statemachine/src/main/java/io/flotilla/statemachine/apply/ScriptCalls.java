@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
@@ -22,9 +23,6 @@ import org.jspecify.annotations.Nullable;
 final class ScriptCalls implements Host {
   private static final int CALL_STEPS = 100;
   private static final int RULE_BYTES_A_STEP = 16;
-
-  static final Reply.Error OUT_OF_MEMORY =
-      new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
 
   private static final Reply.Error NOT_ALLOWED =
       new Reply.Error("ERR This Redis command is not allowed from script");
@@ -90,7 +88,7 @@ final class ScriptCalls implements Host {
       return new Reply.Error("ERR Write commands are not allowed from read-only scripts.");
     }
     if (!mayAdd && command.has(Flag.DENYOOM)) {
-      return OUT_OF_MEMORY;
+      return Meter.OUT_OF_MEMORY;
     }
     mayAdd |= command.writes();
     Reply reply = prices.paying(command, argv, () -> run(command, argv));

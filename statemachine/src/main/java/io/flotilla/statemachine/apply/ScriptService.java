@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.ReadContext;
@@ -152,10 +153,11 @@ final class ScriptService implements Scripts {
             || !execution.isOverLimit()
             || (flags != null && flags.contains(ScriptFlag.ALLOW_OOM));
     if (!mayAdd && flags != null) {
-      return ScriptCalls.OUT_OF_MEMORY;
+      return Meter.OUT_OF_MEMORY;
     }
     execution.scriptBegins();
     context.inScript(true);
+    context.meter().beginScript();
     try {
       return program.run(budget, new ScriptCalls(execution, context, budget, mayWrite, mayAdd));
     } catch (LuaError error) {
@@ -163,6 +165,7 @@ final class ScriptService implements Scripts {
     } catch (Overrun overrun) {
       return new Reply.Error("ERR " + overrun.words() + " script: " + name);
     } finally {
+      context.meter().endScript();
       context.inScript(false);
     }
   }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import java.util.Arrays;
+import io.flotilla.statemachine.log.EntryBudget;
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -97,7 +99,7 @@ public final class ShardMachine {
    * #effects}.
    *
    * @return for a batch a reply for each of its items, in order ({@link Reply.Waits} for a client
-   *     that waits); else nothing
+   *     that waits, {@link Reply.Deferred} for what did not fit the budget); else nothing
    * @throws IllegalStateException if the entry raises the shard to a feature level that this
    *     program does not know: it must not go on, for it would understand what follows otherwise
    *     than the other replicas
@@ -112,6 +114,10 @@ public final class ShardMachine {
     state.machineTimeMillis = Math.max(state.machineTimeMillis, entry.stampMillis());
     keyspace.beginWrite(state.machineTimeMillis, state.index);
     state.parcels.dropAbandoned(state.machineTimeMillis);
+    execution.beginEntry(
+        entry instanceof Entry.Batch batch && batch.budget() != null
+            ? batch.budget()
+            : EntryBudget.UNLIMITED);
     Reply[] replies = run(entry, laps);
     serveAfterEntry();
     return replies;
@@ -228,6 +234,10 @@ public final class ShardMachine {
         }
         lookAhead();
       }
+      if (execution.isExhausted()) {
+        Arrays.fill(replies, i, replies.length, Reply.DEFERRED);
+        break;
+      }
       Item item = items.get(i);
       if (item instanceof Item.Parcel parcel) {
         ByteString packed = state.parcels.take(parcel.number());
@@ -245,6 +255,7 @@ public final class ShardMachine {
           execution.begin(false, Dice.seed(seed, state.index, logged++));
           execution.overLimit(single.overLimit());
           replies[i] = execution.call(coming[place], single.argv());
+          execution.end();
           if (replies[i] instanceof Reply.Waits) {
             waiting.add(new Waiter.Name(state.index, logged - 1), execution.awaited());
             newWaiters++;
@@ -253,6 +264,7 @@ public final class ShardMachine {
         case Item.Transaction transaction -> {
           execution.begin(true, Dice.seed(seed, state.index, logged++));
           replies[i] = execution.call(transaction);
+          execution.end();
         }
         case Item.LocalRead read -> {
           long diceSeed = Dice.seed(seed, state.index, ~i);
@@ -372,6 +384,29 @@ public final class ShardMachine {
       Command command, byte[][] argv, Rights caller, long nowMillis, long diceSeed) {
     execution.caller(caller);
     return execution.read(command, argv, nowMillis, diceSeed);
+  }
+
+  /** Limits the memory for the reply and the temporary results of each read from now on. */
+  public void limitReads(long replyBytes) {
+    execution.limitReads(replyBytes);
+  }
+
+  /** The size of the last read's reply, bytes that it shares with the keyspace included. */
+  public long lastReadBytes() {
+    return execution.lastReadBytes();
+  }
+
+  /** The work of the last read, in steps of about 10 ns. */
+  public long lastReadSteps() {
+    return execution.lastReadSteps();
+  }
+
+  /**
+   * Says whether a client of this replica may read the replies of the entries from now on. If not,
+   * large replies are not built, and {@link #apply} returns placeholders for them.
+   */
+  public void repliesNeeded(boolean needed) {
+    execution.repliesNeeded(needed);
   }
 
   /** Machine time: the largest stamp of all entries applied, Unix milliseconds. */

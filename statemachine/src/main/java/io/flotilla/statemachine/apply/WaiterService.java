@@ -123,6 +123,7 @@ final class WaiterService {
     execution.begin(false, Dice.seed(seed, name.index(), name.place()));
     byte[][] again = waiter.awaited().again();
     Reply reply = execution.call(execution.find(again), again);
+    execution.end();
     execution.observer().waiterEnded(name, reply);
     if (reply instanceof Reply.Waits) {
       execution.awaited(); // the same as before: it keeps its place

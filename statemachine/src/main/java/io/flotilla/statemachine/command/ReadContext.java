@@ -21,6 +21,7 @@ public sealed class ReadContext permits WriteContext {
   private final Dice dice;
   private final int featureLevel;
   private final Scripts scripts;
+  private final Meter meter = new Meter();
   private boolean inScript;
 
   /** A context for one command on a keyspace that was told the time. */
@@ -90,6 +91,11 @@ public sealed class ReadContext permits WriteContext {
    */
   public final int featureLevel() {
     return featureLevel;
+  }
+
+  /** Where a command reserves memory and work before it uses them. */
+  public final Meter meter() {
+    return meter;
   }
 
   /** What runs scripts. */

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.log;
 
+import org.jspecify.annotations.Nullable;
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -19,7 +20,13 @@ public sealed interface Entry {
   long stampMillis();
 
   /** Commands of many connections, in order. */
-  record Batch(BatchId id, long stampMillis, List<Item> items) implements Entry {}
+  record Batch(BatchId id, long stampMillis, List<Item> items, @Nullable EntryBudget budget)
+      implements Entry {
+    /** A batch without a budget, as below feature level 3. */
+    public Batch(BatchId id, long stampMillis, List<Item> items) {
+      this(id, stampMillis, items, null);
+    }
+  }
 
   /**
    * Time passes: committed before a read may answer by a deadline that machine time has not

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.log;
 
+import org.jspecify.annotations.Nullable;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -40,7 +41,8 @@ import java.util.function.Consumer;
  * Entries as bytes, for ever.
  *
  * <pre>
- *   entry   := 0x01 batch | 0x02 ControlEntry (protobuf)
+ *   entry   := 0x01 batch | 0x02 ControlEntry (protobuf) | 0x03 budget batch             0x03 from feature level 3 on
+ *   budget  := free:varint growth:varint reply:varint steps:varint
  *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*                                               a command
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:signed)* (argc argument*)*   a transaction
@@ -55,6 +57,7 @@ import java.util.function.Consumer;
 public final class EntryCodec {
   private static final int BATCH = 1;
   private static final int CONTROL = 2;
+  private static final int BATCH_WITH_BUDGET = 3;
   private static final int FACTS = 0;
   private static final int NODE_BYTES = 20;
   private static final int UNCOPIED_BYTES = 64 * 1024;
@@ -88,14 +91,25 @@ public final class EntryCodec {
     ByteSource source = new ByteSource(bytes);
     int kind = source.u8();
     return switch (kind) {
-      case BATCH -> decodeBatch(source);
+      case BATCH -> decodeBatch(source, null);
+      case BATCH_WITH_BUDGET ->
+          decodeBatch(
+              source,
+              new EntryBudget(source.varint(), source.varint(), source.varint(), source.varint()));
       case CONTROL -> decodeControl(source.raw(source.remaining()));
       default -> throw new CorruptException("an entry of unknown kind " + kind);
     };
   }
 
   private static void encodeBatch(Entry.Batch batch, ByteSink sink) {
-    sink.u8(BATCH).raw(HexFormat.of().parseHex(batch.id().node().hex()), 0, NODE_BYTES);
+    EntryBudget budget = batch.budget();
+    if (budget == null) {
+      sink.u8(BATCH);
+    } else {
+      sink.u8(BATCH_WITH_BUDGET).varint(budget.freeBytes()).varint(budget.growthBytes());
+      sink.varint(budget.replyBytes()).varint(budget.steps());
+    }
+    sink.raw(HexFormat.of().parseHex(batch.id().node().hex()), 0, NODE_BYTES);
     sink.u64(batch.id().incarnation()).varint(batch.id().number()).varint(batch.stampMillis());
     int count = 0;
     for (Item item : batch.items()) {
@@ -168,7 +182,7 @@ public final class EntryCodec {
     return decodeItem(ByteSource.of(parcel), Rights.ALL);
   }
 
-  private static Entry.Batch decodeBatch(ByteSource source) {
+  private static Entry.Batch decodeBatch(ByteSource source, @Nullable EntryBudget budget) {
     NodeId node = new NodeId(HexFormat.of().formatHex(source.raw(NODE_BYTES)));
     BatchId id = new BatchId(node, source.u64(), source.varint());
     long stamp = source.varint();
@@ -181,7 +195,7 @@ public final class EntryCodec {
       items.add(item);
     }
     source.end();
-    return new Entry.Batch(id, stamp, items);
+    return new Entry.Batch(id, stamp, items, budget);
   }
 
   private static Item decodeItem(ByteSource source, Rights before) {

@@ -51,6 +51,9 @@ public sealed interface Reply {
   /** An empty bulk string. */
   Bulk EMPTY_BULK = new Bulk(new byte[0]);
 
+  /** See {@link Deferred}. */
+  Deferred DEFERRED = new Deferred();
+
   /** A status line; the text holds neither CR nor LF. */
   record Simple(String text) implements Reply {}
 
@@ -153,6 +156,12 @@ public sealed interface Reply {
    * No reply yet: the client waits, and is answered by a later entry. It never reaches an encoder.
    */
   record Waits() implements Reply {}
+
+  /**
+   * Not run: the entry's budget was used up. The node proposes the request again in a later entry;
+   * it never reaches an encoder.
+   */
+  record Deferred() implements Reply {}
 
   /** An integer, shared where it is common. */
   static Int integer(long value) {

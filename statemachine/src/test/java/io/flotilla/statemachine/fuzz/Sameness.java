@@ -51,6 +51,7 @@ final class Sameness {
                   && sameEach(map.keysAndValues(), other.keysAndValues(), protocol);
       case Reply.Elsewhere elsewhere -> false;
       case Reply.Waits waits -> false;
+      case Reply.Deferred deferred -> false;
     };
   }
 

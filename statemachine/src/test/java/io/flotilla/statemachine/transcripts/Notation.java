@@ -116,6 +116,7 @@ public final class Notation {
           "=" + quoted(Ascii.bytes(verbatim.format() + ":" + Ascii.text(verbatim.bytes())));
       case Reply.Elsewhere elsewhere -> "elsewhere " + elsewhere.slot();
       case Reply.Waits waits -> "waits";
+      case Reply.Deferred deferred -> "deferred";
     };
   }
 
@@ -197,6 +198,7 @@ public final class Notation {
       case Reply.NilArray nilArray -> nilArray;
       case Reply.Elsewhere elsewhere -> elsewhere;
       case Reply.Waits waits -> waits;
+      case Reply.Deferred deferred -> deferred;
     };
   }
 
@@ -237,6 +239,7 @@ public final class Notation {
       case Reply.Verbatim verbatim -> verbatim;
       case Reply.Elsewhere elsewhere -> elsewhere;
       case Reply.Waits waits -> waits;
+      case Reply.Deferred deferred -> deferred;
     };
   }
 

@@ -96,6 +96,7 @@ final class ReplyTables {
         yield single(budget, VERBATIM, parts);
       }
       case Reply.Elsewhere elsewhere -> throw new IllegalStateException("no reply for a script");
+      case Reply.Deferred deferred -> throw new IllegalStateException("a script was deferred");
       case Reply.Waits waits -> throw new IllegalStateException("a script cannot wait");
     };
   }

@@ -1,0 +1,296 @@
+package io.flotilla.statemachine.command;
+
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+
+/**
+ * Holds one item (a command, a script or a transaction) to its limits on stored bytes, reply bytes
+ * and work.
+ *
+ * <p>A command reserves what it needs <em>before</em> it allocates or changes anything. A
+ * reservation that does not fit throws {@link CommandException}, so the command has no effect. A
+ * command whose cost is proportional to its arguments reserves nothing: the arguments are charged
+ * before it runs, and its reply afterwards.
+ *
+ * <pre>{@code
+ * context.meter().store(newLength - oldLength);     // SETRANGE
+ * context.meter().reply(count, bytesOfTheElements); // LRANGE
+ * context.meter().work(rows * columns);             // LCS
+ * }</pre>
+ *
+ * <p>Every amount must follow from the command and the logical content of the keyspace. One that
+ * depends on the layout of a value in memory would make a restored replica diverge. To change an
+ * amount is a new feature level.
+ */
+public final class Meter {
+  /** The steps for looking up, copying or storing one element. A step is about 10 ns. */
+  public static final int ELEMENT_STEPS = 8;
+
+  /** How many bytes are copied or compared in one step. */
+  public static final int BYTES_PER_STEP = 64;
+
+  /** Redis's reply to a write for which there is no memory. */
+  public static final Reply.Error OUT_OF_MEMORY =
+      new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
+
+  /** The name of the cluster setting that limits an item's work. */
+  public static final String MAX_STEPS_SETTING = "command-max-steps";
+
+  /** No single amount counts for more, so that sums cannot overflow. */
+  private static final long MAX_AMOUNT = 1L << 56;
+
+  /**
+   * The limits of one item.
+   *
+   * @param freeBytes what it may add to the dataset at all
+   * @param growthBytes what it may add beyond its own arguments
+   * @param replyBytes what its replies and temporary results may take
+   * @param steps how much work it may do
+   */
+  public record Limits(long freeBytes, long growthBytes, long replyBytes, long steps) {
+    /** For entries below feature level 3, which must replay as they first ran. */
+    public static final Limits NONE =
+        new Limits(Long.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE, Long.MAX_VALUE);
+  }
+
+  private Limits limits = Limits.NONE;
+  private boolean replyNeeded = true;
+
+  // Of the item.
+  private long argumentBytes;
+  private long grownBytes;
+  private long createdBytes;
+  private long copiedBytes;
+  private long sharedBytes;
+  private long steps;
+
+  // Of the running command.
+  private long reservedBytes;
+  private long commandCopiedBytes;
+  private long commandSharedBytes;
+  private long scratchBytes;
+  private boolean replyReserved;
+  private int scriptDepth;
+
+  // ---------------------------------------------------------------- for commands
+
+  /** Reserves stored bytes that are not among the command's arguments. */
+  public void store(long bytes) {
+    if (bytes <= 0) {
+      return;
+    }
+    long wanted = reservedBytes + Math.min(bytes, MAX_AMOUNT);
+    checkGrowth(wanted);
+    reservedBytes = wanted;
+  }
+
+  /** Reserves a reply, or a part of one, of this many elements with this many bytes in all. */
+  public void reply(long elements, long bytes) {
+    long more = product(elements, ReplySize.ELEMENT_BYTES) + Math.min(bytes, MAX_AMOUNT);
+    checkReply(more);
+    commandCopiedBytes += more;
+    replyReserved = true;
+    worked(product(elements, ELEMENT_STEPS / 2) + bytes / BYTES_PER_STEP);
+  }
+
+  /**
+   * Notes bytes of the reply that are the keyspace's own immutable arrays. They take no memory, but
+   * count toward the end of the entry. Their elements are reserved by {@link #reply}.
+   */
+  public void sharedReply(long bytes) {
+    commandSharedBytes += Math.min(bytes, MAX_AMOUNT);
+    replyReserved = true;
+  }
+
+  /** Reserves temporary memory, which is free again when the command ends. */
+  public void scratch(long bytes) {
+    long more = Math.clamp(bytes, 0, MAX_AMOUNT);
+    checkReply(more);
+    scratchBytes += more;
+  }
+
+  /** Reserves work that can exceed one pass over the data that the command names. */
+  public void work(long count) {
+    long more = Math.clamp(count, 0, MAX_AMOUNT);
+    if (more > limits.steps - steps) {
+      throw new CommandException(tooMuchWork());
+    }
+    worked(more);
+  }
+
+  /**
+   * Charges work of at most one pass over the data, before or after it is done. This never fails
+   * the running command; it can end the script or fail the rest of the transaction.
+   */
+  public void worked(long count) {
+    steps = Math.min(steps + Math.clamp(count, 0, MAX_AMOUNT), MAX_AMOUNT);
+  }
+
+  /**
+   * Whether anybody reads the running command's reply. If not, a command that has reserved its
+   * whole reply may skip building it and return {@link Reply#NIL}. Nothing else may depend on this,
+   * for it differs between replicas.
+   */
+  public boolean isReplyNeeded() {
+    return replyNeeded || scriptDepth > 0;
+  }
+
+  /** The work that the item may still do; negative once it has done too much. */
+  public long stepsLeft() {
+    return limits.steps - steps;
+  }
+
+  /** The limits of the running item. */
+  public Limits limits() {
+    return limits;
+  }
+
+  /** The product of two counts, limited so that sums of such products cannot overflow. */
+  public static long product(long a, long b) {
+    return Math.multiplyHigh(a, b) != 0 || a * b < 0 ? MAX_AMOUNT : Math.min(a * b, MAX_AMOUNT);
+  }
+
+  // ---------------------------------------------------------------- for the state machine
+
+  /** Starts an item. */
+  public void beginItem(Limits itemLimits, boolean isReplyNeeded) {
+    limits = itemLimits;
+    replyNeeded = isReplyNeeded;
+    argumentBytes = 0;
+    grownBytes = 0;
+    createdBytes = 0;
+    copiedBytes = 0;
+    sharedBytes = 0;
+    steps = 0;
+    scriptDepth = 0;
+    resetCommand();
+  }
+
+  /** Notes the size of arguments that came with the request, and so are in the heap already. */
+  public void received(long bytes) {
+    argumentBytes += bytes;
+  }
+
+  /**
+   * Starts a command.
+   *
+   * @param storedArgumentBytes the size of its arguments if it may store them, else 0
+   * @throws CommandException if the item has no room for them, or has passed a limit already
+   */
+  public void beginCommand(long storedArgumentBytes, long baseSteps) {
+    resetCommand();
+    if (steps > limits.steps) {
+      throw new CommandException(tooMuchWork());
+    }
+    if (copiedBytes > limits.replyBytes) {
+      throw new CommandException(replyTooLarge());
+    }
+    worked(baseSteps);
+    if (storedArgumentBytes > 0) {
+      checkGrowth(storedArgumentBytes);
+    }
+  }
+
+  /**
+   * Ends a command. A reply that the command did not reserve is charged by its size. The reply to a
+   * script's call is not kept: the script pays for what it makes of it.
+   *
+   * @param netBytes by how much the command changed the size of the dataset
+   */
+  public void endCommand(Reply reply, long netBytes) {
+    grownBytes += netBytes;
+    if (scriptDepth == 0) {
+      boolean reserved = replyReserved && !(reply instanceof Reply.Error);
+      long size = reserved ? commandCopiedBytes : ReplySize.of(reply);
+      copiedBytes += size;
+      sharedBytes += reserved ? commandSharedBytes : 0;
+      if (!reserved) {
+        worked(size / BYTES_PER_STEP);
+      }
+    }
+    if (!(reply instanceof Reply.Error)) {
+      createdBytes = Math.min(createdBytes + reservedBytes, MAX_AMOUNT);
+      worked(reservedBytes / BYTES_PER_STEP);
+    }
+    resetCommand();
+  }
+
+  /** The commands from here to {@link #endScript} are a script's. */
+  public void beginScript() {
+    scriptDepth++;
+  }
+
+  /** The script has ended; its own reply may be reserved after this. */
+  public void endScript() {
+    scriptDepth--;
+  }
+
+  /** What the item has added to the dataset beyond its arguments, or keeps alive by its replies. */
+  public long usedGrowthBytes() {
+    return Math.max(0, grownBytes + pinnedBytes() - argumentBytes);
+  }
+
+  /** By how much the item has changed the size of the dataset. */
+  public long grownBytes() {
+    return grownBytes;
+  }
+
+  /** The size of the item's replies, shared bytes included. */
+  public long usedReplyBytes() {
+    return copiedBytes + sharedBytes;
+  }
+
+  /** The work that the item has done. */
+  public long usedSteps() {
+    return steps;
+  }
+
+  private void resetCommand() {
+    reservedBytes = 0;
+    commandCopiedBytes = 0;
+    commandSharedBytes = 0;
+    scratchBytes = 0;
+    replyReserved = false;
+  }
+
+  /** A value that the item created and deleted again stays in the heap if a reply shares it. */
+  private long pinnedBytes() {
+    return Math.min(sharedBytes, createdBytes);
+  }
+
+  private void checkGrowth(long moreBytes) {
+    long total = grownBytes + pinnedBytes() + moreBytes;
+    if (total > limits.freeBytes) {
+      throw new CommandException(OUT_OF_MEMORY);
+    }
+    if (total - argumentBytes > limits.growthBytes) {
+      throw new CommandException(
+          "OOM command not allowed: one command, script or transaction may store "
+              + limits.growthBytes
+              + " bytes beyond its arguments with the memory that is free now (-Xmx)");
+    }
+  }
+
+  private void checkReply(long moreBytes) {
+    if (copiedBytes + commandCopiedBytes + scratchBytes + moreBytes > limits.replyBytes) {
+      throw new CommandException(replyTooLarge());
+    }
+  }
+
+  private Reply.Error replyTooLarge() {
+    return new Reply.Error(
+        "OOM command not allowed: the replies and temporary results of one command, script or"
+            + " transaction may take "
+            + limits.replyBytes
+            + " bytes with the memory that is free now (-Xmx)");
+  }
+
+  private Reply.Error tooMuchWork() {
+    return new Reply.Error(
+        "ERR one command, script or transaction may run for "
+            + limits.steps
+            + " steps ("
+            + MAX_STEPS_SETTING
+            + ")");
+  }
+}

@@ -1,0 +1,38 @@
+package io.flotilla.statemachine.reply;
+
+import java.util.List;
+
+/** The heap that a reply takes, computed from its content alone, so alike on all replicas. */
+public final class ReplySize {
+  /** What one element takes beside its bytes: the object, an array header and a list slot. */
+  public static final int ELEMENT_BYTES = 40;
+
+  private ReplySize() {}
+
+  /** The size of a reply, as if it shared nothing with the keyspace. */
+  public static long of(Reply reply) {
+    return ELEMENT_BYTES
+        + switch (reply) {
+          case Reply.Bulk bulk -> bulk.bytes().length;
+          case Reply.Simple simple -> simple.text().length();
+          case Reply.Error error -> error.text().length();
+          case Reply.Array array -> of(array.elements());
+          case Reply.Map map -> of(map.keysAndValues());
+          case Reply.Set set -> of(set.elements());
+          case Reply.Pairs pairs -> of(pairs.firstsAndSeconds());
+          case Reply.MapOfPairs map -> of(map.keysAndValues());
+          case Reply.Push push -> of(push.elements());
+          case Reply.Verbatim verbatim -> verbatim.bytes().length;
+          case Reply.BigNumber number -> number.digits().length();
+          default -> 0;
+        };
+  }
+
+  private static long of(List<? extends Reply> elements) {
+    long bytes = 0;
+    for (Reply element : elements) {
+      bytes += of(element);
+    }
+    return bytes;
+  }
+}
