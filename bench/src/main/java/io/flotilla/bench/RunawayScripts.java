@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
  * holds up a shard.
  */
 final class RunawayScripts {
-  private static final Pattern STEPS = Pattern.compile("more than (\\d+) steps");
+  private static final Pattern STEPS = Pattern.compile("may run for (\\d+) steps");
   private static final String SORTED_SET =
       "for i = 1, 10000 do redis.call('ZADD', 'z', i * 7919 % 10007, i) end";
 

@@ -45,6 +45,7 @@ import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.commands.Families;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
@@ -308,6 +309,9 @@ final class ClientServer implements AutoCloseable {
 
     @Override
     public String description() {
+      if (name.equals(Meter.MAX_STEPS_SETTING)) {
+        return "The work that one command, script or transaction may do, in steps of about 10 ns.";
+      }
       return Stream.of(PlacementSetting.values())
           .filter(own -> own.key.equals(name))
           .map(own -> own.meaning)
@@ -317,7 +321,7 @@ final class ClientServer implements AutoCloseable {
 
     @Override
     public String normal(String value) {
-      return parameters.normal(name, value);
+      return parameters.normal(front, name, value);
     }
   }
 

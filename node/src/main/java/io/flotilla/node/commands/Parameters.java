@@ -8,6 +8,8 @@ import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.EvictionPolicy;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
@@ -122,6 +124,11 @@ public final class Parameters {
     shared("maxmemory-samples", null, integer(1, INT_MAX), "5");
     shared("lfu-log-factor", null, integer(0, INT_MAX), "10");
     shared("lfu-decay-time", null, integer(0, INT_MAX), "1");
+    shared(
+        Meter.MAX_STEPS_SETTING,
+        null,
+        integer(Meter.LOWEST_MAX_STEPS, Meter.HIGHEST_MAX_STEPS),
+        Long.toString(Meter.DEFAULT_MAX_STEPS));
     shared("protected-mode", null, YES_NO, "no"); // new clusters have it set
     shared(PlacementSetting.REBUILD_AFTER, integer(0, INT_MAX));
     shared(PlacementSetting.BALANCE_BY, choice("off", "slots", "keys", "bytes", "load"));
@@ -313,7 +320,17 @@ public final class Parameters {
       }
       return value;
     }
-    return parameter.type().normal(value);
+    String normal = parameter.type().normal(value);
+    int level = front.router().table().view().featureLevel();
+    if (name.equals(Meter.MAX_STEPS_SETTING) && level < FeatureLevel.ENTRY_BUDGET) {
+      throw new BadValue(
+          "it needs feature level "
+              + FeatureLevel.ENTRY_BUDGET
+              + ", and the cluster is at level "
+              + level
+              + "; run 'flotilla upgrade finalize' first");
+    }
+    return normal;
   }
 
   /** The name under which the cluster knows the parameter; null if it is no shared one. */
@@ -357,9 +374,9 @@ public final class Parameters {
    *
    * @throws IllegalArgumentException with what is wrong with it
    */
-  public String normal(String name, String value) {
+  public String normal(Front front, String name, String value) {
     try {
-      return parameter(name).type().normal(value);
+      return check(front, name, value);
     } catch (BadValue wrong) {
       throw new IllegalArgumentException(wrong.getMessage(), wrong);
     }

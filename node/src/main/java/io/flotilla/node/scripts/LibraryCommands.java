@@ -127,7 +127,7 @@ final class LibraryCommands {
         return Reply.error("ERR Unknown option given: " + Ascii.text(argv[i]));
       }
     }
-    List<FunctionLibrary> one = ClusterLibraries.compile(List.of(argv[last]));
+    List<FunctionLibrary> one = compile(List.of(argv[last]));
     libraries.load(
         one,
         last > 2 ? Policy.REPLACE : Policy.APPEND,
@@ -163,10 +163,15 @@ final class LibraryCommands {
     }
     Policy policy = argv.length == 3 ? Policy.APPEND : policy(argv[3]);
     libraries.load(
-        ClusterLibraries.compile(texts(argv[2])),
-        policy,
-        name -> "ERR Library " + name + " already exists");
+        compile(texts(argv[2])), policy, name -> "ERR Library " + name + " already exists");
     return Reply.OK;
+  }
+
+  private static List<FunctionLibrary> compile(List<byte[]> texts) {
+    if (texts.stream().anyMatch(ScriptTextLimit::isTooLong)) {
+      throw new CommandException(ScriptTextLimit.TOO_LONG);
+    }
+    return ClusterLibraries.compile(texts);
   }
 
   private static Policy policy(byte[] word) {

@@ -43,6 +43,7 @@ public final class ScriptCommands implements NodeFeature {
   public void bind(Bindings bindings) {
     new LibraryCommands(libraries).bind(bindings);
     bindings
+        .gate(new ScriptTextLimit())
         .run("script|load", new ClusterErrand(Target.SHARDS, this::load))
         .run("script|flush", new ClusterErrand(Target.SHARDS, this::flush));
   }

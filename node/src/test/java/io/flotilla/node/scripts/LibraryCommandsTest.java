@@ -94,7 +94,10 @@ final class LibraryCommandsTest {
           .expect(
               "FUNCTION RESTORE x FLUSH", "(error) ERR DUMP payload version or checksum are wrong")
           .expect("FUNCTION FLUSH x", "(error) ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-      assertThat(client.call("FUNCTION LOAD " + library("big", "g", " ".repeat(1 << 20))))
+      String padding = "\t".repeat(400_000);
+      client.expect("FUNCTION LOAD " + library("big1", "g1", padding), "\"big1\"");
+      client.expect("FUNCTION LOAD " + library("big2", "g2", padding), "\"big2\"");
+      assertThat(client.call("FUNCTION LOAD " + library("big3", "g3", padding)))
           .contains("1048576 bytes of code in all");
       assertThat(
               client.call(

@@ -33,6 +33,47 @@ class ScriptsOnANodeTest {
     }
   }
 
+  /** The shards of level 2 have no limit of their own, so the node must refuse the text. */
+  @Test
+  void aLongTextIsRefusedBeforeTheLog() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      node.featureLevel = 2;
+      node.publish(1);
+      String text = ONE + "--" + "x".repeat(512 << 10);
+      String library = "#!lua\tname=l\nredis.register_function('f',function()end)--" + text;
+      String tooLong =
+          "(error) ERR script text is longer than the limit of 524288 bytes; pass data as arguments";
+      client
+          .expect("EVAL " + ONE + " 0 " + text, "1")
+          .expect("SET " + text + " " + text, "OK")
+          .expect("FUNCTION LOAD " + library, tooLong)
+          .expect("MULTI", "OK")
+          .expect("EVAL " + text + " 0", tooLong)
+          .expect("EVAL_RO " + text + " 0", tooLong)
+          .expect("SCRIPT LOAD " + text, tooLong)
+          .expect("EXEC", "(error) EXECABORT Transaction discarded because of previous errors.");
+    }
+  }
+
+  @Test
+  void theLimitOnStepsIsAClusterSettingFromLevelThree() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      client
+          .expect("CONFIG SET command-max-steps 2000000", "OK")
+          .expect("CONFIG GET command-max-steps", "[\"command-max-steps\", \"2000000\"]");
+      assertThat(client.call("CONFIG SET command-max-steps 0"))
+          .endsWith("argument must be between 1000000 and 1000000000000 inclusive");
+
+      node.featureLevel = 2;
+      node.publish(1);
+
+      assertThat(client.call("CONFIG SET command-max-steps 3000000"))
+          .contains("it needs feature level 3, and the cluster is at level 2");
+    }
+  }
+
   /** Its row says, as Redis's does, that monitors skip it. */
   @Test
   void aMonitorSeesAScript() {

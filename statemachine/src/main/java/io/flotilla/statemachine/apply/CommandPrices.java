@@ -18,15 +18,24 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one call of a script pays for its commands. Part of what replicas agree on.
+ * The limits and prices of logged scripts below feature level 3. They must never change, because
+ * such entries must replay as they first ran. {@link MeteredScript} replaces them.
  *
- * <p>A client's command is bounded by itself, and is refused when memory is short. A script makes
- * thousands within one entry, where nothing asks the heap or a clock. So each pays steps before it
- * runs, by its arguments and by the values that it may walk through, and what it stores is counted.
- * Else a loop around SORT would hold up a shard for hours, and one around APPEND would end every
- * replica, again at each restart. Replies are paid for where they become Lua values.
+ * <p>Each command pays steps before it runs, by its arguments and by the values that it may walk
+ * through, and what it stores is counted. Replies are paid for where they become Lua values.
  */
-final class CommandPrices {
+final class CommandPrices implements ScriptAccount {
+  private static final long MAX_STEPS = 20_000_000;
+  private static final long MAX_HEAP_BYTES = 64L << 20;
+
+  /** What all scripts of one transaction may publish. */
+  private static final long MAX_PUBLISHED_BYTES = 64 << 20;
+
+  private static final int PUBLISHED_BYTES_A_STEP = 2;
+
+  /** What a waiting message takes beside its bytes. */
+  private static final int MESSAGE_BYTES = 64;
+
   /** What a call may store: twice the longest string. */
   private static final long MOST_STORED_BYTES = 2L * StringValue.MAX_LENGTH;
 
@@ -62,21 +71,36 @@ final class CommandPrices {
     SQUARE
   }
 
+  private final Execution execution;
   private final ReadContext context;
-  private final Budget budget;
+  private final Budget budget = new Budget(MAX_STEPS, MAX_HEAP_BYTES);
   private long storedBytes;
 
-  CommandPrices(ReadContext context, Budget budget) {
+  CommandPrices(Execution execution, ReadContext context) {
+    this.execution = execution;
     this.context = context;
-    this.budget = budget;
   }
 
-  /**
-   * Pays for a command and runs it.
-   *
-   * @throws Overrun if the script has no steps left for it, or has stored too much
-   */
-  Reply paying(Command command, byte[][] argv, Supplier<Reply> run) {
+  @Override
+  public Budget budget() {
+    return budget;
+  }
+
+  @Override
+  public @Nullable Reply payForMessage(long bytes) {
+    budget.steps(bytes / PUBLISHED_BYTES_A_STEP);
+    return execution.publishes(bytes + MESSAGE_BYTES) > MAX_PUBLISHED_BYTES
+        ? new Reply.Error("ERR The scripts of one transaction may publish 64 MiB in all")
+        : null;
+  }
+
+  @Override
+  public String error(Overrun overrun) {
+    return "ERR " + overrun.words();
+  }
+
+  @Override
+  public Reply paying(Command command, byte[][] argv, Supplier<Reply> run) {
     long given = 0;
     for (byte[] argument : argv) {
       given += argument.length;

@@ -1,6 +1,9 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import io.flotilla.statemachine.keyspace.MemorySettings;
@@ -10,12 +13,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The cluster's settings that change results, under the version of the metadata group. */
 final class ReplicatedSettings implements HeadPart {
-  private static final long DEFAULT_MAX_STEPS = 300_000_000;
-
   private long version;
   private Map<String, String> values = Map.of();
 
   private KeyEventChoice keyEvents = KeyEventChoice.NONE;
+  private long maxSteps = Meter.DEFAULT_MAX_STEPS;
 
   /** Worked out of the values for {@link #limitsLevel}; null when they have changed. */
   private @Nullable EncodingLimits limits;
@@ -45,7 +47,7 @@ final class ReplicatedSettings implements HeadPart {
 
   /** How much work one command, script or transaction may do. */
   long maxSteps() {
-    return DEFAULT_MAX_STEPS;
+    return maxSteps;
   }
 
   KeyEventChoice keyEvents() {
@@ -78,5 +80,14 @@ final class ReplicatedSettings implements HeadPart {
     limits = null;
     KeyEventChoice chosen = KeyEventChoice.maybeOf(values.getOrDefault(KeyEventChoice.SETTING, ""));
     keyEvents = chosen == null ? KeyEventChoice.NONE : chosen;
+    maxSteps = parseMaxSteps(values.get(Meter.MAX_STEPS_SETTING));
+  }
+
+  /** A restored backup can bring a value that no node has validated. */
+  private static long parseMaxSteps(@Nullable String value) {
+    byte[] digits = Ascii.bytes(value == null ? "" : value);
+    return Integers.isStrict(digits)
+        ? Math.clamp(Integers.parseStrict(digits), Meter.LOWEST_MAX_STEPS, Meter.HIGHEST_MAX_STEPS)
+        : Meter.DEFAULT_MAX_STEPS;
   }
 }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.scripting.LuaEngine;
+import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import io.flotilla.statemachine.scripting.functions.ScriptFlag;
 import io.flotilla.statemachine.scripting.functions.Shebang;
@@ -10,14 +11,20 @@ import io.flotilla.statemachine.scripting.values.LuaError;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A script's text, and what it was compiled to when it was first needed. */
+/** A script's text and its digest. */
 final class Script {
   private static final String SOURCE = "user_script";
 
+  /**
+   * A compiled script.
+   *
+   * @param flags what its first line declares; null if it has no such line
+   * @param bytes the heap that the code takes
+   */
+  record Compiled(FunctionCode code, @Nullable Set<ScriptFlag> flags, long bytes) {}
+
   private final String sha1;
   private final byte[] text;
-  private @Nullable FunctionCode code;
-  private @Nullable Set<ScriptFlag> flags;
 
   Script(byte[] text) {
     this.text = text;
@@ -32,28 +39,24 @@ final class Script {
     return text;
   }
 
-  /** What its first line says; null if it has no such line. Known once it is compiled. */
-  @Nullable Set<ScriptFlag> flags() {
-    return flags;
+  /** Whether the text is longer than nodes accept. One that an older release kept may be. */
+  boolean isTooLong() {
+    return text.length > Compiler.MAX_TEXT_BYTES;
   }
 
   /**
-   * The code.
+   * Compiles the text.
    *
-   * @throws CommandException in Redis's words if the text is no script
+   * @throws CommandException with Redis's error if the text is no script
    */
-  FunctionCode code() {
-    FunctionCode compiled = code;
-    if (compiled == null) {
-      flags = Shebang.flags(text);
-      try {
-        compiled = LuaEngine.OF_REDIS.compile(SOURCE, Shebang.strip(text));
-      } catch (LuaError wrong) {
-        throw new CommandException(
-            "ERR Error compiling script (new function): " + wrong.getMessage());
-      }
-      code = compiled;
+  Compiled compile() {
+    Set<ScriptFlag> flags = Shebang.flags(text);
+    try {
+      FunctionCode code = LuaEngine.OF_REDIS.compile(SOURCE, Shebang.strip(text));
+      return new Compiled(code, flags, code.footprint());
+    } catch (LuaError wrong) {
+      throw new CommandException(
+          "ERR Error compiling script (new function): " + wrong.getMessage());
     }
-    return compiled;
   }
 }

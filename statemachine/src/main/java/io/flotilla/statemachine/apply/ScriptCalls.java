@@ -1,12 +1,12 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.Dice;
 import io.flotilla.statemachine.command.Flag;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Host;
@@ -31,17 +31,21 @@ final class ScriptCalls implements Host {
   private final ReadContext context;
   private final Budget budget;
   private final boolean mayWrite;
-  private final CommandPrices prices;
+  private final ScriptAccount account;
   private boolean mayAdd;
 
   ScriptCalls(
-      Execution execution, ReadContext context, Budget budget, boolean mayWrite, boolean mayAdd) {
+      Execution execution,
+      ReadContext context,
+      ScriptAccount account,
+      boolean mayWrite,
+      boolean mayAdd) {
     this.execution = execution;
     this.context = context;
-    this.budget = budget;
+    this.budget = account.budget();
     this.mayWrite = mayWrite;
     this.mayAdd = mayAdd;
-    this.prices = new CommandPrices(context, budget);
+    this.account = account;
   }
 
   @Override
@@ -62,7 +66,7 @@ final class ScriptCalls implements Host {
     if (command == null || command.body() instanceof Body.Node) {
       Reply answer =
           ScriptMessages.isOne(argv)
-              ? ScriptMessages.publish(execution, budget, mayWrite, argv)
+              ? ScriptMessages.publish(execution, account, mayWrite, argv)
               : NodeAnswers.answer(context, argv);
       if (answer != null) {
         if (command != null) {
@@ -91,7 +95,7 @@ final class ScriptCalls implements Host {
       return Meter.OUT_OF_MEMORY;
     }
     mayAdd |= command.writes();
-    Reply reply = prices.paying(command, argv, () -> run(command, argv));
+    Reply reply = account.paying(command, argv, () -> run(command, argv));
     return reply instanceof Reply.Elsewhere
         ? new Reply.Error("ERR Script attempted to access a non local key in a cluster node")
         : reply;
@@ -100,7 +104,8 @@ final class ScriptCalls implements Host {
   /** The observer hears of it before its price may end the script: what it wrote stays. */
   private Reply run(Command command, byte[][] argv) {
     Reply reply = execution.callWithin(context, command, argv);
-    if (!(reply instanceof Reply.Elsewhere)) {
+    if (!(reply instanceof Reply.Elsewhere)
+        && !MeteredScript.isLimitError(context.meter(), reply)) {
       execution.observer().scriptCalled(command, argv, reply);
     }
     return reply;

@@ -1,13 +1,14 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Scripts;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
-import io.flotilla.statemachine.scripting.compiler.FunctionCode;
+import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
 import io.flotilla.statemachine.scripting.functions.ScriptFlag;
@@ -35,13 +36,8 @@ import org.jspecify.annotations.Nullable;
  * way to end it from outside, since replicas would stop at different points.
  */
 final class ScriptService implements Scripts {
-  /**
-   * About a second of common work on a slow machine. Part of what replicas agree on, as is the
-   * next.
-   */
-  private static final long MOST_STEPS = 20_000_000;
-
-  private static final long MOST_BYTES = 64L << 20;
+  /** How many bytes of text are hashed in one step. */
+  private static final int HASHED_BYTES_PER_STEP = 4;
 
   private final Execution execution;
   private KeptScripts kept;
@@ -62,17 +58,33 @@ final class ScriptService implements Scripts {
   // ---------------------------------------------------------------- texts
 
   @Override
-  public Reply keep(byte[] text) {
-    Script script = known(text);
-    FunctionCode unused = script.code();
-    kept.use(script);
+  public Reply keep(ReadContext context, byte[] text) {
+    Script script = known(context, text);
+    kept.use(script, compiled(context, script));
     return Reply.bulk(script.sha1());
   }
 
-  private Script known(byte[] text) {
+  private Script known(ReadContext context, byte[] text) {
+    if (isMetered(context) && text.length > Compiler.MAX_TEXT_BYTES) {
+      throw new CommandException("ERR " + Compiler.TEXT_TOO_LONG);
+    }
+    context.meter().work(text.length / HASHED_BYTES_PER_STEP);
     Script script = new Script(text);
     Script before = kept.find(script.sha1());
     return before == null ? script : before;
+  }
+
+  private Script.Compiled compiled(ReadContext context, Script script) {
+    Script.Compiled cached = kept.cached(script);
+    if (cached != null) {
+      return cached;
+    }
+    context.meter().work((long) Compiler.METERED_STEPS_A_BYTE * script.text().length);
+    return script.compile();
+  }
+
+  private static boolean isMetered(ReadContext context) {
+    return !context.isLogged() || context.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
   }
 
   @Override
@@ -93,7 +105,7 @@ final class ScriptService implements Scripts {
 
   @Override
   public Reply run(byte[] text, Call call) {
-    return run(known(text), call);
+    return run(known(call.context(), text), call);
   }
 
   @Override
@@ -105,19 +117,19 @@ final class ScriptService implements Scripts {
   }
 
   private Reply run(Script script, Call call) {
-    FunctionCode code = script.code();
+    Script.Compiled compiled = compiled(call.context(), script);
     if (call.mayWrite()) {
-      kept.use(script);
+      kept.use(script, compiled);
     }
     return run(
         script.sha1(),
-        script.flags(),
+        compiled.flags(),
         call,
         (budget, host) -> {
           Interpreter lua = LuaEngine.OF_REDIS.start(budget, host);
           lua.globals().put(Globals.KEYS, RedisLibrary.table(budget, call.keys()));
           lua.globals().put(Globals.ARGV, RedisLibrary.table(budget, call.arguments()));
-          @Nullable Object[] results = lua.run(lua.load(code));
+          @Nullable Object[] results = lua.run(lua.load(compiled.code()));
           return RedisLibrary.reply(lua, results.length == 0 ? null : results[0]);
         });
   }
@@ -146,7 +158,6 @@ final class ScriptService implements Scripts {
   /** Runs it within the limits; the flags are null where a script declares nothing. */
   private Reply run(String name, @Nullable Set<ScriptFlag> flags, Call call, Program program) {
     ReadContext context = call.context();
-    Budget budget = new Budget(MOST_STEPS, MOST_BYTES);
     boolean mayWrite = flags == null ? call.mayWrite() : mayWrite(flags, call);
     boolean mayAdd =
         !mayWrite
@@ -155,16 +166,20 @@ final class ScriptService implements Scripts {
     if (!mayAdd && flags != null) {
       return Meter.OUT_OF_MEMORY;
     }
+    ScriptAccount account =
+        isMetered(context) ? new MeteredScript(call) : new CommandPrices(execution, context);
     execution.scriptBegins();
     context.inScript(true);
     context.meter().beginScript();
     try {
-      return program.run(budget, new ScriptCalls(execution, context, budget, mayWrite, mayAdd));
+      return program.run(
+          account.budget(), new ScriptCalls(execution, context, account, mayWrite, mayAdd));
     } catch (LuaError error) {
       return failure(name, error);
     } catch (Overrun overrun) {
-      return new Reply.Error("ERR " + overrun.words() + " script: " + name);
+      return new Reply.Error(account.error(overrun) + " script: " + name);
     } finally {
+      account.close();
       context.meter().endScript();
       context.inScript(false);
     }

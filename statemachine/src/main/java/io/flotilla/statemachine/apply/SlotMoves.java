@@ -136,7 +136,7 @@ public final class SlotMoves {
         keyspace,
         state.index,
         call -> execution.repeat(call, limits),
-        text -> state.scripts.use(new Script(text)));
+        state.scripts::add);
     if (copy.hasSealedAtMillis()) {
       keyspace.beginWrite(copy.getSealedAtMillis(), state.index);
       keyspace.expireAll(state.moving.slots());

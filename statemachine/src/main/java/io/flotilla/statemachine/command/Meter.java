@@ -36,6 +36,15 @@ public final class Meter {
   /** The name of the cluster setting that limits an item's work. */
   public static final String MAX_STEPS_SETTING = "command-max-steps";
 
+  /** The default of {@link #MAX_STEPS_SETTING}. To change it is a new feature level. */
+  public static final long DEFAULT_MAX_STEPS = 300_000_000;
+
+  /** The lowest value of {@link #MAX_STEPS_SETTING}: ordinary commands would fail below it. */
+  public static final long LOWEST_MAX_STEPS = 1_000_000;
+
+  /** The highest value of {@link #MAX_STEPS_SETTING}: some hours of work. */
+  public static final long HIGHEST_MAX_STEPS = 1_000_000_000_000L;
+
   /** No single amount counts for more, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
@@ -63,6 +72,7 @@ public final class Meter {
   private long copiedBytes;
   private long sharedBytes;
   private long steps;
+  private long scriptHeapBytes;
 
   // Of the running command.
   private long reservedBytes;
@@ -163,6 +173,7 @@ public final class Meter {
     sharedBytes = 0;
     steps = 0;
     scriptDepth = 0;
+    scriptHeapBytes = 0;
     resetCommand();
   }
 
@@ -220,9 +231,25 @@ public final class Meter {
     scriptDepth++;
   }
 
-  /** The script has ended; its own reply may be reserved after this. */
+  /** Sets the size of the running script's heap, which shares the limit on reply bytes. */
+  public void scriptHeap(long bytes) {
+    scriptHeapBytes = bytes;
+  }
+
+  /** Charges memory that stays in use after the script, such as the messages it published. */
+  public void retained(long bytes) {
+    copiedBytes += bytes;
+  }
+
+  /** The script has ended, and its heap is free. */
   public void endScript() {
     scriptDepth--;
+    scriptHeapBytes = 0;
+  }
+
+  /** What the item's earlier commands have left of the limit on reply bytes. */
+  public long replyBytesLeft() {
+    return Math.max(0, limits.replyBytes - copiedBytes);
   }
 
   /** What the item has added to the dataset beyond its arguments, or keeps alive by its replies. */
@@ -272,12 +299,14 @@ public final class Meter {
   }
 
   private void checkReply(long moreBytes) {
-    if (copiedBytes + commandCopiedBytes + scratchBytes + moreBytes > limits.replyBytes) {
+    long held = copiedBytes + scriptHeapBytes + commandCopiedBytes + scratchBytes;
+    if (held + moreBytes > limits.replyBytes) {
       throw new CommandException(replyTooLarge());
     }
   }
 
-  private Reply.Error replyTooLarge() {
+  /** The error for passing the limit on reply bytes. */
+  public Reply.Error replyTooLarge() {
     return new Reply.Error(
         "OOM command not allowed: the replies and temporary results of one command, script or"
             + " transaction may take "
@@ -285,7 +314,8 @@ public final class Meter {
             + " bytes with the memory that is free now (-Xmx)");
   }
 
-  private Reply.Error tooMuchWork() {
+  /** The error for passing the limit on work. */
+  public Reply.Error tooMuchWork() {
     return new Reply.Error(
         "ERR one command, script or transaction may run for "
             + limits.steps

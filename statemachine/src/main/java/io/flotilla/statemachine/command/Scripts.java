@@ -23,7 +23,7 @@ public interface Scripts {
   Reply runFunction(byte[] name, Call call);
 
   /** Keeps a text; answers its digest. */
-  Reply keep(byte[] text);
+  Reply keep(ReadContext context, byte[] text);
 
   /** Whether the text of this digest is kept. */
   boolean isKept(byte[] sha1);

@@ -33,7 +33,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * What holds of scripts because they run in a log: what they do stands beside the other commands as
  * if it were one, and a replica that was restored runs them as one that replayed. What they answer
- * is compared with a real Redis by transcripts.
+ * is compared with a real Redis by transcripts. The shard is at feature level 2, whose limits must
+ * not change; {@link MeteredScriptsTest} has those of level 3.
  */
 final class ScriptsTest {
   private static final CommandTable TABLE = new CommandTable(Families.ALL);

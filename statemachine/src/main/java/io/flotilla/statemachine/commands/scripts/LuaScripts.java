@@ -195,7 +195,7 @@ public final class LuaScripts {
   }
 
   private static Reply load(WriteContext context, Arguments arguments) {
-    return context.scripts().keep(arguments.at(2));
+    return context.scripts().keep(context, arguments.at(2));
   }
 
   private static Reply exist(ReadContext context, Arguments arguments) {

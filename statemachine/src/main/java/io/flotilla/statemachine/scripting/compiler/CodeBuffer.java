@@ -26,6 +26,9 @@ final class CodeBuffer {
   private final List<Double> numbers = new ArrayList<>();
   private final List<OperandName> names = new ArrayList<>();
 
+  /** One copy of each operand's name. */
+  private final Map<LuaString, LuaString> nameTexts = new LinkedHashMap<>();
+
   /** The registers below hold variables. */
   private int kept;
 
@@ -114,7 +117,7 @@ final class CodeBuffer {
 
   /** Names an operand of the next instruction. */
   void name(int operand, String kind, LuaString name) {
-    names.add(new OperandName(size, operand, kind, name));
+    names.add(new OperandName(size, operand, kind, nameTexts.computeIfAbsent(name, same -> same)));
   }
 
   /** A jump forward, to be landed. */

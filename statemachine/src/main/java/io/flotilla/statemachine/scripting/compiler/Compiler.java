@@ -10,6 +10,18 @@ public final class Compiler {
   /** How much memory the code needs at most, for each byte of text. */
   public static final int BYTES_A_BYTE = 48;
 
+  /** What compiling one byte of dense text costs from feature level 3 on. */
+  public static final int METERED_STEPS_A_BYTE = 24;
+
+  /** The longest text that is accepted. Compiling takes up to 100 times as much memory. */
+  public static final int MAX_TEXT_BYTES = 512 << 10;
+
+  /** The error for a longer text, without an error code. */
+  public static final String TEXT_TOO_LONG =
+      "script text is longer than the limit of "
+          + MAX_TEXT_BYTES
+          + " bytes; pass data as arguments";
+
   private Compiler() {}
 
   /**

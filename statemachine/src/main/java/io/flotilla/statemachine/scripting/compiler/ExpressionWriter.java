@@ -589,8 +589,9 @@ final class ExpressionWriter {
       return;
     }
     List<Target> places = new ArrayList<>();
+    boolean copies = assignsVariables(targets);
     for (Tree.Expression tree : targets) {
-      places.add(target(tree, assignsVariables(targets)));
+      places.add(target(tree, copies));
     }
     int first = list(values, targets.size());
     for (int i = targets.size() - 1; i >= 0; i--) {

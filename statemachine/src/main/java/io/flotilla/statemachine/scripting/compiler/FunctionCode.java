@@ -1,7 +1,9 @@
 package io.flotilla.statemachine.scripting.compiler;
 
 import io.flotilla.statemachine.scripting.values.LuaString;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,6 +11,11 @@ import org.jspecify.annotations.Nullable;
  * who run it. {@link Op} tells the instructions.
  */
 public final class FunctionCode {
+  /** The object and the headers of its arrays. */
+  private static final int OVERHEAD_BYTES = 176;
+
+  private static final int NAME_BYTES = 28;
+
   /** The name of the chunk, as errors show it. */
   public final String source;
 
@@ -78,6 +85,27 @@ public final class FunctionCode {
     this.takesMore = takesMore;
     this.registers = registers;
     this.names = names.toArray(new OperandName[0]);
+  }
+
+  /** The approximate heap size of this function and those within it, computed from the code. */
+  public long footprint() {
+    long bytes =
+        OVERHEAD_BYTES
+            + (long) (Long.BYTES + Integer.BYTES) * code.length
+            + (long) Double.BYTES * numbers.length
+            + (long) Integer.BYTES * captures.length;
+    for (LuaString text : strings) {
+      bytes += LuaString.OVERHEAD_BYTES + text.length();
+    }
+    Set<LuaString> distinct = new LinkedHashSet<>();
+    for (OperandName name : names) {
+      bytes += NAME_BYTES;
+      bytes += distinct.add(name.name()) ? LuaString.OVERHEAD_BYTES + name.name().length() : 0;
+    }
+    for (FunctionCode inner : functions) {
+      bytes += inner.footprint();
+    }
+    return bytes;
   }
 
   /** The line of an instruction. */

@@ -1,11 +1,13 @@
 package io.flotilla.statemachine.scripting.interpreter;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.Values;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +26,9 @@ final class ControlLibrary {
 
   private static final LuaString FAILED_TWICE = LuaString.constant("error in error handling");
   private static final LibraryFunction NEXT_OF_PAIRS = LibraryFunction.shared("next", NEXT);
+
+  /** How much of a chunk's name is kept from feature level 3 on; Lua's own limit is 60 bytes. */
+  private static final int MAX_NAME_BYTES = 128;
 
   private static final int SHOWN_SOURCE = 63;
 
@@ -132,11 +137,21 @@ final class ControlLibrary {
   }
 
   private static void compile(Call call, LuaString text, LuaString name) {
-    call.steps(text.length() * (long) Compiler.STEPS_A_BYTE);
+    boolean metered = call.budget().isMetered();
+    if (metered && text.length() > Compiler.MAX_TEXT_BYTES) {
+      call.give((Object) null);
+      call.give(LuaString.of(Compiler.TEXT_TOO_LONG));
+      return;
+    }
+    call.steps(
+        text.length() * (long) (metered ? Compiler.METERED_STEPS_A_BYTE : Compiler.STEPS_A_BYTE));
     call.bytes(text.length() * (long) Compiler.BYTES_A_BYTE);
+    // The code keeps its name, and no census counts that.
+    int nameLength = metered ? Math.min(name.length(), MAX_NAME_BYTES) : name.length();
+    String source = shown(Ascii.text(Arrays.copyOf(name.bytes(), nameLength)));
     try {
       call.give(
-          call.interpreter().load(Compiler.compileForCall(shown(name.toString()), text.bytes())));
+          call.interpreter().load(Compiler.compileForCall(source, text.bytes())));
     } catch (LuaError error) {
       call.give((Object) null);
       call.give(error.value());

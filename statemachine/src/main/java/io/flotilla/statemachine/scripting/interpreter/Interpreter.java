@@ -34,6 +34,12 @@ public final class Interpreter {
   /** How many calls from Java may lie within each other. Source: seen on Redis. */
   static final int DEEPEST_NESTING = 200;
 
+  /** The overhead of calling a library function. */
+  private static final int LIBRARY_CALL_STEPS = 2;
+
+  /** The overhead of an error, for each nested call from Java that it leaves. */
+  private static final int UNWINDING_STEPS = 100;
+
   /** What a number or an address costs as text. */
   private static final int SHOWN_BYTES = LuaString.OVERHEAD_BYTES + 24;
 
@@ -52,6 +58,7 @@ public final class Interpreter {
   private Coroutine running;
   private int nesting;
   private int censuses;
+  private @Nullable Object result;
 
   /**
    * A fresh start.
@@ -119,11 +126,17 @@ public final class Interpreter {
     return kind.cast(states.computeIfAbsent(kind, missing -> first.get()));
   }
 
+  /** Counts the script's result as alive while it is converted to a reply; from level 3 on. */
+  public void keepAlive(@Nullable Object value) {
+    result = budget.isMetered() ? value : null;
+  }
+
   private long countAlive() {
     Census census = new Census(budget, ++censuses);
     census.countAll(globals);
     census.count(main);
     census.count(running);
+    census.count(result);
     return census.bytes();
   }
 
@@ -273,6 +286,7 @@ public final class Interpreter {
   /** Runs a library's function; its results lie in its place afterwards, up to the top. */
   void callLibrary(
       Coroutine on, LibraryFunction function, int slot, int arguments, boolean fromLua) {
+    budget.overhead(LIBRARY_CALL_STEPS);
     long building = budget.building();
     Call call = callHere().begin(on, slot + 1, arguments, fromLua);
     function.body.run(call);
@@ -303,12 +317,22 @@ public final class Interpreter {
       work.run();
       return null;
     } catch (LuaError error) {
+      budget.overhead((long) UNWINDING_STEPS * (1 + nesting - level));
       located(error);
       on.depth = depth;
       on.loops = loops;
       nesting = level;
       budget.built(building);
+      payForMessage(error);
       return error;
+    }
+  }
+
+  /** Charges a caught error's message, which may quote a name of any length. */
+  private void payForMessage(LuaError error) {
+    if (budget.isMetered() && error.value() instanceof LuaString message) {
+      budget.stepsForBytes(4L * message.length());
+      budget.bytesOfLibrary(LuaString.OVERHEAD_BYTES + message.length());
     }
   }
 
@@ -352,6 +376,8 @@ public final class Interpreter {
         loop.resumeWith(on, target);
       }
     } catch (LuaError error) {
+      budget.overhead((long) UNWINDING_STEPS * (nesting - level));
+      payForMessage(error);
       located(error);
       on.state = Coroutine.State.DEAD;
       throw error;
@@ -433,6 +459,7 @@ public final class Interpreter {
     Coroutine on = running;
     int left = fromLua ? level : level - 1;
     for (int i = on.depth - 1; i >= 0 && left > 0; i--) {
+      budget.overhead(1);
       Frame frame = on.frames[i];
       left--;
       if (left == 0 && frame.closure != null) {

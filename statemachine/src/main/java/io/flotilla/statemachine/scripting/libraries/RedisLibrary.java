@@ -135,6 +135,7 @@ public final class RedisLibrary {
 
   /** What a script has returned, as a reply. */
   public static Reply reply(Interpreter script, @Nullable Object result) {
+    script.keepAlive(result);
     return ReplyTables.toReply(
         result, script.budget(), script.state(Protocol.class, Protocol::new).version);
   }

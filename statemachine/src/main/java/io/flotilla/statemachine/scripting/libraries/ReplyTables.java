@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
@@ -31,9 +32,6 @@ final class ReplyTables {
 
   /** What an element of a reply takes beside its text. */
   private static final int ELEMENT_BYTES = 32;
-
-  /** So that a whole budget makes a reply of no more than some 160 MB. */
-  private static final int SENT_BYTES_A_STEP = 8;
 
   private ReplyTables() {}
 
@@ -157,6 +155,7 @@ final class ReplyTables {
 
   private static Reply toReply(@Nullable Object value, Budget budget, int protocol, int depth) {
     budget.steps(1);
+    budget.replyElement(ReplySize.ELEMENT_BYTES, 0);
     budget.bytesOfLibrary(ELEMENT_BYTES);
     if (depth > DEEPEST) {
       return new Reply.Error("ERR reached lua stack limit");
@@ -217,13 +216,13 @@ final class ReplyTables {
     return elements;
   }
 
-  /** A table can hold one long string a million times, and the node would write it out as often. */
   private static byte[] sent(LuaString text, Budget budget) {
-    budget.steps(text.length() / SENT_BYTES_A_STEP);
+    budget.replyElement(0, text.length());
     return text.bytes();
   }
 
   private static String inOneLine(LuaString text, Budget budget) {
+    budget.overhead(text.length() / Budget.BYTES_A_STEP);
     budget.bytesOfLibrary(text.length());
     return text.toString().replace('\r', ' ').replace('\n', ' ');
   }

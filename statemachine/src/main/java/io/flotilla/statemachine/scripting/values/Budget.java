@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
  * What a library function has paid since it began counts as alive until it returns, for what it
  * builds is reachable from nowhere yet.
  *
- * <p>Prices are part of what replicas agree on: to change one is a new feature level.
+ * <p>Prices are part of what replicas agree on: to change one is a new feature level. A
+ * {@link #metered} budget has the prices of feature level 3, which add the {@link #overhead} of
+ * operations that take much longer than one instruction.
  */
 public final class Budget {
   /** How many bytes are copied, compared or hashed for a step. */
@@ -27,6 +29,12 @@ public final class Budget {
 
   /** For a power, a sine and whatever else is computed by many operations. */
   public static final int SERIES_STEPS = 12;
+
+  /** The overhead of allocating an object and collecting it again. */
+  private static final int ALLOCATION_STEPS = 3;
+
+  /** Below feature level 3, only this price bounds a script's reply: to about 160 MB. */
+  private static final int UNMETERED_REPLY_BYTES_A_STEP = 8;
 
   /** Walks what the script can reach. */
   @FunctionalInterface
@@ -37,18 +45,36 @@ public final class Budget {
 
   private final long steps;
   private final long bytes;
+  private final boolean metered;
   private @Nullable Census census;
   private long stepsLeft;
   private long bytesLeft;
   private long building;
+  private long retained;
+  private long replyBytes;
   private int names;
 
-  /** A budget of so many steps and bytes. */
+  /** A budget of so many steps and bytes, at the prices of feature level 2. */
   public Budget(long steps, long bytes) {
+    this(steps, bytes, false);
+  }
+
+  private Budget(long steps, long bytes, boolean metered) {
+    this.metered = metered;
     this.steps = steps;
     this.bytes = bytes;
     stepsLeft = steps;
     bytesLeft = bytes;
+  }
+
+  /** A budget at the prices of feature level 3. */
+  public static Budget metered(long steps, long bytes) {
+    return new Budget(steps, bytes, true);
+  }
+
+  /** Whether the prices and limits of feature level 3 apply. */
+  public boolean isMetered() {
+    return metered;
   }
 
   /** A budget for what is built once, by ourselves: libraries and their tables. */
@@ -69,6 +95,13 @@ public final class Budget {
     }
   }
 
+  /** Pays for work that is free below feature level 3. */
+  public void overhead(long count) {
+    if (metered) {
+      steps(count);
+    }
+  }
+
   /** Pays for work that grows with a number of bytes; a few are free. */
   public void stepsForBytes(long count) {
     steps(count / BYTES_A_STEP);
@@ -76,6 +109,7 @@ public final class Budget {
 
   /** Pays for memory that the interpreter is about to allocate: it is reachable at once. */
   public void bytes(long count) {
+    overhead(ALLOCATION_STEPS);
     bytesLeft -= count;
     if (bytesLeft < 0) {
       recount(count);
@@ -84,11 +118,49 @@ public final class Budget {
 
   /** Pays for memory that a library function is about to allocate. */
   public void bytesOfLibrary(long count) {
+    overhead(ALLOCATION_STEPS);
     building += count;
     bytesLeft -= count;
     if (bytesLeft < 0) {
       recount(0);
     }
+  }
+
+  /** Pays for memory that stays in use after the script has ended. */
+  public void retain(long count) {
+    bytes(count);
+    retained += count;
+  }
+
+  /** The sum of what {@link #retain} was paid. */
+  public long retainedBytes() {
+    return retained;
+  }
+
+  /**
+   * Pays for one element of the script's reply. A table can hold one long string a million times,
+   * and the node would write it out as often.
+   */
+  public void replyElement(long elementBytes, long textBytes) {
+    if (!metered) {
+      steps(textBytes / UNMETERED_REPLY_BYTES_A_STEP);
+      return;
+    }
+    replyBytes += elementBytes + textBytes;
+    if (replyBytes + retained > bytes) {
+      throw outOfMemory();
+    }
+    stepsForBytes(textBytes);
+  }
+
+  /** The bytes that are paid for, including garbage that no census has found yet. */
+  public long bytesUsed() {
+    return bytes - bytesLeft;
+  }
+
+  /** Runs a census, so that {@link #bytesUsed} includes no garbage. */
+  public void collect() {
+    recount(0);
   }
 
   /** What library functions under way have paid for. */
@@ -103,11 +175,15 @@ public final class Budget {
 
   private void recount(long wanted) {
     Census counter = census;
-    long alive = (counter == null ? bytes : counter.alive()) + building + wanted;
+    long alive = (counter == null ? bytes : counter.alive()) + building + retained + wanted;
     bytesLeft = bytes - alive;
     if (bytesLeft < 0) {
-      throw new Overrun("script needs more than " + bytes + " bytes of memory");
+      throw outOfMemory();
     }
+  }
+
+  private Overrun outOfMemory() {
+    return new Overrun("script needs more than " + bytes + " bytes of memory");
   }
 
   /** The steps that are left. */

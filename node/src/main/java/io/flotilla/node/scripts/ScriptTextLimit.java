@@ -1,0 +1,36 @@
+package io.flotilla.node.scripts;
+
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.Gate;
+import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.scripting.compiler.Compiler;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps script texts that are too long to compile out of the log, at every feature level. */
+final class ScriptTextLimit implements Gate {
+  static final Reply.Error TOO_LONG = new Reply.Error("ERR " + Compiler.TEXT_TOO_LONG);
+
+  @Override
+  public Station station() {
+    return Station.MODE;
+  }
+
+  @Override
+  public @Nullable Reply refusal(Session session, ClientRequest request) {
+    byte[][] argv = request.arguments();
+    // The lengths come first, so that other commands pay for no comparison of names.
+    if (argv.length < 3 || !(isTooLong(argv[1]) || isTooLong(argv[2]))) {
+      return null;
+    }
+    return switch (request.entry().command().fullName()) {
+      case "eval", "eval_ro" -> isTooLong(argv[1]) ? TOO_LONG : null;
+      case "script|load" -> TOO_LONG;
+      default -> null;
+    };
+  }
+
+  static boolean isTooLong(byte[] text) {
+    return text.length > Compiler.MAX_TEXT_BYTES;
+  }
+}

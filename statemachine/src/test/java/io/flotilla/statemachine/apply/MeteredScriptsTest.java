@@ -1,0 +1,281 @@
+package io.flotilla.statemachine.apply;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.Sha1;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.log.BatchId;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.scripting.compiler.Compiler;
+import io.flotilla.statemachine.transcripts.Notation;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Scripts draw on their item's meter. {@link ScriptsTest} has the limits of feature level 2. */
+final class MeteredScriptsTest {
+  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final long MIB = 1 << 20;
+  private static final long STEPS = Meter.LOWEST_MAX_STEPS;
+  private static final String OUT_OF_STEPS = "may run for 1000000 steps (command-max-steps)";
+  private static final String OUT_OF_MEMORY = "may take 8388608 bytes";
+
+  private final EntryBudget budget = new EntryBudget(1024 * MIB, 16 * MIB, 8 * MIB, STEPS / 2);
+  private ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+
+  MeteredScriptsTest() {
+    apply(new Entry.Genesis(1, new SipHash(1, 2)));
+    apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    apply(new Entry.Raise(1, FeatureLevel.ENTRY_BUDGET));
+  }
+
+  // ---------------------------------------------------------------- work
+
+  @Test
+  void aScriptRunsAMillionSimpleCommandsByDefault() {
+    String script = "for i = 1, 1e6 do redis.call('SET', 'k', 'value:' .. i) end return 1";
+
+    assertThat(eval(script)).isEqualTo("1");
+  }
+
+  @Test
+  void aCommandIsNotChargedForTheLengthOfItsKey() {
+    eval("for i = 0, 99999 do redis.call('RPUSH', 'q', i) end");
+    limitSteps(STEPS);
+
+    eval("for i = 0, 999 do redis.call('RPUSH', 'd', i) redis.call('LREM', 'q', 1, i) end");
+
+    assertThat(run("LLEN", "d")).isEqualTo("1000");
+    assertThat(run("LLEN", "q")).isEqualTo("99000");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "while true do end",
+        "while true do pcall(function() while true do end end) end",
+        "while true do pcall(redis.call, 'INCR', 'n') end",
+        "while true do redis.pcall('INCR', 'n') end",
+        "while true do redis.pcall('NOSUCHCOMMAND') end",
+        "return pcall(loadstring, ('a=1 '):rep(1e5))"
+      })
+  void runningOutOfStepsEndsTheScriptAndNamesTheSetting(String script) {
+    limitSteps(STEPS);
+
+    assertThat(eval(script)).startsWith("-\"ERR one command").contains(OUT_OF_STEPS);
+  }
+
+  @Test
+  void instructionsAndCommandsShareOneLimit() {
+    limitSteps(STEPS);
+    String instructions = "for i = 1, 600000 do end ";
+    String commands = "local s = ('x'):rep(64000) for i = 1, 500 do redis.call('SET', 'k', s) end ";
+
+    assertThat(eval(instructions)).isEqualTo("nil");
+    assertThat(eval(commands)).isEqualTo("nil");
+    assertThat(eval(instructions + commands)).contains(OUT_OF_STEPS);
+    assertThat(eval(commands + instructions)).contains(OUT_OF_STEPS);
+  }
+
+  @Test
+  void theScriptsOfATransactionShareOneLimit() {
+    limitSteps(STEPS);
+    byte[][] runaway = bytes("EVAL", "redis.call('INCR', 'started') while true do end", "0");
+
+    run(new Item.Transaction(List.of(), Collections.nCopies(20, runaway)));
+
+    assertThat(run("GET", "started")).isEqualTo("\"1\"");
+  }
+
+  @Test
+  void aLongScriptEndsItsEntry() {
+    Item quick = item("EVAL", "return 1", "0");
+
+    Reply[] replies = batch(quick, quick, item("EVAL", "for i = 1, 1e6 do end", "0"), quick);
+
+    assertThat(replies).containsExactly(Reply.ONE, Reply.ONE, Reply.NIL, Reply.DEFERRED);
+  }
+
+  @Test
+  void aReadIsHeldToTheSetting() {
+    limitSteps(STEPS);
+    byte[][] argv = bytes("EVAL_RO", "for i = 1, 2e6 do end", "0");
+
+    Reply reply = machine.read(Objects.requireNonNull(TABLE.find(argv)), argv, 1, 1);
+
+    assertThat(String.valueOf(reply)).contains(OUT_OF_STEPS);
+  }
+
+  /** Close to the limit, almost every allocation starts a census of the whole heap. */
+  @Test
+  void repeatedCensusesAreCharged() {
+    limitSteps(5 * STEPS);
+    String garbage = "local s = ('x'):rep(1e5) for i = 1, 1000 do local copy = s .. i end";
+
+    assertThat(eval(garbage)).isEqualTo("nil");
+    assertThat(eval("local t for i = 1, 65000 do t = {t} end " + garbage))
+        .contains("command-max-steps");
+  }
+
+  // ---------------------------------------------------------------- memory
+
+  @Test
+  void overwritesDoNotCountAsGrowth() {
+    String loop = "local s = ('x'):rep(1e6) for i = 1, 300 do redis.call('SET', %s, s) end";
+
+    assertThat(eval(loop.formatted("'k'"))).isEqualTo("nil");
+    assertThat(eval(loop.formatted("i"))).contains("OOM", "may store 16777216 bytes");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "return pcall(string.rep, 'x', 1e7)",
+        "local s, t = ('x'):rep(1e3), {} for i = 1, 1e4 do t[i] = s end return t",
+        "local s, t = ('x'):rep(1e3), {} for i = 1, 1e4 do t[i] = {ok = s} end return t",
+        "local t = {1} for i = 1, 17 do t = {t, t} end return t",
+        "local a, b = {}, {} a[1], a[2], b[1], b[2] = b, b, a, a return a",
+        "local s = ('x'):rep(1e6) for i = 1, 10 do redis.pcall('PUBLISH', 'c', s) end",
+        "local f, t = loadstring('return ' .. ('x'):rep(1e5)), {}"
+            + " for i = 1, 100 do t[i] = {pcall(f)} end",
+        "local f, t = loadstring('local t = {} t.' .. ('x'):rep(5e4) .. '()'), {}"
+            + " for i = 1, 200 do t[i] = {pcall(f)} end"
+      })
+  void heapReplyAndMessagesFitTheLimitOnReplyBytes(String script) {
+    assertThat(eval(script)).startsWith("-\"OOM").contains(OUT_OF_MEMORY);
+  }
+
+  @Test
+  void argumentsDoNotCountAgainstTheHeap() {
+    String script = "return redis.call('SET', 'k', ARGV[1])";
+
+    assertThat(run("EVAL", script, "0", "x".repeat(10_000_000))).isEqualTo("OK");
+  }
+
+  @Test
+  void publishedMessagesCountForTheTransactionAndForTheEntry() {
+    byte[][] loud = bytes("EVAL", "redis.call('PUBLISH', 'c', ('x'):rep(3e6))", "0");
+
+    assertThat(run(new Item.Transaction(List.of(), List.of(loud, loud))))
+        .startsWith("[nil, -\"OOM");
+    assertThat(batch(new Item.Single(loud), new Item.Single(loud)))
+        .containsExactly(Reply.NIL, Reply.DEFERRED);
+  }
+
+  // ---------------------------------------------------------------- compilation
+
+  @Test
+  void aLongTextIsNotCompiled() {
+    String longest = " ".repeat(Compiler.MAX_TEXT_BYTES);
+
+    assertThat(eval(longest)).isEqualTo("nil");
+    assertThat(eval(longest + " ")).contains("limit of 524288 bytes");
+    assertThat(run("SCRIPT", "LOAD", longest + " ")).contains("limit of 524288 bytes");
+    assertThat(eval("return select(2, loadstring((' '):rep(524289)))"))
+        .contains("limit of 524288 bytes");
+  }
+
+  @Test
+  void compilationIsChargedOnlyForCodeThatIsNotCached() {
+    String kept = denseScript(0);
+    run("SCRIPT", "LOAD", kept);
+    limitSteps(STEPS);
+
+    assertThat(eval(kept)).isEqualTo("0");
+    assertThat(eval(denseScript(1))).contains(OUT_OF_STEPS);
+  }
+
+  @Test
+  void aRestoredReplicaHasTheSameScriptsCached() throws IOException {
+    int count = 6;
+    for (int i = 0; i < count; i++) {
+      run("SCRIPT", "LOAD", denseScript(i));
+    }
+    eval(denseScript(0));
+    limitSteps(STEPS);
+    byte[] snapshot = snapshot();
+    List<Boolean> cached = runnableWithoutCompiling(count);
+
+    machine = new ShardMachine(TABLE, 1, check -> {});
+    machine.restore(new ByteArrayInputStream(snapshot));
+
+    assertThat(cached).startsWith(true, false).endsWith(true);
+    assertThat(runnableWithoutCompiling(count)).isEqualTo(cached);
+  }
+
+  private List<Boolean> runnableWithoutCompiling(int count) {
+    Boolean[] ran = new Boolean[count];
+    for (int i = 0; i < count; i++) {
+      ran[i] = run("EVALSHA", Sha1.hex(Ascii.bytes(denseScript(i))), "0").equals("" + i);
+    }
+    return List.of(ran);
+  }
+
+  /** Returns the number at once, and compiles to about 2 MB. */
+  private static String denseScript(int number) {
+    return "do return " + number + " end return a" + "+a".repeat(50_000);
+  }
+
+  // ---------------------------------------------------------------- the machine
+
+  private void limitSteps(long steps) {
+    apply(new Entry.Settle(1, 1, Map.of(Meter.MAX_STEPS_SETTING, Long.toString(steps))));
+  }
+
+  private String eval(String script) {
+    return run("EVAL", script, "0");
+  }
+
+  private String run(String... words) {
+    return run(item(words));
+  }
+
+  private String run(Item item) {
+    return Notation.inline(batch(item)[0]);
+  }
+
+  private Reply[] batch(Item... items) {
+    BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, machine.appliedIndex());
+    return apply(new Entry.Batch(id, 1, List.of(items), budget));
+  }
+
+  private Reply[] apply(Entry entry) {
+    return machine.apply(1, machine.appliedIndex() + 1, entry);
+  }
+
+  private static Item item(String... words) {
+    return new Item.Single(bytes(words));
+  }
+
+  private static byte[][] bytes(String... words) {
+    return Arrays.stream(words).map(Ascii::bytes).toArray(byte[][]::new);
+  }
+
+  private byte[] snapshot() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    machine.beginSnapshot(bytes::writeBytes);
+    boolean more = true;
+    while (more) {
+      more = machine.step(Integer.MAX_VALUE);
+    }
+    return bytes.toByteArray();
+  }
+}
