@@ -36,6 +36,13 @@ final class BatchSlice implements Runnable {
     this.lane = lane;
   }
 
+  /** A slice of one request. */
+  static BatchSlice of(Request request) {
+    BatchSlice slice = new BatchSlice(request.strand().lane());
+    slice.add(request);
+    return slice;
+  }
+
   void add(Request request) {
     if (count == requests.length) {
       requests = Arrays.copyOf(requests, count * 2);
@@ -94,7 +101,7 @@ final class BatchSlice implements Runnable {
       return true;
     }
     Reply reply = replies == null ? null : replies[firstReply + place];
-    return reply != null && !(reply instanceof Reply.Waits);
+    return reply != null && !(reply instanceof Reply.Waits || reply instanceof Reply.Deferred);
   }
 
   /** Completes the request at this place, which has its outcome here. */

@@ -43,6 +43,11 @@ final class Pressure {
     return true;
   }
 
+  /** Takes in the bytes of a request that was accepted earlier, even above the maximum. */
+  void hold(long more) {
+    bytes.addAndGet(more);
+  }
+
   /** Gives the bytes back. */
   void release(long fewer) {
     if (bytes.addAndGet(-fewer) <= low && pressed) {

@@ -1,5 +1,7 @@
 package io.flotilla.node.proposal;
 
+import io.flotilla.statemachine.command.Flag;
+import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -49,6 +51,9 @@ public abstract class Request {
   /** A command of constant or logarithmic cost for each of so many arguments takes no time. */
   private static final int FEW_ARGUMENTS = 16;
 
+  /** A longer read stays out of the log. */
+  private static final int LOGGED_READ_MOST_BYTES = 64 * 1024;
+
   final Kind kind;
   final Rights caller;
   private final @Nullable Command command;
@@ -84,6 +89,12 @@ public abstract class Request {
    * quick or that has many arguments.
    */
   private final boolean mayBeSlow;
+
+  /** Whether it is a read that a write of its connection follows in its batch. */
+  boolean precedesWrite;
+
+  /** Whether it is a read that its batch has in the log. */
+  boolean isLoggedRead;
 
   /** How long the machine was busy with it; set on the shard's loop, before the answer. */
   long ranNanos;
@@ -153,7 +164,32 @@ public abstract class Request {
 
   /** Bytes that it takes in its batch's entry, at most. */
   final int entryBytes() {
-    return parcel == 0 && logged != null ? logBytes : 2 * ITEM_BYTES;
+    return parcel == 0 && (logged != null || mayLogRead()) ? logBytes : 2 * ITEM_BYTES;
+  }
+
+  /**
+   * Whether it is a read that can be costly and answers the same in the log. A read that a write of
+   * its connection follows can only be deferred together with that write, so by all replicas.
+   */
+  final boolean mayLogRead() {
+    return logged == null
+        && mayBeSlow
+        && logBytes <= LOGGED_READ_MOST_BYTES
+        && (command().has(Flag.READONLY) || command().runsScript())
+        && !command().fullName().startsWith("object|");
+  }
+
+  /** Whether the leader estimates its cost first, below feature level 3. */
+  final boolean mayAmplify() {
+    return logged != null && (command == null || CostEstimate.mayAmplify(command, argv));
+  }
+
+  /** The strand that took it. */
+  final ShardStrand strand() {
+    if (strand == null) {
+      throw new IllegalStateException("the request came by no strand");
+    }
+    return strand;
   }
 
   /** Whether a replica that does not lead may answer it. */
@@ -213,14 +249,19 @@ public abstract class Request {
 
   /** Whether it stands in the log: a read that rides in a batch does not. */
   final boolean isLogged() {
-    return logged != null;
+    return logged != null || isLoggedRead;
   }
 
   /** The request as it stands in a batch: a read is there for the leader only. */
   final Item item() {
-    if (parcel != 0) {
-      return new Item.Parcel(parcel);
+    if (isLoggedRead) {
+      return new Item.Single(argv, false, caller);
     }
+    return parcel != 0 ? new Item.Parcel(parcel) : unpackedItem();
+  }
+
+  /** The same as if it had not gone ahead in a parcel. */
+  final Item unpackedItem() {
     return logged != null ? logged : new Item.LocalRead(command(), argv, caller);
   }
 

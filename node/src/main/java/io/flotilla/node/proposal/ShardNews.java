@@ -160,6 +160,12 @@ final class ShardNews implements MachineObserver {
   }
 
   @Override
+  public boolean mayDeferRead(int place) {
+    Request author = authors.apply(place);
+    return author != null && !author.precedesWrite;
+  }
+
+  @Override
   public void cleared() {
     cleared = anyCache;
     flushedMillis = machine.machineTimeMillis();

@@ -1,5 +1,10 @@
 package io.flotilla.node.proposal;
 
+import java.util.Set;
+import java.util.LinkedHashSet;
+import java.util.HashSet;
+import java.util.Collections;
+import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -25,7 +30,10 @@ import org.jspecify.annotations.Nullable;
  * applied, a timer. {@link #proposing} keeps it to one at a time without holding the lock
  * meanwhile; who comes second leaves it to the first, who looks again.
  *
- * <p><b>Outcomes.</b> Nothing is ever submitted twice. A batch that was handed over stays in {@link
+ * <p><b>Budgets.</b> Requests that an entry has deferred go back to the front of the {@link
+ * WriteQueue}. Below feature level 3 entries have no budget, and a batch is screened instead.
+ *
+ * <p><b>Outcomes.</b> Nothing that may have run is ever submitted twice. A batch that was handed over stays in {@link
  * #open} until it is applied, by this leader's word or a later one's, or refused, or overtaken in
  * the log; at the deadline its clients are told that the outcome is unknown.
  *
@@ -39,17 +47,22 @@ final class ShardProposer {
   private final IntSupplier entryBytesMax;
   private final LongSupplier nanoTime;
   private final ProposalCounters counters;
+  private final Pressure pressure;
 
   private final Object lock = new Object();
 
   // All below is guarded by the lock.
   private final LingerPolicy gather;
-  private @Nullable WriteBatch gathering;
-  private final ArrayDeque<WriteBatch> full = new ArrayDeque<>();
+  private final WriteQueue queue;
   private final ArrayDeque<ControlProposal> controls = new ArrayDeque<>();
   private final Map<Long, WriteBatch> open = new HashMap<>();
   private int inFlight;
   private boolean proposing;
+  private boolean screening;
+
+  /** Counts the times that all waiting requests were failed. */
+  private long queueEpoch;
+
   private boolean timerArmed;
   private boolean closed;
 
@@ -64,7 +77,8 @@ final class ShardProposer {
       ProposalSettings settings,
       IntSupplier entryBytesMax,
       Clocks clocks,
-      ProposalCounters counters) {
+      ProposalCounters counters,
+      Pressure pressure) {
     this.shard = shard;
     this.log = log;
     this.settings = settings;
@@ -72,6 +86,8 @@ final class ShardProposer {
     this.nanoTime = clocks.nanoTime();
     this.counters = counters;
     this.gather = new LingerPolicy(settings.lingerNanos(), nanoTime.getAsLong());
+    this.pressure = pressure;
+    this.queue = new WriteQueue(this, settings, pressure, gather);
   }
 
   // ------------------------------------------------------------------------------ in
@@ -101,22 +117,7 @@ final class ShardProposer {
           tooLarge.add(request);
           continue;
         }
-        WriteBatch batch = gathering;
-        if (batch != null
-            && (batch.count >= settings.entryCommands()
-                || batch.entryBytes + request.entryBytes() > settings.entryBytes())) {
-          full.add(batch);
-          batch.gathered = gather.left();
-          batch = null;
-        }
-        if (batch == null) {
-          batch = new WriteBatch(this, now);
-          gathering = batch;
-        }
-        batch.add(share.lane, request);
-        if (request.strand != null) {
-          gather.join(request.strand.inWrites);
-        }
+        queue.add(request, now);
       }
       gather.stirred(now);
     }
@@ -235,7 +236,7 @@ final class ShardProposer {
             log.propose(control);
           }
         } else if (batch != null) {
-          batch.seal(shard.clock.nowMillis());
+          batch.seal(shard.clock.nowMillis(), shard.hasBudgets() ? shard.budget() : null);
           counters.batch(batch.count, batch.entry().remaining());
           log.propose(batch);
         }
@@ -257,20 +258,25 @@ final class ShardProposer {
     if (inFlight >= settings.entriesInFlight() || isHeld() || shard.evictor.holdsWrites()) {
       return null;
     }
-    WriteBatch batch = full.poll();
-    if (batch == null) {
-      batch = gathering;
-      if (batch == null) {
-        return null;
-      }
-      long wait = gather.waitNanos(nanoTime.getAsLong());
-      if (wait > 0) {
-        armTimer(wait);
-        return null;
-      }
-      gathering = null;
-      batch.gathered = gather.left();
+    WriteBatch batch = queue.peek();
+    if (batch == null || screening) {
+      return null;
     }
+    long wait = queue.lingerNanos(nanoTime.getAsLong());
+    if (wait > 0) {
+      armTimer(wait);
+      return null;
+    }
+    if (shard.hasBudgets()) {
+      // A batch in flight may defer requests, which later ones of their connection must not pass.
+      if (inFlight > 0 && !Collections.disjoint(openStrands(), batch.strands())) {
+        return null;
+      }
+    } else if (needsScreening(batch)) {
+      screening = inFlight == 0 && shard.estimate(this::screen);
+      return null;
+    }
+    queue.remove();
     batch.name(shard.nextBatchId());
     batch.proposedNanos = nanoTime.getAsLong();
     batch.deadlineNanos = batch.proposedNanos + settings.outcomeDeadlineNanos();
@@ -279,6 +285,45 @@ final class ShardProposer {
     inFlight++;
     open.put(batch.number(), batch);
     return batch;
+  }
+
+  private Set<ShardStrand> openStrands() {
+    Set<ShardStrand> strands = new HashSet<>();
+    open.values().forEach(batch -> strands.addAll(batch.strands()));
+    return strands;
+  }
+
+  private boolean needsScreening(WriteBatch batch) {
+    return !batch.screened
+        && shard.isLimited()
+        && batch.requests().stream().anyMatch(Request::mayAmplify);
+  }
+
+  /** Trims the first batch to what is estimated to fit; on the shard's loop. */
+  private void screen(CostEstimate estimate) {
+    WriteBatch batch;
+    long epoch;
+    synchronized (lock) {
+      batch = queue.peek() == null ? null : queue.remove();
+      epoch = queueEpoch;
+      if (batch != null) {
+        gather.answered(batch.gathered, nanoTime.getAsLong());
+      }
+    }
+    BatchScreening result = batch == null ? null : BatchScreening.of(batch, estimate);
+    List<Request> tooLate = new ArrayList<>();
+    synchronized (lock) {
+      screening = false;
+      if (result != null && epoch == queueEpoch) {
+        queue.putBack(result.later(), Set.of(), nanoTime.getAsLong());
+        queue.addScreened(result.admitted(), nanoTime.getAsLong());
+      } else if (result != null) {
+        tooLate.addAll(result.admitted());
+        tooLate.addAll(result.later());
+      }
+    }
+    fail(tooLate, new Failure.NotLeader(log.leader()));
+    propose();
   }
 
   private void armTimer(long waitNanos) {
@@ -305,18 +350,93 @@ final class ShardProposer {
   }
 
   /**
-   * Applied, whoever leads by now; on the shard's loop.
+   * Applied, whoever leads by now; on the shard's loop, which calls {@link #propose} afterwards.
    *
+   * @param exhaustedAt the place of the item that used up the entry's budget, or −1
+   * @param readsExhausted whether the reads in it have used up theirs
    * @return whether its clients hear of it; else they have been told that its outcome is unknown
    */
-  boolean applied(WriteBatch batch, Reply[] replies) {
-    boolean heard = ended(batch);
+  boolean applied(WriteBatch batch, Reply[] replies, int exhaustedAt, boolean readsExhausted) {
+    boolean heard;
+    List<Request> overtaken = List.of();
+    List<ShardStrand> suspended = List.of();
+    synchronized (lock) {
+      heard = ended(batch);
+      if (heard && (exhaustedAt >= 0 || readsExhausted)) {
+        overtaken = new ArrayList<>();
+        suspended = carryDeferred(batch, replies, exhaustedAt, readsExhausted, overtaken);
+      }
+    }
     if (heard) {
       counters.replicated().record(batch.landedNanos - batch.proposedNanos);
       batch.answer(replies);
     }
-    propose();
+    fail(overtaken, new Failure.Overloaded("the shard's log was slow; the command was not run"));
+    for (ShardStrand strand : suspended) { // behind the replies, which count toward its room
+      strand.lane().loop.execute(() -> strand.asker.whenDrained(() -> resume(strand)));
+    }
     return heard;
+  }
+
+  /**
+   * Puts an applied batch's deferred requests back, and suspends the connections that used up its
+   * budgets. Under the lock.
+   *
+   * @param overtaken gets the deferred requests that cannot run in order any more. Only a batch
+   *     whose outcome was unknown for a while can have them.
+   * @return the connections that were suspended
+   */
+  private List<ShardStrand> carryDeferred(
+      WriteBatch batch,
+      Reply[] replies,
+      int exhaustedAt,
+      boolean readsExhausted,
+      List<Request> overtaken) {
+    Set<ShardStrand> ahead = openStrands();
+    Set<ShardStrand> costly = new LinkedHashSet<>();
+    List<Request> deferred = new ArrayList<>();
+    int place = 0;
+    for (Request request : batch.requests()) {
+      if (place == exhaustedAt || (readsExhausted && !request.isLogged())) {
+        costly.add(request.strand());
+      }
+      if (replies[place++] instanceof Reply.Deferred) {
+        pressure.hold(request.bytes); // the batch releases its bytes when it is answered
+        (closed || ahead.contains(request.strand()) ? overtaken : deferred).add(request);
+      }
+    }
+    return queue.putBack(deferred, costly, nanoTime.getAsLong());
+  }
+
+  /** Proposes the commands of blocked clients that an entry has deferred; on the shard's loop. */
+  void carry(List<Request> waiters) {
+    boolean refused;
+    waiters.forEach(request -> pressure.hold(request.bytes));
+    synchronized (lock) {
+      refused = closed;
+      if (!refused) {
+        queue.putBack(waiters, Set.of(), nanoTime.getAsLong());
+      }
+    }
+    if (refused) {
+      fail(waiters, Refusals.failure(Proposal.Refusal.CLOSED, null));
+    }
+  }
+
+  private void resume(ShardStrand strand) {
+    synchronized (lock) {
+      queue.resume(strand, nanoTime.getAsLong());
+    }
+    propose();
+  }
+
+  /** Fails requests that are in no batch, and whose bytes the shard's pressure holds. */
+  private void fail(List<Request> requests, Failure why) {
+    if (!requests.isEmpty()) {
+      WriteBatch failed = new WriteBatch(this, 0);
+      requests.forEach(request -> failed.add(request.strand().lane(), request));
+      failed.fail(why);
+    }
   }
 
   /**
@@ -379,7 +499,7 @@ final class ShardProposer {
   /** Tells those whose deadline has passed; on the home loop, every so often. */
   void tick(long nowNanos) {
     List<WriteBatch> unknown = new ArrayList<>();
-    List<WriteBatch> waitedTooLong = new ArrayList<>();
+    List<WriteBatch> waitedTooLong;
     synchronized (lock) {
       for (Iterator<WriteBatch> it = open.values().iterator(); it.hasNext(); ) {
         WriteBatch batch = it.next();
@@ -389,17 +509,7 @@ final class ShardProposer {
           unknown.add(batch);
         }
       }
-      while (!full.isEmpty() && hasWaitedTooLong(full.peek(), nowNanos)) {
-        waitedTooLong.add(full.poll());
-      }
-      if (full.isEmpty() && gathering != null && hasWaitedTooLong(gathering, nowNanos)) {
-        waitedTooLong.add(gathering);
-        gathering.gathered = gather.left();
-        gathering = null;
-      }
-      for (WriteBatch batch : waitedTooLong) {
-        gather.answered(batch.gathered, nowNanos);
-      }
+      waitedTooLong = queue.removeGatheredBy(nowNanos - settings.waitDeadlineNanos(), nowNanos);
     }
     for (WriteBatch batch : unknown) {
       counters.unknown(batch.count);
@@ -408,10 +518,6 @@ final class ShardProposer {
     for (WriteBatch batch : waitedTooLong) {
       batch.fail(new Failure.NotReady("the shard's log took nothing in time"));
     }
-  }
-
-  private boolean hasWaitedTooLong(WriteBatch batch, long nowNanos) {
-    return nowNanos - batch.gatheredNanos >= settings.waitDeadlineNanos();
   }
 
   /** Leadership is lost: what was not handed to the log will not be. */
@@ -439,17 +545,8 @@ final class ShardProposer {
   /** Takes all batches that were not handed to the log, in the order in which they came. */
   private List<WriteBatch> takeWaiting() {
     synchronized (lock) {
-      List<WriteBatch> waiting = new ArrayList<>(full);
-      full.clear();
-      if (gathering != null) {
-        waiting.add(gathering);
-        gathering.gathered = gather.left();
-        gathering = null;
-      }
-      for (WriteBatch batch : waiting) {
-        gather.answered(batch.gathered, nanoTime.getAsLong());
-      }
-      return waiting;
+      queueEpoch++;
+      return queue.removeAll(nanoTime.getAsLong());
     }
   }
 

@@ -1,5 +1,7 @@
 package io.flotilla.node.proposal;
 
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.node.metrics.Durations;
 import io.flotilla.node.proposal.ReplicatedMachine.SnapshotCut;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
@@ -73,6 +75,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
 
   // Touched on the loop only.
   private boolean leading;
+  private boolean appliedOwnBatch;
   private long ledTerm = -1; // the last in which this process led: its entries are all from here
 
   private volatile boolean checking; // read anywhere
@@ -82,6 +85,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private volatile boolean sweeping;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile boolean takesParcels;
+  private volatile boolean hasBudgets;
 
   ShardReplica(
       LocalShards node,
@@ -117,8 +121,14 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
                         + " it is slewed, see that the clocks of all nodes are set",
                     log.group(),
                     ahead));
+    this.pressure =
+        new Pressure(
+            settings.queuedBytesLow(),
+            settings.queuedBytesHigh(),
+            settings.queuedBytesMax(),
+            () -> lanes.values().forEach(lane -> lane.loop.execute(lane::relieve)));
     this.proposer =
-        new ShardProposer(this, log, settings, node::entryBytesMax, node.clocks, counters);
+        new ShardProposer(this, log, settings, node::entryBytesMax, node.clocks, counters, pressure);
     this.parcels = new ParcelPost(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.waiting = new WaitingRequests(proposer::propose);
@@ -140,12 +150,6 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
             node.clocks,
             settings,
             counters);
-    this.pressure =
-        new Pressure(
-            settings.queuedBytesLow(),
-            settings.queuedBytesHigh(),
-            settings.queuedBytesMax(),
-            () -> lanes.values().forEach(lane -> lane.loop.execute(lane::relieve)));
   }
 
   // ------------------------------------------------------------------------------ connections
@@ -197,6 +201,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   /** Lets other threads know what the machine serves. */
   private void publish() {
     takesParcels = machine.featureLevel() > FeatureLevel.FIRST;
+    hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
     ServedSlots before = slots;
     slots = machine.moves().served();
     if (slots.served().size() < before.served().size()) {
@@ -330,11 +335,44 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     pressure.release(share.bytes);
   }
 
+  /** The bytes of the requests that count toward the shard's backpressure. */
+  long queuedBytes() {
+    return pressure.bytes();
+  }
+
   boolean isPressed() {
     return pressure.isPressed();
   }
 
   // ------------------------------------------------------------------------------ proposals
+
+  /** Whether the shard's feature level lets a batch carry a budget. */
+  boolean hasBudgets() {
+    return hasBudgets;
+  }
+
+  /** Whether this node limits batches at all. */
+  boolean isLimited() {
+    return !node.budgets.equals(EntryBudgets.UNLIMITED);
+  }
+
+  /** The budget of the next batch. */
+  EntryBudget budget() {
+    return node.budgets.forBatch(group());
+  }
+
+  /** Begins an estimate of the next batch, later, on the loop; false if the replica closes. */
+  boolean estimate(Consumer<CostEstimate> user) {
+    try {
+      loop.execute(() -> {
+        news.begin(false);
+        user.accept(machine.estimate(budget()));
+      });
+      return true;
+    } catch (RejectedExecutionException e) {
+      return false;
+    }
+  }
 
   BatchId nextBatchId() {
     return node.nextBatchId();
@@ -509,6 +547,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   @Override
   public void apply(long term, long index, ByteBuffer bytes, @Nullable Proposal own) {
     news.begin(own != null || term == ledTerm);
+    machine.repliesNeeded(waiting.bytes() > 0);
     switch (own) {
       case WriteBatch batch -> apply(term, index, batch);
       case ControlProposal control -> {
@@ -527,16 +566,27 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     }
     news.end();
     machine.effects().release();
+    List<Request> woken = waiting.takeDeferred();
+    if (!woken.isEmpty()) {
+      proposer.carry(woken);
+    }
+    if (appliedOwnBatch || !woken.isEmpty()) {
+      appliedOwnBatch = false;
+      proposer.propose();
+    }
     reader.applied();
   }
 
   private void apply(long term, long index, WriteBatch batch) {
+    appliedOwnBatch = true;
+    machine.repliesNeeded(true);
+    machine.limitReads(node.budgets.readBytes());
     ItemListener laps = Stopwatch.of(node.clocks.nanoTime(), batch.shares);
     news.begin(batch::request);
     Reply[] replies = machine.apply(term, index, batch.batch(), laps);
     batch.index = index;
     evictor.look(); // before the replies and the next batch leave
-    boolean heard = proposer.applied(batch, replies);
+    boolean heard = proposer.applied(batch, replies, machine.exhaustedAt(), machine.areBatchReadsExhausted());
     if (machine.newWaiters() > 0) {
       waiting.add(batch, replies, !heard);
     }

@@ -37,6 +37,7 @@ final class WaitingRequests {
   /** Whose withdrawal did not reach the log. */
   private final List<Waiter.Name> again = new ArrayList<>();
 
+  private final List<Request> deferred = new ArrayList<>();
   private final AtomicLong bytes = new AtomicLong();
 
   WaitingRequests(Consumer<ControlProposal> proposer) {
@@ -168,8 +169,28 @@ final class WaitingRequests {
           fail(waiter.name(), new Failure.NotOwned(slot));
         }
       }
+      case Effect.Deferred(Waiter waiter) -> defer(waiter);
       case Effect.Dropped dropped -> fail(dropped.waiter(), new Failure.NotLeader(null));
     }
+  }
+
+  private void defer(Waiter waiter) {
+    Request request = find(waiter.name());
+    if (request != null && request.withdrawn) {
+      answer(waiter.name(), waiter.awaited().otherwise());
+    } else if (request != null) {
+      remove(waiter.name());
+      request.parcel = 0;
+      request.askAgain(waiter.awaited().again());
+      deferred.add(request);
+    }
+  }
+
+  /** The requests that the last entry woke but had no budget for, in the order of their turns. */
+  List<Request> takeDeferred() {
+    List<Request> taken = List.copyOf(deferred);
+    deferred.clear();
+    return taken;
   }
 
   private void answer(Waiter.Name name, Reply reply) {
@@ -187,12 +208,7 @@ final class WaitingRequests {
   }
 
   private static void goBack(Request request, Consumer<BatchSlice> settle, long index) {
-    ShardStrand strand = request.strand;
-    if (strand == null) {
-      throw new IllegalStateException("a request that waits came by no strand");
-    }
-    BatchSlice share = new BatchSlice(strand.lane());
-    share.add(request);
+    BatchSlice share = BatchSlice.of(request);
     share.bytes = 0; // they were released when the others of its batch went back
     share.index = index;
     settle.accept(share);

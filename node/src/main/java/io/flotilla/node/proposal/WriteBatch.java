@@ -1,5 +1,8 @@
 package io.flotilla.node.proposal;
 
+import java.util.Set;
+import java.util.HashSet;
+import io.flotilla.statemachine.log.EntryBudget;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.bytes.ByteSink;
@@ -33,13 +36,17 @@ import org.jspecify.annotations.Nullable;
  * and {@link #settled}, guarded by that lock, decides whose outcome counts.
  */
 final class WriteBatch implements Proposal {
-  private static final int HEADER_BYTES = 64;
+  private static final int HEADER_BYTES = 104;
 
   private final ShardProposer proposer;
   final long gatheredNanos;
   final List<BatchSlice> shares = new ArrayList<>(2);
   int count;
   long entryBytes;
+  private boolean hasReads;
+
+  /** Whether the leader has estimated that it fits, which it does below feature level 3. */
+  boolean screened;
 
   private @Nullable BatchId id;
   private Entry.@Nullable Batch entry;
@@ -82,6 +89,7 @@ final class WriteBatch implements Proposal {
     }
     share.add(request);
     count++;
+    hasReads |= request.kind != Request.Kind.WRITE;
     entryBytes += request.entryBytes();
   }
 
@@ -97,13 +105,45 @@ final class WriteBatch implements Proposal {
     throw new IndexOutOfBoundsException(this + " has no item " + place);
   }
 
+  /** The requests in the order of their items. */
+  List<Request> requests() {
+    List<Request> all = new ArrayList<>(count);
+    for (BatchSlice share : shares) {
+      all.addAll(Arrays.asList(share.requests).subList(0, share.count));
+    }
+    return all;
+  }
+
+  /** The connections that have a request in it. */
+  Set<ShardStrand> strands() {
+    Set<ShardStrand> strands = new HashSet<>();
+    requests().forEach(request -> strands.add(request.strand()));
+    return strands;
+  }
+
+  /** Marks the reads that a write of their connection follows, and logs the costly ones. */
+  private void markReads(boolean hasBudget) {
+    Set<ShardStrand> writers = new HashSet<>();
+    for (Request request : requests().reversed()) {
+      if (request.kind == Request.Kind.WRITE) {
+        writers.add(request.strand());
+      } else {
+        request.precedesWrite = writers.contains(request.strand());
+        request.isLoggedRead = hasBudget && request.precedesWrite && request.mayLogRead();
+      }
+    }
+  }
+
   /** Gives it its name, and closes it: from here on no request joins. */
   void name(BatchId name) {
     id = name;
   }
 
-  /** Makes the entry. */
-  void seal(long stampMillis) {
+  /** Makes the entry; it has a budget from feature level 3 on. */
+  void seal(long stampMillis, @Nullable EntryBudget budget) {
+    if (hasReads) {
+      markReads(budget != null);
+    }
     Item[] items = new Item[count];
     int at = 0;
     for (BatchSlice share : shares) {
@@ -111,7 +151,7 @@ final class WriteBatch implements Proposal {
         items[at++] = share.requests[i].item();
       }
     }
-    Entry.Batch sealed = new Entry.Batch(requireNonNull(id), stampMillis, Arrays.asList(items));
+    Entry.Batch sealed = new Entry.Batch(requireNonNull(id), stampMillis, Arrays.asList(items), budget);
     ByteSink sink = new ByteSink((int) Math.min(Integer.MAX_VALUE / 2, HEADER_BYTES + entryBytes));
     EntryCodec.encode(sealed, sink);
     entry = sealed;

@@ -207,6 +207,7 @@ public final class MachineShard implements LocalShard {
       case Effect.Served served -> end(served.waiter(), served.reply());
       case Effect.Withdrawn withdrawn -> end(withdrawn.waiter(), withdrawn.reply());
       case Effect.SentAway away -> throw new AssertionError("no slot moves here");
+      case Effect.Deferred deferred -> throw new AssertionError("there is no budget here");
       case Effect.Dropped dropped -> throw new AssertionError("there is one term only");
     }
   }

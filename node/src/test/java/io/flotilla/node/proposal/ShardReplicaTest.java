@@ -1,5 +1,8 @@
 package io.flotilla.node.proposal;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.flotilla.statemachine.log.EntryBudget;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -151,7 +154,7 @@ final class ShardReplicaTest {
     log.voters = new Voters(Set.of(SELF, OTHER, new NodeId("%040x".formatted(3))), Set.of());
   }
 
-  private final class Client implements ConnectionListener {
+  private class Client implements ConnectionListener {
     final Strand strand = shard.strand(home, this);
     final List<String> heard = new ArrayList<>();
     Runnable onSettled = () -> {};
@@ -274,6 +277,196 @@ final class ShardReplicaTest {
     loop.runNow(() -> log.proposed.removeFirst().unknown("lost"));
     assertThat(apply()).isInstanceOf(Entry.Batch.class);
     assertThat(apply()).isInstanceOf(Entry.Evict.class);
+  }
+
+  // ------------------------------------------------------------------------------ budgets
+
+  /** Leads a shard whose entries end after 10 000 bytes of growth or of replies. */
+  private void leadWithBudget(int level) {
+    shards.limitBy(EntryBudgets.fixed(new EntryBudget(1 << 30, 80_000, 80_000, 1 << 30)));
+    lead();
+    var unused = shard.propose(stamp -> new Entry.Raise(stamp, level));
+    apply();
+  }
+
+  /** A client whose socket takes replies only when the test says so. */
+  private final class SlowClient extends Client {
+    final List<Runnable> waitingForRoom = new ArrayList<>();
+
+    @Override
+    public void whenDrained(Runnable task) {
+      waitingForRoom.add(task);
+    }
+
+    void drain() {
+      List<Runnable> tasks = List.copyOf(waitingForRoom);
+      waitingForRoom.clear();
+      home.now(() -> tasks.forEach(Runnable::run));
+    }
+  }
+
+  /** Sends commands in one pass; those in lower case are reads. */
+  private void pipeline(Client client, String... lines) {
+    for (String line : lines) {
+      boolean reads = Character.isLowerCase(line.charAt(0));
+      client.submit(reads ? Request.Kind.READ : Request.Kind.WRITE, line.split(" "));
+    }
+  }
+
+  /** Applies entries until none is proposed; how many there were. */
+  private int applyAll() {
+    for (int entries = 0; ; entries++) {
+      for (int turn = 0; turn < 3 && log.proposed.isEmpty(); turn++) {
+        home.pass();
+        loop.pass();
+        pass(10);
+      }
+      if (log.proposed.isEmpty()) {
+        return entries;
+      }
+      apply();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3})
+  void commandsThatFindTheBudgetUsedUpRunInTheNextEntry(int level) {
+    leadWithBudget(level);
+    Client costly = client();
+    Client other = client();
+    home.now(() -> {
+      pipeline(costly, "SETRANGE a 20000 x", "SETRANGE b 90000 x");
+      pipeline(other, "INCR n", "get n", "INCR n");
+    });
+
+    assertThat(applyAll()).isGreaterThan(1);
+
+    assertThat(other.heard).containsExactly("INCR 1", "get 1", "INCR 2");
+    assertThat(costly.heard).hasSize(2).contains("SETRANGE 20001");
+    assertThat(costly.heard).anyMatch(reply -> reply.startsWith("SETRANGE OOM"));
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @Test
+  void aCostlyPipelineLetsOthersPassAndGoesOnAsItsClientReads() {
+    leadWithBudget(3);
+    SlowClient costly = new SlowClient();
+    Client other = client();
+    home.now(() -> {
+      pipeline(costly, "SETRANGE a 20000 x", "INCR n", "SETRANGE b 20000 x");
+      pipeline(other, "INCR n");
+    });
+    applyAll();
+    home.now(() -> pipeline(costly, "INCR n"));
+    applyAll();
+    assertThat(other.heard).containsExactly("INCR 1");
+    assertThat(costly.heard).containsExactly("SETRANGE 20001");
+    assertThat(shard.queuedBytes()).as("it holds up nobody").isZero();
+
+    costly.drain();
+    applyAll();
+    assertThat(costly.heard).hasSize(3);
+    costly.drain();
+    applyAll();
+
+    assertThat(costly.heard)
+        .containsExactly("SETRANGE 20001", "INCR 2", "SETRANGE 20001", "INCR 3");
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @Test
+  void suspendedCommandsFailWhenLeadershipIsLost() {
+    leadWithBudget(3);
+    SlowClient costly = new SlowClient();
+    home.now(() -> pipeline(costly, "SETRANGE a 20000 x", "INCR n"));
+    applyAll();
+
+    loop.runNow(() -> shard.leaderChanged(null, false));
+    costly.drain();
+
+    assertThat(applyAll()).isZero();
+    assertThat(costly.heard).containsExactly("SETRANGE 20001", "INCR NotLeader");
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @Test
+  void withSeveralEntriesInFlightADeferredCommandIsNotOvertaken() {
+    with(settings().withEntriesInFlight(4));
+    leadWithBudget(3);
+    Client client = client();
+    home.now(() -> pipeline(client, "SETRANGE a 20000 x", "APPEND s 1"));
+    home.pass();
+    home.now(() -> pipeline(client, "APPEND s 22"));
+
+    applyAll();
+
+    assertThat(client.heard).containsExactly("SETRANGE 20001", "APPEND 1", "APPEND 3");
+  }
+
+  @Test
+  void aDeferredCommandThatALaterOneMayPassIsNotRun() {
+    leadWithBudget(3);
+    Client client = client();
+    home.now(() -> pipeline(client, "SETRANGE a 20000 x", "APPEND s 1"));
+    home.pass();
+    loop.runNow(() -> log.proposed.getFirst().unknown("slow"));
+    home.now(() -> pipeline(client, "APPEND s 22"));
+    home.pass();
+
+    applyAll();
+
+    assertThat(client.heard).containsExactly("SETRANGE 20001", "APPEND Overloaded", "APPEND 2");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3})
+  void largeReadsBehindAWriteWaitForTheirClient(int level) {
+    leadWithBudget(level);
+    SlowClient client = new SlowClient();
+    home.now(() -> pipeline(client, "SET k " + "x".repeat(20_000), "get k", "get k", "strlen k"));
+
+    applyAll();
+    assertThat(client.heard).hasSize(2);
+    client.drain();
+    applyAll();
+    assertThat(client.heard).hasSize(3);
+    client.drain();
+    applyAll();
+    assertThat(client.heard).hasSize(4).endsWith("strlen 20000");
+  }
+
+  @Test
+  void largeReadsBetweenWritesAreAnsweredInOrderWithoutAnError() {
+    leadWithBudget(3);
+    Client client = client();
+    home.now(() -> {
+      for (int i = 0; i < 3; i++) {
+        pipeline(client, "RPUSH l " + "x".repeat(20_000), "lrange l 0 -1", "lrange l 0 -1");
+      }
+      pipeline(client, "DEL l");
+    });
+
+    applyAll();
+
+    assertThat(client.heard)
+        .extracting(reply -> reply.length() / 20_000)
+        .containsExactly(0, 1, 1, 0, 2, 2, 0, 3, 3, 0);
+  }
+
+  @Test
+  void blockedClientsBeyondTheBudgetAreServedByLaterEntries() {
+    leadWithBudget(3);
+    List<Client> workers = List.of(client(), client(), client());
+    home.now(() -> workers.forEach(worker -> pipeline(worker, "BLMOVE q q LEFT RIGHT 0")));
+    applyAll();
+    String job = "x".repeat(20_000);
+
+    client().send(Request.Kind.WRITE, "RPUSH", "q", job);
+
+    assertThat(applyAll()).isEqualTo(3);
+    assertThat(workers).allSatisfy(each -> assertThat(each.heard).containsExactly("BLMOVE " + job));
+    assertThat(shard.waitingBytes()).isZero();
+    assertThat(shard.queuedBytes()).isZero();
   }
 
   // ------------------------------------------------------------------------------ time per command

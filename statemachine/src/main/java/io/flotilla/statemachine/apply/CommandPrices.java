@@ -135,7 +135,7 @@ final class CommandPrices implements ScriptAccount {
    * The key in which the command may store more than its arguments hold, or null. The zeros of
    * SETRANGE and its kin have a bound of their own.
    */
-  private static byte @Nullable [] filledKey(Command command, byte[][] argv) {
+  static byte @Nullable [] filledKey(Command command, byte[][] argv) {
     return switch (command.fullName()) {
       case "restore", "restore-asking", "pfadd", "pfmerge" -> argv[1];
       case "copy", "bitop" -> argv[2];

@@ -39,6 +39,12 @@ public final class Effects {
      * it.
      */
     record SentAway(Waiter waiter, int slot) implements Effect {}
+
+    /**
+     * A client does not wait any more, since its key became ready when the entry's budget was used
+     * up: nothing was done for it, and its command is to be proposed again.
+     */
+    record Deferred(Waiter waiter) implements Effect {}
   }
 
   private final List<Effect> gathered = new ArrayList<>();

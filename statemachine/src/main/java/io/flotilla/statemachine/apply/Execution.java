@@ -52,6 +52,8 @@ final class Execution {
 
   private final CommandTable table;
   private final EntryAccount account = new EntryAccount();
+  private final EntryAccount waitersAccount = new EntryAccount();
+  private final ReadCost lastRead = new ReadCost();
   private final Dice dice = new Dice(0);
   private final ScriptService scripts;
   private ShardState state;
@@ -62,12 +64,18 @@ final class Execution {
   private boolean withinScript;
   private long publishedBytes;
   private boolean repliesNeeded = true;
-  private long readLimitBytes = Long.MAX_VALUE;
-  private long lastReadBytes;
-  private long lastReadSteps;
   private Rights caller = Rights.ALL;
   private WriteCalls writeCalls = WriteCalls.UNHEARD;
   private MachineObserver observer = MachineObserver.NONE;
+
+  /** What a read outside of the log has used. */
+  static final class ReadCost {
+    /** The size of its reply, bytes that it shares with the keyspace included. */
+    long replyBytes;
+
+    long copiedBytes;
+    long steps;
+  }
 
   /** Runs the commands of this table on this state. */
   Execution(CommandTable table, ShardState state) {
@@ -122,14 +130,30 @@ final class Execution {
   void beginEntry(EntryBudget budget) {
     if (state.featureLevel >= FeatureLevel.ENTRY_BUDGET) {
       account.begin(budget, state.settings.maxSteps());
+      waitersAccount.begin(budget, state.settings.maxSteps());
     } else {
       account.beginUnlimited();
+      waitersAccount.beginUnlimited();
     }
   }
 
   /** Whether the entry's budget is used up, so that no further item may begin. */
   boolean isExhausted() {
     return account.isExhausted();
+  }
+
+  /**
+   * Whether serving blocked clients has used up a budget by itself. They have one of their own, so
+   * that a costly command does not keep the clients that it wakes from going before the next one.
+   */
+  boolean areWaitersExhausted() {
+    return waitersAccount.isExhausted();
+  }
+
+  /** Charges the command of a blocked client that has run again. */
+  void endWaiter() {
+    end();
+    waitersAccount.charge(context.meter());
   }
 
   /** Says whether a client of this replica may read the replies to logged commands. */
@@ -199,8 +223,7 @@ final class Execution {
       }
     }
     if (storedArgumentBytes(transaction) > Math.max(0, context.meter().limits().freeBytes())) {
-      return new Reply.Error(
-          "EXECABORT Transaction discarded because of: " + Meter.OUT_OF_MEMORY.text());
+      return execAbort(Meter.OUT_OF_MEMORY);
     }
     List<Reply> replies = new ArrayList<>(transaction.commands().size());
     for (byte[][] argv : transaction.commands()) {
@@ -208,6 +231,11 @@ final class Execution {
       replies.add(repliesNeeded ? reply : Reply.NIL);
     }
     return Reply.array(replies);
+  }
+
+  /** Redis's reply to an EXEC that it refuses as a whole. */
+  static Reply.Error execAbort(Reply.Error reason) {
+    return new Reply.Error("EXECABORT Transaction discarded because of: " + reason.text());
   }
 
   private long storedArgumentBytes(Item.Transaction transaction) {
@@ -426,23 +454,15 @@ final class Execution {
 
   // ---------------------------------------------------------------- on one replica
 
-  /** See {@link ShardMachine#limitReads}. */
-  void limitReads(long replyBytes) {
-    readLimitBytes = replyBytes;
-  }
-
-  long lastReadBytes() {
-    return lastReadBytes;
-  }
-
-  long lastReadSteps() {
-    return lastReadSteps;
+  ReadCost lastRead() {
+    return lastRead;
   }
 
   /** Answers a read; see {@link ShardMachine#read}. */
-  @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long diceSeed) {
-    lastReadBytes = 0;
-    lastReadSteps = 0;
+  @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long diceSeed, long limitBytes) {
+    lastRead.replyBytes = 0;
+    lastRead.copiedBytes = 0;
+    lastRead.steps = 0;
     if (!(command.body() instanceof Body.Read read)) {
       return new Reply.Error("ERR '" + command.fullName() + "' is not a read");
     }
@@ -462,10 +482,11 @@ final class Execution {
         new ReadContext(
             keyspace, state.settings.limits(state.featureLevel), dice, state.featureLevel, scripts);
     Meter meter = reading.meter();
-    meter.beginItem(new Meter.Limits(0, 0, readLimitBytes, state.settings.maxSteps()), true);
+    meter.beginItem(new Meter.Limits(0, 0, limitBytes, state.settings.maxSteps()), true);
     Reply reply = metered(command, read, reading, argv);
-    lastReadBytes = meter.usedReplyBytes();
-    lastReadSteps = meter.usedSteps();
+    lastRead.replyBytes = meter.usedReplyBytes();
+    lastRead.copiedBytes = meter.copiedReplyBytes();
+    lastRead.steps = meter.usedSteps();
     if (keyspace.metDeadlineAhead()) {
       keyspace.giveUpRead();
       return null;

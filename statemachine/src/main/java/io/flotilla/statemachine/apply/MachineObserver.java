@@ -37,6 +37,14 @@ public interface MachineObserver extends KeyEvents {
   /** The command of a client that waits has run once more. */
   default void waiterEnded(Waiter.Name waiter, Reply reply) {}
 
+  /**
+   * Whether the read at this place of its batch may be answered in a later entry: no write of its
+   * connection follows it in this one.
+   */
+  default boolean mayDeferRead(int place) {
+    return false;
+  }
+
   /** Whether the item at this place of its batch counts as a use of its keys. */
   default boolean usesKeys(int place) {
     return true;

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import static java.util.Objects.requireNonNull;
 import java.util.Arrays;
 import io.flotilla.statemachine.log.EntryBudget;
 import com.google.protobuf.ByteString;
@@ -67,7 +68,9 @@ public final class ShardMachine {
   private final SlotMoves moves;
   private final Effects effects = new Effects();
   private final Foresight foresight = new Foresight();
+  private final BatchReads reads = new BatchReads();
   private int newWaiters;
+  private int lastLoggedPlace;
   private long changesAtSnapshot; // of the keyspace, when the last snapshot began
 
   /** The commands of the items whose keys were looked for last, by their places among them. */
@@ -225,6 +228,7 @@ public final class ShardMachine {
   private Reply[] replies(List<Item> items, ItemListener laps) {
     Reply[] replies = new Reply[items.size()];
     newWaiters = 0;
+    reads.beginBatch();
     int logged = 0; // a read that is not in the log must not move the dice of what is
     for (int i = 0; i < replies.length; i++) {
       int place = i % LOOK_AHEAD;
@@ -266,23 +270,62 @@ public final class ShardMachine {
           replies[i] = execution.call(transaction);
           execution.end();
         }
-        case Item.LocalRead read -> {
-          long diceSeed = Dice.seed(seed, state.index, ~i);
-          Reply answer =
-              execution.read(read.command(), read.argv(), state.machineTimeMillis, diceSeed);
-          if (answer == null) {
-            throw new AssertionError("a read at machine time met a deadline ahead of it");
-          }
-          boolean mayServe = !state.waiting.waiters.isEmpty();
-          replies[i] = watchedVersions.remembered(items, i, state.index, mayServe, answer);
-          keyspace.beginWrite(state.machineTimeMillis, state.index);
-        }
+        case Item.LocalRead read -> replies[i] = readInBatch(items, i, read);
       }
+      lastLoggedPlace = item instanceof Item.LocalRead ? lastLoggedPlace : i;
       execution.observer().itemEnded(i, replies[i]);
       serveAfter(item);
       laps.answered();
     }
     return replies;
+  }
+
+  private Reply readInBatch(List<Item> items, int place, Item.LocalRead read) {
+    if (reads.isExhausted() && execution.observer().mayDeferRead(place)) {
+      return Reply.DEFERRED;
+    }
+    long diceSeed = Dice.seed(seed, state.index, ~place);
+    Reply answer = readAtMachineTime(read.command(), read.argv(), diceSeed, reads.nextLimitBytes());
+    reads.charge(execution.lastRead());
+    boolean mayServe = !state.waiting.waiters.isEmpty();
+    return watchedVersions.remembered(items, place, state.index, mayServe, answer);
+  }
+
+  private Reply readAtMachineTime(Command command, byte[][] argv, long diceSeed, long limitBytes) {
+    Reply answer = execution.read(command, argv, state.machineTimeMillis, diceSeed, limitBytes);
+    if (answer == null) {
+      throw new AssertionError("a read at machine time met a deadline ahead of it");
+    }
+    keyspace.beginWrite(state.machineTimeMillis, state.index);
+    return answer;
+  }
+
+  /**
+   * The place of the item that used up the budget of the batch applied last; −1 if none did. All
+   * items behind it were deferred.
+   */
+  public int exhaustedAt() {
+    return execution.isExhausted() ? lastLoggedPlace : -1;
+  }
+
+  /** Whether the batch applied last may have deferred reads, or has made many bytes of replies. */
+  public boolean areBatchReadsExhausted() {
+    return reads.isExhausted();
+  }
+
+  /** Begins to estimate a batch that has no budget in the log, on the state as it stands. */
+  public CostEstimate estimate(EntryBudget budget) {
+    // A read leaves the keyspace as it is even where a key has expired.
+    keyspace.beginRead(state.machineTimeMillis, state.machineTimeMillis);
+    countUses(false);
+    return new CostEstimate(
+        execution,
+        keyspace,
+        budget,
+        state.settings.maxSteps(),
+        (command, argv) ->
+            requireNonNull(
+                execution.read(command, argv, state.machineTimeMillis, seed, budget.replyBytes())));
   }
 
   /** The command of a single one, if there is such. */
@@ -383,22 +426,22 @@ public final class ShardMachine {
   public @Nullable Reply read(
       Command command, byte[][] argv, Rights caller, long nowMillis, long diceSeed) {
     execution.caller(caller);
-    return execution.read(command, argv, nowMillis, diceSeed);
+    return execution.read(command, argv, nowMillis, diceSeed, reads.limitBytes());
   }
 
   /** Limits the memory for the reply and the temporary results of each read from now on. */
   public void limitReads(long replyBytes) {
-    execution.limitReads(replyBytes);
+    reads.limit(replyBytes);
   }
 
   /** The size of the last read's reply, bytes that it shares with the keyspace included. */
   public long lastReadBytes() {
-    return execution.lastReadBytes();
+    return execution.lastRead().replyBytes;
   }
 
   /** The work of the last read, in steps of about 10 ns. */
   public long lastReadSteps() {
-    return execution.lastReadSteps();
+    return execution.lastRead().steps;
   }
 
   /**

@@ -120,10 +120,15 @@ final class WaiterService {
 
   private void look(Waiter waiter) {
     Name name = waiter.name();
+    if (execution.areWaitersExhausted()) {
+      waiters().remove(name);
+      effects.add(new Effect.Deferred(waiter));
+      return;
+    }
     execution.begin(false, Dice.seed(seed, name.index(), name.place()));
     byte[][] again = waiter.awaited().again();
     Reply reply = execution.call(execution.find(again), again);
-    execution.end();
+    execution.endWaiter();
     execution.observer().waiterEnded(name, reply);
     if (reply instanceof Reply.Waits) {
       execution.awaited(); // the same as before: it keeps its place

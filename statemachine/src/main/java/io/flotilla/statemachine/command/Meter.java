@@ -267,6 +267,11 @@ public final class Meter {
     return copiedBytes + sharedBytes;
   }
 
+  /** The memory that the item's replies take. */
+  public long copiedReplyBytes() {
+    return copiedBytes;
+  }
+
   /** The work that the item has done. */
   public long usedSteps() {
     return steps;

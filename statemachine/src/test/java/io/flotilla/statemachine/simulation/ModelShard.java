@@ -207,6 +207,7 @@ final class ModelShard {
       case Effect.Served served -> ended(served.waiter(), Shown.reply(served.reply()));
       case Effect.Withdrawn withdrawn -> ended(withdrawn.waiter(), "withdrawn");
       case Effect.SentAway away -> throw new AssertionError("no slot moves here");
+      case Effect.Deferred deferred -> throw new AssertionError("there is no budget here");
       case Effect.Dropped dropped -> ended(dropped.waiter(), "dropped");
     }
   }

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.simulation;
 
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.log.EntryBudget;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
@@ -51,6 +53,8 @@ final class ReplicaAgreementSimulationTest {
     CLIENT_TIMED_OUT,
     CLIENT_DROPPED_BY_NEW_TERM,
     CLIENT_REDIRECTED_BY_MOVE,
+    CLIENT_DEFERRED,
+    COMMAND_DEFERRED,
     KEY_EXPIRED_UNDER_CLIENT,
     KEY_EVICTED_UNDER_CLIENT,
     READ_RIGHT_AFTER_EXPIRY,
@@ -65,18 +69,23 @@ final class ReplicaAgreementSimulationTest {
   void replicasAgreeAfterEveryEntry(int firstLevel, int lastLevel) {
     Set<Event> seen = EnumSet.noneOf(Event.class);
     long first = TestSeed.get();
-    for (long seed = first; seed < first + Integer.getInteger("agreement.seeds", 10); seed++) {
+    for (long seed = first; seed < first + Integer.getInteger("agreement.seeds", 15); seed++) {
       try {
         new Run(seed, seen).run(firstLevel, lastLevel);
       } catch (IOException | RuntimeException | AssertionError e) {
         throw new AssertionError("-Dtests.seed=" + seed + ": " + e, e);
       }
     }
-    assertThat(seen).containsExactly(Event.values());
+    Set<Event> expected = EnumSet.allOf(Event.class);
+    if (lastLevel < FeatureLevel.ENTRY_BUDGET) {
+      expected.removeAll(Set.of(Event.CLIENT_DEFERRED, Event.COMMAND_DEFERRED));
+    }
+    assertThat(seen).isEqualTo(expected);
   }
 
   private static final class Run {
     private final Random random;
+    private final Random budgets;
     private final Set<Event> seen;
     private final RandomHistory history;
     private final BlockingWorkload workload;
@@ -88,6 +97,7 @@ final class ReplicaAgreementSimulationTest {
 
     Run(long seed, Set<Event> seen) {
       this.random = new Random(seed);
+      this.budgets = new Random(~seed);
       this.seen = seen;
       this.history = new RandomHistory(TABLE, random);
       this.workload = new BlockingWorkload(TABLE, history, random);
@@ -142,13 +152,22 @@ final class ReplicaAgreementSimulationTest {
           Event.READ_RIGHT_AFTER_EXPIRY, justExpired && items.getFirst() instanceof Item.LocalRead);
       justExpired = false;
       long index = owner.leader().appliedIndex() + 1;
-      List<Reply> replies = commit(owner, new Entry.Batch(BATCH, nowMillis, items)).replies();
+      List<Reply> replies = commit(owner, new Entry.Batch(BATCH, nowMillis, items, budget())).replies();
       for (int place = 0; place < replies.size(); place++) {
         note(Event.SCRIPT_RAN, Shown.reply(replies.get(place)).equals("\"script\""));
+        note(Event.COMMAND_DEFERRED, replies.get(place) instanceof Reply.Deferred);
         if (replies.get(place) instanceof Reply.Waits) {
           blocked.add(new Waiter.Name(index, place));
         }
       }
+    }
+
+    /** Now and then so small that ordinary commands meet its limits. */
+    private EntryBudget budget() {
+      return budgets.nextInt(4) > 0
+          ? EntryBudget.UNLIMITED
+          : new EntryBudget(
+              budgets.nextInt(4000), budgets.nextInt(2000), budgets.nextInt(600), budgets.nextInt(80));
     }
 
     private void sweep() throws IOException {
@@ -230,6 +249,7 @@ final class ReplicaAgreementSimulationTest {
               case Effect.Served served -> Event.CLIENT_SERVED;
               case Effect.Withdrawn withdrawn -> Event.CLIENT_TIMED_OUT;
               case Effect.Dropped dropped -> Event.CLIENT_DROPPED_BY_NEW_TERM;
+              case Effect.Deferred deferred -> Event.CLIENT_DEFERRED;
               case Effect.SentAway away -> Event.CLIENT_REDIRECTED_BY_MOVE;
             });
       }

@@ -43,6 +43,7 @@ final class ReplicaTrio {
             switch (effect) {
               case Effect.Served served -> served.waiter() + " " + Shown.reply(served.reply());
               case Effect.SentAway away -> away.waiter().name() + " redirected";
+              case Effect.Deferred deferred -> deferred.waiter().name() + " deferred";
               default -> effect.toString();
             });
       }
@@ -76,6 +77,7 @@ final class ReplicaTrio {
       if (each.machine.featureLevel() >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
         assertThat(each.machine.hasReadyKeys()).as("a key is ready after %s", entry).isFalse();
       }
+      assertThat(each.machine.bytes()).as("bytes after %s", entry).isEqualTo(leader().bytes());
     }
     applyEverywhere(new Entry.Check(0, index));
     String digest = follower.digest();
