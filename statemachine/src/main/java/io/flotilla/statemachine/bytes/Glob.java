@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.bytes;
 
+import java.util.function.LongConsumer;
+
 /**
  * Patterns of KEYS, SCAN, PSUBSCRIBE and CONFIG GET: {@code *} any bytes, {@code ?} any byte,
  * {@code [a-c]} and {@code [^a-c]} classes, {@code \} takes away a byte's meaning.
@@ -11,7 +13,7 @@ package io.flotilla.statemachine.bytes;
  *
  * <p>Only the last star is ever gone back to: where what follows a star has failed at every place,
  * an earlier star cannot help, since it would only begin further to the right. So the cost is at
- * most the product of the lengths, and no pattern of a client can hang a shard. Redis goes back to
+ * most the product of the lengths, which a command pays for as it goes. Redis goes back to
  * every star, and since 7.0.15 and 7.2.6 gives up behind {@value #MAX_STARS} of them; here too, so
  * that the same keys are found.
  */
@@ -20,6 +22,12 @@ public final class Glob {
 
   /** What needs more stars than these to match does not; one at the very end does not count. */
   private static final int MAX_STARS = 1000;
+
+  /** The bytes of the pattern that are compared in one step of about 10 ns. */
+  private static final int COMPARISONS_PER_STEP = 4;
+
+  /** The comparisons after which a long match reports its work. */
+  private static final int REPORTED_COMPARISONS = 1 << 16;
 
   private final byte[] pattern;
   private final boolean ignoreCase;
@@ -55,6 +63,11 @@ public final class Glob {
 
   /** Whether the pattern matches the whole of these bytes. */
   public boolean matches(byte[] bytes) {
+    return matches(bytes, steps -> {});
+  }
+
+  /** The same, and reports its steps of work as it goes; {@code work} may end it by throwing. */
+  public boolean matches(byte[] bytes, LongConsumer work) {
     if (bytes.length == 0) {
       return pattern.length == 0; // in Redis no star matches the empty string
     }
@@ -63,51 +76,61 @@ public final class Glob {
     int star = NO_STAR; // behind the last star
     int starred = 0; // where in the bytes what follows the star was tried last
     int stars = 0; // neighbours count as one
+    long compared = 0;
     while (i < bytes.length) {
-      int next = at < pattern.length ? step(at, bytes[i]) : FAILED;
-      if (next == STAR) {
-        while (at < pattern.length && pattern[at] == '*') {
-          at++;
-        }
-        star = at;
+      if (at < pattern.length && pattern[at] == '*') {
+        star = behindStars(at);
+        compared += star - at;
+        at = star;
         starred = i;
         if (at == pattern.length) {
-          return true;
+          i = bytes.length;
+        } else if (++stars > MAX_STARS) {
+          break;
         }
-        if (++stars > MAX_STARS) {
-          return false;
-        }
-      } else if (next != FAILED) {
+        continue;
+      }
+      int next = at < pattern.length ? step(at, bytes[i]) : -(at + 1);
+      compared += Math.abs(next) - at;
+      if (next > 0) {
         at = next;
         i++;
       } else if (star != NO_STAR) {
         at = star;
         i = ++starred;
       } else {
-        return false;
+        break;
+      }
+      if (compared >= REPORTED_COMPARISONS) {
+        work.accept(compared / COMPARISONS_PER_STEP);
+        compared = 0;
       }
     }
+    int end = i == bytes.length ? behindStars(at) : at;
+    work.accept((compared + end - at) / COMPARISONS_PER_STEP);
+    return i == bytes.length && end == pattern.length;
+  }
+
+  private int behindStars(int from) {
+    int at = from;
     while (at < pattern.length && pattern[at] == '*') {
       at++;
     }
-    return at == pattern.length;
+    return at;
   }
 
-  private static final int FAILED = -1;
-  private static final int STAR = -2;
-
-  /** Where the pattern goes on after this byte, or FAILED; STAR if it is a star's turn. */
+  /** Where the pattern goes on after its next token; negated if the byte does not match it. */
   private int step(int at, byte b) {
     return switch (pattern[at]) {
-      case '*' -> STAR;
       case '?' -> at + 1;
       case '[' -> classStep(at + 1, b);
-      case '\\' ->
-          at + 1 < pattern.length
-              ? (equal(pattern[at + 1], b) ? at + 2 : FAILED)
-              : (equal(pattern[at], b) ? at + 1 : FAILED);
-      default -> equal(pattern[at], b) ? at + 1 : FAILED;
+      case '\\' -> literalStep(at + 1 < pattern.length ? at + 1 : at, b);
+      default -> literalStep(at, b);
     };
+  }
+
+  private int literalStep(int at, byte b) {
+    return equal(pattern[at], b) ? at + 1 : -(at + 1);
   }
 
   private int classStep(int from, byte b) {
@@ -130,7 +153,7 @@ public final class Glob {
       }
     }
     int behind = Math.min(at + 1, pattern.length);
-    return found == negated ? FAILED : behind;
+    return found == negated ? -behind : behind;
   }
 
   private boolean isBetween(byte one, byte other, byte b) {

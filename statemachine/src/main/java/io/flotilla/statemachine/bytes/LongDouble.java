@@ -24,7 +24,7 @@ public final class LongDouble {
   private static final LongDouble NOT_FINITE = new LongDouble(BigInteger.ONE, Integer.MAX_VALUE);
 
   /** Redis reads numbers of fewer bytes than this. */
-  private static final int MAX_LENGTH = 5 * 1024;
+  public static final int MAX_LENGTH = 5 * 1024;
 
   private static final int PRECISION = 64;
   private static final int LEAST_EXPONENT = -16445;
@@ -38,6 +38,9 @@ public final class LongDouble {
 
   /** Fractional digits shown. */
   private static final int SHOWN_DIGITS = 17;
+
+  private static final int BASE_STEPS = 50;
+  private static final int DIGIT_STEPS = 8;
 
   private final BigInteger mantissa;
   private final int exponent;
@@ -64,6 +67,22 @@ public final class LongDouble {
       case DECIMAL -> inRange(scan(bytes, FloatSyntax.signLength(bytes), 10));
       case HEXADECIMAL -> inRange(scan(bytes, FloatSyntax.signLength(bytes) + 2, 16));
     };
+  }
+
+  /**
+   * About the steps of 10 ns for parsing this text, adding it and formatting the sum. They grow
+   * with its digits and with its exponent.
+   */
+  public static long steps(byte[] text) {
+    if (text.length >= MAX_LENGTH) {
+      return 0;
+    }
+    int mark = text.length - 2;
+    while (mark >= 0 && (text[mark] | 0x20) != 'e' && (text[mark] | 0x20) != 'p') {
+      mark--;
+    }
+    long power = mark < 0 ? 0 : Math.min(Math.abs((long) exponent(text, mark + 1)), MAX_TEN);
+    return BASE_STEPS + DIGIT_STEPS * (text.length + power);
   }
 
   /** A finite 64-bit float, exactly. */

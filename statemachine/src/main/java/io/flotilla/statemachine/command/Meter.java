@@ -112,6 +112,16 @@ public final class Meter {
     replyReserved = true;
   }
 
+  /**
+   * Charges a reply of one stored value, of which this many bytes are copied. It is never refused,
+   * so that whatever is stored can be read; it can fail the rest of the transaction.
+   */
+  public void valueReply(long bytes) {
+    commandCopiedBytes += ReplySize.ELEMENT_BYTES + bytes;
+    replyReserved = true;
+    worked(bytes / BYTES_PER_STEP);
+  }
+
   /** Reserves temporary memory, which is free again when the command ends. */
   public void scratch(long bytes) {
     long more = Math.clamp(bytes, 0, MAX_AMOUNT);

@@ -1,9 +1,14 @@
 package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
+import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Ranks drawn by dice: what HRANDFIELD, SRANDMEMBER, ZRANDMEMBER and SPOP choose their elements by.
@@ -18,8 +23,11 @@ public final class Sample {
    */
   public static final long MAX_REPEATED = 1 << 20;
 
-  /** Up to this size a bit for each rank is cheaper than a set of the drawn ones. */
-  private static final long BITS = 1 << 26;
+  /** The steps for drawing one rank and finding its element. */
+  public static final int DRAW_STEPS = 32;
+
+  /** From one drawn rank in this many, a bit for each rank is cheaper than a set of drawn ones. */
+  private static final long DENSE_SHARE = 1024;
 
   private Sample() {}
 
@@ -30,9 +38,7 @@ public final class Sample {
 
   /** {@code count} ranks below {@code size}, each drawn from all; at most {@link #MAX_REPEATED}. */
   public static long[] repeated(long size, long count, Dice dice) {
-    if (count > MAX_REPEATED) {
-      throw new CommandException(new Reply.Error("ERR value is out of range"));
-    }
+    checkRepeated(count);
     long[] ranks = new long[(int) count];
     for (int i = 0; i < ranks.length; i++) {
       ranks[i] = dice.below(size);
@@ -46,7 +52,7 @@ public final class Sample {
    * 1987.
    */
   public static long[] distinct(long size, long count, Dice dice) {
-    if (size <= BITS) {
+    if (size <= Integer.MAX_VALUE && size / DENSE_SHARE <= count) {
       BitSet drawn = new BitSet((int) size);
       for (int top = (int) (size - count); top < size; top++) {
         int rank = (int) dice.below(top + 1L);
@@ -60,5 +66,63 @@ public final class Sample {
       drawn.add(drawn.contains(rank) ? top : rank);
     }
     return drawn.stream().mapToLong(Long::longValue).toArray();
+  }
+
+  /**
+   * Draws the reply of SRANDMEMBER or HRANDFIELD and reserves it. An element that is drawn again
+   * and again is copied once.
+   *
+   * @param count below {@code size}; negative for elements that may repeat
+   * @param width the bulk strings that one element yields
+   * @param elementAt the bulk strings of the element of a rank
+   * @return the bulk strings; none if nobody reads the reply
+   */
+  public static List<Reply> draw(
+      ReadContext context,
+      long size,
+      long count,
+      int width,
+      LongFunction<List<Reply.Bulk>> elementAt) {
+    checkRepeated(-count);
+    Meter meter = context.meter();
+    long draws = Math.abs(count);
+    meter.reply(draws * width, 0);
+    meter.work(Math.min(draws, size) * DRAW_STEPS);
+    long[] ranks =
+        count < 0 ? repeated(size, draws, context.dice()) : distinct(size, draws, context.dice());
+    boolean caching = draws > size;
+    List<@Nullable List<Reply.Bulk>> cache =
+        new ArrayList<>(Collections.nCopies(caching ? (int) size : 0, null));
+    List<Reply> replies = new ArrayList<>();
+    for (long rank : ranks) {
+      List<Reply.Bulk> element = caching ? cache.get((int) rank) : null;
+      if (element != null) {
+        meter.sharedReply(bytes(element));
+      } else {
+        element = elementAt.apply(rank);
+        meter.reply(0, bytes(element));
+        if (caching) {
+          cache.set((int) rank, element);
+        }
+      }
+      if (meter.isReplyNeeded()) {
+        replies.addAll(element);
+      }
+    }
+    return replies;
+  }
+
+  private static long bytes(List<Reply.Bulk> element) {
+    long bytes = 0;
+    for (Reply.Bulk bulk : element) {
+      bytes += bulk.bytes().length;
+    }
+    return bytes;
+  }
+
+  private static void checkRepeated(long count) {
+    if (count > MAX_REPEATED) {
+      throw new CommandException(new Reply.Error("ERR value is out of range"));
+    }
   }
 }

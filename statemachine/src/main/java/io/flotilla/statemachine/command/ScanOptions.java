@@ -68,6 +68,12 @@ public record ScanOptions(@Nullable Glob pattern, long count) {
     return pattern == null || pattern.matches(element);
   }
 
+  /** Whether an element is wanted; reserves the work of copying and matching it. */
+  public boolean matches(byte[] element, Meter meter) {
+    meter.work(Meter.ELEMENT_STEPS / 2 + element.length / Meter.BYTES_PER_STEP);
+    return pattern == null || pattern.matches(element, meter::work);
+  }
+
   /** The reply: the cursor to go on with, 0 at the end, and what was found. */
   public static Reply reply(long nextCursor, List<Reply> found) {
     return Reply.array(Reply.bulk(Long.toUnsignedString(nextCursor)), Reply.array(found));

@@ -86,6 +86,20 @@ public final class WriteContext extends ReadContext {
   }
 
   /**
+   * Reserves what a write needs that ends at byte {@code end} of a string. A string that must move
+   * to a new array exists twice for a moment, so all of it is reserved then.
+   */
+  public void reserveString(StringValue string, long end) {
+    long length = Math.max(end, string.length());
+    meter().store(string.movesWhenGrownTo(length) ? length : length - string.length());
+  }
+
+  /** Recounts the size of a value whose encoding has changed, but not its content or version. */
+  public void reencoded(byte[] key) {
+    keyspace.reweigh(key);
+  }
+
+  /**
    * The value of a key, to be changed in place and then told of by {@link #changed}; null where
    * there is none.
    */

@@ -1,8 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.SipHash;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,8 +37,8 @@ public final class HashValue implements Value {
   /** A {@link Leaf} while it is small, then {@link HashedRecords}. */
   private Object form;
 
-  /** Fields with a deadline, which is their score: Unix milliseconds. Null until there was one. */
-  private @Nullable SortedSetValue deadlines;
+  /** Null until a field had a deadline. */
+  private @Nullable FieldExpirations deadlines;
 
   private HashValue(SipHash hash, Object form) {
     this.hash = hash;
@@ -130,20 +129,56 @@ public final class HashValue implements Value {
     }
   }
 
+  /** Shows the names of all fields in their order, without copying any value. */
+  public void forEachField(Consumer<byte[]> visitor) {
+    visitAll((array, field, value) -> visitor.accept(PackedElement.bytes(array, field)));
+  }
+
+  /** Shows all values in their order, without copying any name. */
+  public void forEachValue(Consumer<byte[]> visitor) {
+    visitAll((array, field, value) -> visitor.accept(PackedElement.bytes(array, value)));
+  }
+
+  private void visitAll(HashedRecords.Visitor visitor) {
+    Leaf small = small();
+    if (small == null) {
+      large().forEach(visitor);
+      return;
+    }
+    for (int at = small.start; at < small.end; at = next(small, at)) {
+      visitor.visit(small.array, at, valueAt(small, at));
+    }
+  }
+
+  /** The packed bytes of all fields and values. */
+  public long packedBytes() {
+    Leaf small = small();
+    return small != null ? small.length() : large().bytesUpTo(Long.MAX_VALUE);
+  }
+
   /** Shows the field of this rank, 0 to {@link #size} − 1. */
   public void visitRank(long rank, Visitor visitor) {
+    visitPacked(rank, unpacking(visitor));
+  }
+
+  /** The name of the field of this rank, without copying its value. */
+  public byte[] fieldAt(long rank) {
+    byte[][] found = new byte[1][];
+    visitPacked(rank, (array, field, value) -> found[0] = PackedElement.bytes(array, field));
+    return found[0];
+  }
+
+  private void visitPacked(long rank, HashedRecords.Visitor visitor) {
     Leaf small = small();
-    if (small != null) {
-      int at = small.start;
-      for (long left = rank; left > 0; left--) {
-        at = next(small, at);
-      }
-      visitor.visit(
-          PackedElement.bytes(small.array, at),
-          PackedElement.bytes(small.array, valueAt(small, at)));
-    } else {
-      large().visitRank(rank, unpacking(visitor));
+    if (small == null) {
+      large().visitRank(rank, visitor);
+      return;
     }
+    int at = small.start;
+    for (long left = rank; left > 0; left--) {
+      at = next(small, at);
+    }
+    visitor.visit(small.array, at, valueAt(small, at));
   }
 
   /**
@@ -269,36 +304,30 @@ public final class HashValue implements Value {
   /** From now on it shows as one whose fields may have deadlines. */
   public void allowDeadlines() {
     if (deadlines == null) {
-      deadlines = SortedSetValue.empty(hash, false);
+      deadlines = new FieldExpirations(hash);
     }
   }
 
   /** The deadline of a field in Unix milliseconds, −1 where it has none. */
   public long deadlineMillis(byte[] field) {
-    double deadline = deadlines == null ? Double.NaN : deadlines.score(field);
-    return Double.isNaN(deadline) ? -1 : (long) deadline;
+    return deadlines == null ? -1 : deadlines.of(field);
   }
 
   /** The first deadline of any field in Unix milliseconds, −1 where none has one. */
   public long firstDeadlineMillis() {
-    if (deadlines == null || deadlines.isEmpty()) {
-      return -1;
-    }
-    long[] first = new long[1];
-    deadlines.visitRange(0, 1, false, (field, deadline) -> first[0] = (long) deadline);
-    return first[0];
+    return deadlines == null ? -1 : deadlines.first();
   }
 
   /** How many fields have a deadline at or before this time. */
   public long due(long nowMillis) {
-    return deadlines == null ? 0 : deadlines.membersBelow((double) nowMillis, true);
+    return deadlines == null ? 0 : deadlines.due(nowMillis);
   }
 
   /** Gives a field that is here a deadline, less than 2⁵³. */
   public void deadline(byte[] field, long deadlineMillis) {
     allowDeadlines();
     if (deadlines != null) {
-      deadlines.put(field, (double) deadlineMillis, EncodingLimits.DEFAULT);
+      deadlines.put(field, deadlineMillis);
     }
   }
 
@@ -309,14 +338,9 @@ public final class HashValue implements Value {
 
   /** Removes fields that are due, the earliest first, at most so many. */
   public void removeDue(long nowMillis, long limit) {
-    if (deadlines == null) {
-      return;
+    if (deadlines != null) {
+      deadlines.removeFirst(Math.min(limit, due(nowMillis))).forEach(this::remove);
     }
-    long count = Math.min(limit, due(nowMillis));
-    List<byte[]> fields = new ArrayList<>();
-    deadlines.visitRange(0, count, false, (field, deadline) -> fields.add(field));
-    deadlines.removeRange(0, count);
-    fields.forEach(this::remove);
   }
 
   // ---------------------------------------------------------------- the small form
@@ -381,8 +405,7 @@ public final class HashValue implements Value {
   public long footprint() {
     Leaf small = small();
     long bytes = small != null ? small.footprint() : large().footprint();
-    // Room for deadlines is made by commands that may change nothing, and then nobody weighs anew.
-    return deadlines == null || deadlines.size() == 0 ? bytes : bytes + deadlines.footprint();
+    return deadlines == null ? bytes : bytes + deadlines.footprint();
   }
 
   @Override

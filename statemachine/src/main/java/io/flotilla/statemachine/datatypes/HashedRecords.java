@@ -163,6 +163,13 @@ final class HashedRecords {
       return true;
     }
     int place = (int) (~found >>> 32);
+    long key = Integer.toUnsignedLong(hashOfMember);
+    Leaf neighbour = leaves.leaf(place);
+    if (neighbour.count == 1 && neighbour.length() > LEAF_BYTES && keyOf(neighbour) != key) {
+      // To insert beside a record that stands alone, and to split again, would copy it twice.
+      leaves.insertAfter(key > keyOf(neighbour) ? place : LeafSequence.NONE, Leaf.of(record), key);
+      return true;
+    }
     Leaf leaf = leaves.writable(place);
     int at = leaf.start + (int) ~found;
     boolean atTheEnd = at == leaf.end && place == leaves.last();
@@ -250,13 +257,28 @@ final class HashedRecords {
 
   /** Lets the visitor see the record of this rank, from 0 to {@link #size} − 1. */
   void visitRank(long rank, Visitor visitor) {
-    long located = leaves.locate(rank);
-    Leaf leaf = leaves.leaf((int) (located >>> 32));
-    int at = leaf.start;
-    for (int left = (int) located; left > 0; left--) {
-      at = next(leaf.array, at);
+    visitRanks(rank, 1, visitor);
+  }
+
+  /** Lets the visitor see {@code count} records from a rank on; there must be so many. */
+  void visitRanks(long from, long count, Visitor visitor) {
+    if (count <= 0) {
+      return;
     }
-    visitAt(leaf, at, visitor);
+    long located = leaves.locate(from);
+    int skipped = (int) located;
+    long left = count;
+    for (int place = (int) (located >>> 32); left > 0; place = leaves.next(place)) {
+      Leaf leaf = leaves.leaf(place);
+      for (int at = leaf.start; at < leaf.end && left > 0; at = next(leaf.array, at)) {
+        if (skipped > 0) {
+          skipped--;
+        } else {
+          visitAt(leaf, at, visitor);
+          left--;
+        }
+      }
+    }
   }
 
   /** Lets the visitor see all records in order. */

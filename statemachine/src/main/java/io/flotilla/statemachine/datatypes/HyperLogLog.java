@@ -55,6 +55,9 @@ public final class HyperLogLog {
   /** A dense one's length. */
   public static final int DENSE_BYTES = HEADER + REGISTERS * REGISTER_BITS / 8;
 
+  /** No sound one is longer: a run of two bytes for each register. */
+  public static final int MAX_SOUND_BYTES = HEADER + 2 * REGISTERS;
+
   private static final int LONGEST_ZERO = 64;
   private static final int LONGEST_VALUE = 4;
   private static final int GREATEST_VALUE = 32;
@@ -378,26 +381,38 @@ public final class HyperLogLog {
 
   /** Raises each of these registers, as many as {@link #REGISTERS}, to at least its own. */
   public void mergeInto(byte[] registers) {
-    int[] register = {0};
-    RunVisitor raise =
-        (value, count) -> {
-          for (int i = 0; i < count; i++, register[0]++) {
-            registers[register[0]] = (byte) Math.max(registers[register[0]], value);
-          }
-        };
     if (isDense()) {
-      for (int i = 0; i < REGISTERS; i++) {
-        raise.visit(dense(bytes, i), 1);
+      for (int register = 0, at = HEADER; register < REGISTERS; at += 3) { // four in three bytes
+        int four = (int) littleEndian(bytes, at, 3);
+        for (int i = 0; i < 4; i++, register++, four >>>= REGISTER_BITS) {
+          registers[register] = (byte) Math.max(registers[register], four & REGISTER_MASK);
+        }
       }
-    } else {
-      forEachRun(raise);
+      return;
     }
+    int[] first = {0};
+    forEachRun((value, count) -> {
+      for (int i = first[0]; value > 0 && i < first[0] + count; i++) {
+        registers[i] = (byte) Math.max(registers[i], value);
+      }
+      first[0] += count;
+    });
+  }
+
+  /** The length of its string. */
+  public int length() {
+    return length;
   }
 
   /** How many distinct elements there were, about. */
   public long count() {
     if (bytes[STALE_AT] >= 0) {
       return littleEndian(bytes, COUNT_AT, 8);
+    }
+    if (!isDense()) {
+      int[] histogram = new int[REGISTER_MASK + 1];
+      forEachRun((value, count) -> histogram[value] += count);
+      return estimate(histogram);
     }
     byte[] registers = new byte[REGISTERS];
     mergeInto(registers);
@@ -410,6 +425,10 @@ public final class HyperLogLog {
     for (byte register : registers) {
       histogram[register]++;
     }
+    return estimate(histogram);
+  }
+
+  private static long estimate(int[] histogram) {
     double m = REGISTERS;
     double z = m * tau((m - histogram[MOST]) / m);
     for (int value = MOST - 1; value >= 1; value--) {

@@ -188,15 +188,9 @@ final class LeafSequence {
     return bytes;
   }
 
-  /**
-   * The bytes of the records, counted up to this limit: something above it where there are more.
-   */
+  /** The bytes of the records. They are kept as a sum, so the limit saves nothing. */
   long bytesUpTo(long limit) {
-    long bytes = 0;
-    for (int place = first(); place != NONE && bytes <= limit; place = next(place)) {
-      bytes += leaf(place).length();
-    }
-    return bytes;
+    return recordBytes;
   }
 
   /** See {@link Value#footprint}. An eighth stands for the leaves' room, headers and places. */
@@ -468,31 +462,6 @@ final class LeafSequence {
     return true;
   }
 
-  /**
-   * After a walk that has taken records out of any leaves: drops the empty leaves, and joins
-   * neighbours that are at most this long together. Takes time by the number of leaves.
-   */
-  void dropEmpty(int maxJoinedBytes) {
-    Branch[] old = branches;
-    int oldSize = size;
-    size = 0;
-    records = 0;
-    recordBytes = 0;
-    resizeRoot(0);
-    for (int i = 0; i < oldSize; i++) {
-      for (int j = 0; j < old[i].size; j++) {
-        Leaf leaf = old[i].at(j);
-        int last = last();
-        if (last != NONE && leaf(last).length() + (long) leaf.length() <= maxJoinedBytes) {
-          writable(last).append(leaf);
-          changed(last, key(last));
-        } else if (leaf.count > 0) {
-          link(last, leaf, old[i].keys[j]);
-        }
-      }
-    }
-  }
-
   // ---------------------------------------------------------------- sharing
 
   /** A sequence of the same records that changes by itself. */
@@ -521,6 +490,7 @@ final class LeafSequence {
   /** Checks the invariants; for tests. */
   void validate() {
     long sum = 0;
+    long bytes = 0;
     long lastKey = Long.MIN_VALUE;
     for (int i = 0; i < size; i++) {
       Branch branch = branches[i];
@@ -535,6 +505,7 @@ final class LeafSequence {
         check(leaf.end <= leaf.array.length, "a leaf ends behind its array");
         lastKey = branch.keys[j];
         inBranch += leaf.count;
+        bytes += leaf.length();
       }
       check(inBranch == branch.records, "a branch's records are wrong");
       check(inBranch == branchRecords[i], "the root has other records for a branch");
@@ -542,7 +513,7 @@ final class LeafSequence {
       sum += inBranch;
     }
     check(sum == records, "the number of records is wrong");
-    check(recordBytes == bytesUpTo(Long.MAX_VALUE), "the number of bytes is wrong");
+    check(recordBytes == bytes, "the number of bytes is wrong");
   }
 
   static void check(boolean holds, String otherwise) {

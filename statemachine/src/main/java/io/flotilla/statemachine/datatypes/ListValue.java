@@ -123,8 +123,10 @@ public final class ListValue implements Value {
   /**
    * Tells the indexes at which an element stands, from the head on, or from the tail backwards,
    * among the first {@code most} elements seen, until the visitor has had enough (answers false).
+   *
+   * @return how many elements were compared
    */
-  public void find(byte[] element, boolean fromTail, long most, LongPredicate visitor) {
+  public long find(byte[] element, boolean fromTail, long most, LongPredicate visitor) {
     byte[] packed = PackedElement.of(element);
     long seen = 0;
     long size = size();
@@ -138,7 +140,7 @@ public final class ListValue implements Value {
         }
         if (PackedElement.is(leaf.array, at, packed)
             && !visitor.test(fromTail ? size - 1 - seen : seen)) {
-          return;
+          return seen + 1;
         }
         if (!fromTail) {
           at = PackedList.next(leaf.array, at);
@@ -148,6 +150,39 @@ public final class ListValue implements Value {
         place = fromTail ? large().previous(place) : large().next(place);
       }
     }
+    return seen;
+  }
+
+  /** The packed bytes of {@code count} elements from an index on; there must be so many. */
+  public long bytes(long from, long count) {
+    if (count <= 0) {
+      return 0;
+    }
+    if (small != null) {
+      return PackedList.seek(small, (int) (from + count)) - PackedList.seek(small, (int) from);
+    }
+    LeafSequence leaves = large();
+    long located = leaves.locate(from);
+    int first = (int) located;
+    long bytes = 0;
+    long left = count;
+    for (int place = (int) (located >>> 32); left > 0; place = leaves.next(place)) {
+      Leaf leaf = leaves.leaf(place);
+      int here = (int) Math.min(left, leaf.count - first);
+      bytes += PackedList.seek(leaf, first + here) - PackedList.seek(leaf, first);
+      left -= here;
+      first = 0;
+    }
+    return bytes;
+  }
+
+  /** About how many elements are passed to reach an index, whatever the leaves look like. */
+  public long seekLength(long index) {
+    long size = size();
+    long distance = Math.max(0, Math.min(index, size - 1 - index));
+    return small != null
+        ? distance
+        : Math.min(distance, size * (LEAF_BYTES / 4) / large().footprint());
   }
 
   // ---------------------------------------------------------------- changing: ends
@@ -387,63 +422,93 @@ public final class ListValue implements Value {
   public long remove(byte[] element, boolean fromTail, long most) {
     byte[] packed = PackedElement.of(element);
     if (small != null) {
-      int matches = count(small, packed);
-      int removed = (int) Math.min(most, matches);
-      removeMatches(small, packed, fromTail ? matches - removed : 0, removed);
-      return removed;
+      return fromTail ? removeLast(small, packed, most) : removeFirst(small, packed, most);
     }
     LeafSequence leaves = large();
     long removed = 0;
-    boolean emptied = false;
     int place = fromTail ? leaves.last() : leaves.first();
     while (place != LeafSequence.NONE && removed < most) {
-      int matches = count(leaves.leaf(place), packed);
-      int here = (int) Math.min(most - removed, matches);
-      if (here > 0) {
-        Leaf leaf = leaves.writable(place);
-        removeMatches(leaf, packed, fromTail ? matches - here : 0, here);
+      Leaf leaf = leaves.leaf(place);
+      if ((fromTail ? findLast(leaf, packed) : find(leaf, packed)) >= 0) {
+        leaf = leaves.writable(place);
+        long left = most - removed;
+        removed += fromTail ? removeLast(leaf, packed, left) : removeFirst(leaf, packed, left);
         leaves.changed(place, 0);
-        emptied |= leaf.length() < LEAF_BYTES / 4;
-        removed += here;
+        if (leaf.length() < LEAF_BYTES / 4) {
+          place = dropOrJoin(leaves, place, fromTail);
+          continue;
+        }
       }
       place = fromTail ? leaves.previous(place) : leaves.next(place);
-    }
-    if (emptied) {
-      leaves.dropEmpty(LEAF_BYTES / 2);
     }
     return removed;
   }
 
-  private static int count(Leaf leaf, byte[] packed) {
-    int count = 0;
-    for (int at = leaf.start; at < leaf.end; at = PackedList.next(leaf.array, at)) {
-      if (PackedElement.is(leaf.array, at, packed)) {
-        count++;
-      }
+  /** Drops an empty leaf or joins a short one; returns the place of the next element to visit. */
+  private static int dropOrJoin(LeafSequence leaves, int place, boolean fromTail) {
+    int count = leaves.leaf(place).count;
+    long next = leaves.recordsBefore(place) + (fromTail ? -1 : count);
+    if (count == 0) {
+      leaves.remove(place);
+    } else {
+      leaves.maybeJoin(place, LEAF_BYTES / 2, Integer.MAX_VALUE);
     }
-    return count;
+    return next < 0 || next >= leaves.records()
+        ? LeafSequence.NONE
+        : (int) (leaves.locate(next) >>> 32);
   }
 
-  /** Takes matches out in one pass, all but the first {@code skip}, {@code count} of them. */
-  private static void removeMatches(Leaf leaf, byte[] packed, int skip, int count) {
-    byte[] array = leaf.array;
-    int skipped = 0;
-    int removed = 0;
-    int to = leaf.start;
-    int at = leaf.start;
-    while (at < leaf.end) {
-      int next = PackedList.next(array, at);
-      boolean matches = removed < count && PackedElement.is(array, at, packed);
-      if (matches && skipped++ >= skip) {
-        removed++;
-      } else {
-        System.arraycopy(array, at, array, to, next - at);
-        to += next - at;
+  private static int findLast(Leaf leaf, byte[] packed) {
+    int at = leaf.end;
+    while (at > leaf.start) {
+      at = PackedList.previous(leaf.array, at);
+      if (PackedElement.is(leaf.array, at, packed)) {
+        return at;
       }
-      at = next;
+    }
+    return -1;
+  }
+
+  /** Removes the first matches, and looks no further than the last of them; returns how many. */
+  private static int removeFirst(Leaf leaf, byte[] packed, long most) {
+    byte[] array = leaf.array;
+    int removed = 0;
+    int at = leaf.start;
+    int hole = 0; // the bytes removed so far, which end at `at`
+    while (at < leaf.end && removed < most) {
+      int length = PackedList.next(array, at) - at;
+      if (PackedElement.is(array, at, packed)) {
+        removed++;
+        hole += length;
+      } else if (hole > 0) {
+        System.arraycopy(array, at, array, at - hole, length);
+      }
+      at += length;
     }
     leaf.count -= removed;
-    leaf.gap(to, leaf.end - to, 0);
+    leaf.gap(at - hole, hole, 0);
+    return removed;
+  }
+
+  /** The same from the end of the leaf backwards. */
+  private static int removeLast(Leaf leaf, byte[] packed, long most) {
+    byte[] array = leaf.array;
+    int removed = 0;
+    int at = leaf.end;
+    int hole = 0; // the bytes removed so far, which begin at `at`
+    while (at > leaf.start && removed < most) {
+      int length = at - PackedList.previous(array, at);
+      at -= length;
+      if (PackedElement.is(array, at, packed)) {
+        removed++;
+        hole += length;
+      } else if (hole > 0) {
+        System.arraycopy(array, at, array, at + hole, length);
+      }
+    }
+    leaf.count -= removed;
+    leaf.gap(at, hole, 0);
+    return removed;
   }
 
   /** Goes back to the compact encoding if less than half of what it can hold is left. */

@@ -109,6 +109,10 @@ public final class SetValue implements Value {
 
   /** Shows {@code count} members from a rank on, in their order; there must be so many. */
   public void forEach(long from, long count, Consumer<byte[]> visitor) {
+    if (large != null) {
+      large.visitRanks(from, count, unpacking(visitor));
+      return;
+    }
     long[] rank = {0};
     forEach(member -> {
       if (rank[0] >= from && rank[0] < from + count) {

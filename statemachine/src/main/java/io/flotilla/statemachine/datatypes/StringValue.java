@@ -37,12 +37,18 @@ public final class StringValue implements Value {
    */
   private static final long MIN_ROOM = 1024 * 1024;
 
+  /** From this length on, replies share the array of a string that changes in place. */
+  private static final int SHARED_LENGTH = 4096;
+
   /** The longest string that Redis keeps beside its header, encoding {@code embstr}. */
   static final int EMBEDDED_LENGTH = 44;
 
   private byte[] array;
   private int length;
   private boolean changedInPlace;
+
+  /** Whether replies may hold the array, so that the next write must copy it. Not state. */
+  private boolean shared;
 
   /** The captures that still need to know what is overwritten, the newest first. */
   private @Nullable StringCapture captures;
@@ -81,12 +87,22 @@ public final class StringValue implements Value {
   }
 
   /**
-   * All bytes, never to be changed by the caller, and never changed under it: the backing array
-   * itself where nothing changes it in place, else a copy. A reply may hold them while the next
-   * command runs.
+   * All bytes, never to be changed by the caller, and never changed under it. A reply may hold them
+   * while the next command runs: a long string gives up its spare room and is copied on the next
+   * write, so that all reads until then share one array.
    */
   public byte[] bytes() {
-    return changedInPlace ? Arrays.copyOf(array, length) : array;
+    if (!changedInPlace) {
+      return array;
+    }
+    if (length < SHARED_LENGTH) {
+      return Arrays.copyOf(array, length);
+    }
+    if (array.length > length) {
+      move(length);
+    }
+    shared = true;
+    return array;
   }
 
   /** The bytes from {@code from} to {@code to}, exclusive, copied. */
@@ -129,16 +145,35 @@ public final class StringValue implements Value {
 
   /** Grows with zeros to at least this length, and marks the string as changed in place. */
   public void ensureLength(int wanted) {
-    if (!changedInPlace) {
-      array = array.clone(); // the bare array may be shared with a reply on its way out
-      changedInPlace = true;
-    }
     if (wanted > array.length) {
-      long roomy = Math.min(wanted * 2L, wanted + Math.max(MIN_ROOM, wanted / 8L));
-      captures = null; // they keep the old array, which nobody changes any more
-      array = Arrays.copyOf(array, (int) Math.min(roomy, Integer.MAX_VALUE - 8));
+      move((int) Math.min(capacityFor(wanted), Integer.MAX_VALUE - 8));
+    } else if (shared || !changedInPlace) { // a bare array may be in a reply too
+      move(array.length);
     }
+    changedInPlace = true;
     length = Math.max(length, wanted);
+  }
+
+  private void move(int capacity) {
+    captures = null; // they keep the old array, which nobody changes any more
+    array = Arrays.copyOf(array, capacity);
+    shared = false;
+  }
+
+  /**
+   * Whether a write that leaves the string this long copies it to a new array. The answer follows
+   * from the lengths alone, so that replicas agree; after a restore or a read of the whole string it
+   * is copied once more than this says.
+   */
+  public boolean movesWhenGrownTo(long newLength) {
+    return !changedInPlace || newLength > capacityFor(length);
+  }
+
+  /** The size of the array for a string that has grown to this length. */
+  private static long capacityFor(long length) {
+    long power = Math.max(1, Long.highestOneBit(length));
+    long unit = Math.min(power, Math.max(MIN_ROOM, power / 8));
+    return Math.ceilDiv(length, unit) * unit;
   }
 
   @Override
@@ -180,7 +215,7 @@ public final class StringValue implements Value {
 
   @Override
   public StringValue copy() {
-    return new StringValue(Arrays.copyOf(array, length), length, changedInPlace);
+    return changedInPlace ? changedInPlace(Arrays.copyOf(array, length)) : of(array);
   }
 
   @Override

@@ -83,6 +83,7 @@ public final class Keyspace {
   private long evicted;
   private long hits;
   private long misses;
+  private long expiredSkipped;
   private long keys;
   private long entryBytes;
   private SlotSet hidden = SlotSet.NONE;
@@ -377,13 +378,23 @@ public final class Keyspace {
     while (range != null) {
       for (; place < range.size; place++) {
         Entry entry = range.at(place);
-        if (isLive(entry) && !visitor.visit(entry.key, entry.glance(), entry.keyDeadlineMillis())) {
+        if (!isLive(entry)) {
+          expiredSkipped++;
+        } else if (!visitor.visit(entry.key, entry.glance(), entry.keyDeadlineMillis())) {
           return;
         }
       }
       range = table.after(range);
       place = 0;
     }
+  }
+
+  /**
+   * How many expired keys {@link #visitSlot} has skipped on this replica. The difference across one
+   * command is the same on all replicas.
+   */
+  public long expiredSkipped() {
+    return expiredSkipped;
   }
 
   // ---------------------------------------------------------------- writing
@@ -430,6 +441,11 @@ public final class Keyspace {
    */
   public void changed(byte[] key, Value value) {
     store(key, live(key), value);
+  }
+
+  /** Recounts the bytes of a key that exists; its version stays. */
+  public void reweigh(byte[] key) {
+    weigh(key, existing(key));
   }
 
   private void store(byte[] key, @Nullable Entry entry, Value value) {

@@ -6,8 +6,12 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongConsumer;
 
 /**
  * What DUMP answers and RESTORE takes: one value, the version of the notation, a checksum.
@@ -31,11 +35,32 @@ public final class DumpPayload {
 
   /** A value as a payload. */
   public static byte[] of(Value value) {
-    ByteSink sink = new ByteSink(256);
-    RdbWriter writer = new RdbWriter(sink);
+    return of(value, bytes -> {});
+  }
+
+  /**
+   * A value as a payload, built in pieces that are joined at the end.
+   *
+   * @param beforePiece is told the length of each piece before it is kept, and may throw
+   */
+  public static byte[] of(Value value, LongConsumer beforePiece) {
+    List<byte[]> pieces = new ArrayList<>();
+    RdbWriter writer =
+        new RdbWriter(
+            new ByteSink(256),
+            (bytes, from, length) -> {
+              beforePiece.accept(length);
+              pieces.add(Arrays.copyOfRange(bytes, from, from + length));
+            });
     writer.write(value);
     boolean deadlines = value instanceof HashValue hash && hash.deadlines() > 0;
-    return sealed(sink, writer, deadlines ? OF_REDIS_7_4 : OF_REDIS_7_0);
+    writer.littleEndian(deadlines ? OF_REDIS_7_4 : OF_REDIS_7_0, VERSION_BYTES);
+    writer.flush();
+    long length = pieces.stream().mapToLong(piece -> piece.length).sum();
+    ByteBuffer payload =
+        ByteBuffer.allocate(Math.toIntExact(length + Long.BYTES)).order(ByteOrder.LITTLE_ENDIAN);
+    pieces.forEach(payload::put);
+    return payload.putLong(Crc64.update(0, payload.array(), 0, (int) length)).array();
   }
 
   /**
@@ -48,7 +73,9 @@ public final class DumpPayload {
       sink.u8(RdbFile.FUNCTION);
       writer.string(text);
     }
-    return sealed(sink, writer, OF_REDIS_7_0);
+    writer.littleEndian(OF_REDIS_7_0, VERSION_BYTES);
+    writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
+    return sink.toByteArray();
   }
 
   /**
@@ -67,12 +94,6 @@ public final class DumpPayload {
       texts.add(source.string());
     }
     return texts;
-  }
-
-  private static byte[] sealed(ByteSink sink, RdbWriter writer, int version) {
-    writer.littleEndian(version, VERSION_BYTES);
-    writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
-    return sink.toByteArray();
   }
 
   /** Whether a payload has a version that is known here and the checksum that it tells. */
@@ -104,7 +125,14 @@ public final class DumpPayload {
    * @throws CorruptException if it is none, in whatever way
    */
   public static Restored restore(byte[] payload, SipHash hash, EncodingLimits limits) {
+    return restore(payload, hash, limits, RestoreMeter.UNLIMITED);
+  }
+
+  /** The same, within what a meter allows. */
+  public static Restored restore(
+      byte[] payload, SipHash hash, EncodingLimits limits, RestoreMeter meter) {
     RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
+    source.meter = meter;
     Value value = new RdbReader(source, hash, limits, Objections.thrown()).read(source.u8());
     return new Restored(value, source.expanded());
   }

@@ -145,7 +145,7 @@ final class RdbReader {
     List<byte[]> elements = new ArrayList<>();
     byte[] packed = source.string();
     objections.within(() -> {
-      form.read(packed, elements::add);
+      form.read(packed, source.collecting(elements));
     });
     return elements;
   }

@@ -9,6 +9,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * RDB's notation of numbers and strings, read from a stream; the checksum goes along.
@@ -39,6 +41,9 @@ final class RdbSource {
 
   /** The longest string of a file that is read. */
   int longestBytes = MAX_BYTES;
+
+  /** Hears of each string; of a compressed one before it is expanded. */
+  RestoreMeter meter = RestoreMeter.UNLIMITED;
 
   private long position;
   private long crc;
@@ -195,18 +200,23 @@ final class RdbSource {
   /** A string, in whatever form. */
   byte[] string() {
     int head = u8();
-    return switch (head) {
-      case 0xc0 -> Integers.format((byte) littleEndian(1));
-      case 0xc1 -> Integers.format((short) littleEndian(2));
-      case 0xc2 -> Integers.format(littleEndian(4) << 32 >> 32);
-      case 0xc3 -> compressed();
-      default -> {
-        if (head > 0xc3) {
-          throw new CorruptException("no string begins with " + head);
-        }
-        yield raw(length(head));
-      }
-    };
+    if (head == 0xc3) {
+      return compressed();
+    }
+    byte[] string =
+        switch (head) {
+          case 0xc0 -> Integers.format((byte) littleEndian(1));
+          case 0xc1 -> Integers.format((short) littleEndian(2));
+          case 0xc2 -> Integers.format(littleEndian(4) << 32 >> 32);
+          default -> {
+            if (head > 0xc3) {
+              throw new CorruptException("no string begins with " + head);
+            }
+            yield raw(length(head));
+          }
+        };
+    meter.stored(string.length);
+    return string;
   }
 
   private byte[] compressed() {
@@ -223,7 +233,9 @@ final class RdbSource {
     if (expanded > MAX_BYTES && !file) {
       throw new CorruptException("compressed strings of " + expanded + " bytes");
     }
-    return Lzf.expand(raw(size), (int) before);
+    byte[] compressed = raw(size);
+    meter.stored(before);
+    return Lzf.expand(compressed, (int) before);
   }
 
   /** A score as eight bytes. */
@@ -239,6 +251,14 @@ final class RdbSource {
       case 254 -> "inf";
       case 255 -> "-inf";
       default -> Ascii.text(raw(length));
+    };
+  }
+
+  /** A visitor that reports each element to the meter and adds it to the list. */
+  Consumer<byte[]> collecting(List<byte[]> elements) {
+    return element -> {
+      meter.unpacked(element.length);
+      elements.add(element);
     };
   }
 }

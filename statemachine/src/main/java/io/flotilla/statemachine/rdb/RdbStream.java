@@ -40,6 +40,9 @@ final class RdbStream {
   static final int DELETED = 1;
   static final int SAME_FIELDS = 2;
 
+  /** What a pending entry takes while its consumer is not known yet. */
+  private static final int PENDING_BYTES = 64;
+
   private final RdbSource source;
   private final EncodingLimits limits;
   private final int type;
@@ -155,12 +158,14 @@ final class RdbStream {
 
   private void node(StreamId id, byte[] packed) {
     Elements elements = new Elements();
-    Blob.listpack(packed, elements.all::add);
+    Blob.listpack(packed, source.collecting(elements.all));
     long entries = elements.number();
     long deleted = elements.number();
     byte[][] fields = new byte[elements.count(1)][];
+    long nameBytes = 0;
     for (int i = 0; i < fields.length; i++) {
       fields[i] = elements.bytes();
+      nameBytes += fields[i].length;
     }
     check(elements.number() == 0, "a node whose head does not end");
     while (!elements.isAtEnd()) {
@@ -180,7 +185,11 @@ final class RdbStream {
       } else {
         entries--;
         check(pairs > 0 && entry.isAfter(stream.lastId()), "entries that do not ascend");
+        long before = stream.footprint();
         stream.add(entry, content, limits);
+        if (same) { // the payload has these names once; the stream compares and may repeat them
+          source.meter.repeated(nameBytes, stream.footprint() - before >= nameBytes);
+        }
       }
     }
     count(entries == 0 && deleted == 0, "a node of another number of entries");
@@ -205,6 +214,7 @@ final class RdbStream {
     StreamGroup group = stream.addGroup(name, last, read);
     Map<StreamId, Delivered> pending = new TreeMap<>();
     for (long left = source.count(); left > 0; left--) {
+      source.meter.unpacked(PENDING_BYTES);
       StreamId id = rawId();
       long delivered = source.littleEndian(Long.BYTES);
       Delivered before = pending.put(id, new Delivered(delivered, source.length()));

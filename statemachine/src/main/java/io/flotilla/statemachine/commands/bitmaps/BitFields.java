@@ -12,6 +12,7 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -32,6 +33,8 @@ import java.util.List;
  * the OVERFLOW before it says. All operations are read before the first is done.
  */
 final class BitFields {
+  private static final int OPERATION_STEPS = 16;
+
   private static final Reply.Error TYPE =
       new Reply.Error(
           "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported"
@@ -116,7 +119,7 @@ final class BitFields {
     }
   }
 
-  private static List<Operation> operations(Arguments arguments) {
+  private static List<Operation> operations(Meter meter, Arguments arguments) {
     List<Operation> operations = new ArrayList<>();
     Overflow overflow = Overflow.WRAP;
     int i = 2;
@@ -144,6 +147,7 @@ final class BitFields {
       operations.add(new Operation(kind, signed, bits, offset, operand, overflow));
       i += kind == Kind.GET ? 3 : 4;
     }
+    meter.worked((long) OPERATION_STEPS * operations.size());
     return operations;
   }
 
@@ -182,7 +186,7 @@ final class BitFields {
   }
 
   private static Reply bitfield(WriteContext context, Arguments arguments) {
-    List<Operation> operations = operations(arguments);
+    List<Operation> operations = operations(context.meter(), arguments);
     byte[] key = arguments.at(1);
     long lastBit = -1;
     for (Operation operation : operations) {
@@ -222,7 +226,7 @@ final class BitFields {
   }
 
   private static Reply bitfieldRo(ReadContext context, Arguments arguments) {
-    List<Operation> operations = operations(arguments);
+    List<Operation> operations = operations(context.meter(), arguments);
     for (Operation operation : operations) {
       if (operation.kind != Kind.GET) {
         throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");

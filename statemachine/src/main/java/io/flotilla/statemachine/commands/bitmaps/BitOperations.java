@@ -48,16 +48,21 @@ final class BitOperations {
     }
     List<StringValue> sources = new ArrayList<>();
     int longest = 0;
+    long sourceBytes = 0;
     for (int i = 3; i < arguments.count(); i++) {
       StringValue value = context.read(arguments.at(i), DataType.STRING);
       sources.add(value == null ? StringValue.of(new byte[0]) : value);
       longest = Math.max(longest, sources.getLast().length());
+      sourceBytes += sources.getLast().length();
     }
     byte[] target = arguments.at(2);
     if (longest == 0) {
       context.remove(target);
       return Reply.ZERO;
     }
+    context.meter().store(longest);
+    long combined = operation == Operation.AND ? (long) longest * sources.size() : sourceBytes;
+    context.meter().work(combined / Bitmaps.BYTES_PER_STEP);
     byte[] result = Arrays.copyOf(sources.getFirst().array(), longest);
     Arrays.fill(result, sources.getFirst().length(), longest, (byte) 0);
     if (operation == Operation.NOT) {

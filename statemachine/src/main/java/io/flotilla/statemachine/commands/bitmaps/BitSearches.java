@@ -58,7 +58,7 @@ final class BitSearches {
       return Reply.ZERO; // whatever else is said
     }
     if (arguments.count() == 2) {
-      return Reply.integer(Bits.count(value.array(), 0, value.length() * 8L));
+      return count(context, value, new Range(0, value.length() * 8L));
     }
     if (arguments.count() != 4 && arguments.count() != 5) {
       throw arguments.syntaxError();
@@ -68,8 +68,16 @@ final class BitSearches {
     if (start < 0 && end < 0 && start > end) {
       return Reply.ZERO;
     }
-    Range range = range(value, start, end, countsBits(arguments, 4));
+    return count(context, value, range(value, start, end, countsBits(arguments, 4)));
+  }
+
+  private static Reply count(ReadContext context, StringValue value, Range range) {
+    passed(context, range.to - range.from);
     return Reply.integer(Bits.count(value.array(), range.from, range.to));
+  }
+
+  private static void passed(ReadContext context, long bits) {
+    context.meter().worked(bits / Byte.SIZE / Bitmaps.BYTES_PER_STEP);
   }
 
   private static Range range(StringValue value, long start, long end, boolean bits) {
@@ -99,6 +107,7 @@ final class BitSearches {
       return Reply.integer(-1);
     }
     long found = Bits.find(value.array(), (int) bit, range.from, range.to);
+    passed(context, (found < 0 ? range.to : found) - range.from);
     // behind the end, where none is named, the first clear bit is the one that follows
     return Reply.integer(found < 0 && bit == 0 && !endGiven ? range.to : found);
   }

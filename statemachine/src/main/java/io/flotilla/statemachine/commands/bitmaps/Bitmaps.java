@@ -24,6 +24,9 @@ public final class Bitmaps {
   /** The bits of the longest string that Redis has: those behind our longest one are 0 too. */
   private static final long MAX_BITS = 1L << 32;
 
+  /** How many bytes are counted, searched or combined in one step. */
+  static final int BYTES_PER_STEP = 32;
+
   private Bitmaps() {}
 
   /** The bit offset at this place. */
@@ -46,6 +49,7 @@ public final class Bitmaps {
     if (wanted > StringValue.MAX_LENGTH) {
       throw new CommandException(OFFSET);
     }
+    context.reserveString(string, wanted);
     context.pad(wanted - length);
     string.ensureLength(Math.max(length, (int) wanted));
     return length;

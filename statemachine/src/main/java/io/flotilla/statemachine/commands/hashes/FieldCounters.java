@@ -12,6 +12,7 @@ import io.flotilla.statemachine.bytes.LongDouble;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -62,7 +63,7 @@ final class FieldCounters {
   }
 
   private static Reply hincrbyfloat(WriteContext context, Arguments arguments) {
-    LongDouble increment = LongDouble.parse(arguments.at(3));
+    LongDouble increment = parse(context, arguments.at(3));
     if (increment == null) {
       throw new CommandException(Errors.NOT_A_FLOAT);
     }
@@ -70,7 +71,7 @@ final class FieldCounters {
       throw new CommandException(NOT_FINITE);
     }
     byte[] old = value(context, arguments);
-    LongDouble before = old == null ? LongDouble.ZERO : LongDouble.parse(old);
+    LongDouble before = old == null ? LongDouble.ZERO : parse(context, old);
     if (before == null) {
       throw new CommandException(NOT_A_FLOAT);
     }
@@ -85,7 +86,15 @@ final class FieldCounters {
 
   private static byte @Nullable [] value(WriteContext context, Arguments arguments) {
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
-    return hash == null ? null : hash.get(arguments.at(2));
+    Hashes.reserveLookups(context, hash, 2);
+    byte[] value = hash == null ? null : hash.get(arguments.at(2));
+    context.meter().worked(value == null ? 0 : value.length / Meter.BYTES_PER_STEP);
+    return value;
+  }
+
+  private static @Nullable LongDouble parse(WriteContext context, byte[] text) {
+    context.meter().worked(LongDouble.steps(text));
+    return LongDouble.parse(text);
   }
 
   private static void set(WriteContext context, Arguments arguments, byte[] value, String event) {

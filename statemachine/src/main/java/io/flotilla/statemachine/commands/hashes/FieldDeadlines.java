@@ -36,6 +36,12 @@ final class FieldDeadlines {
   private static final int MILLISECOND = 1;
   private static final String FIELDS = " FIELDS numfields field [field ...]";
 
+  /** What a deadline takes in the table beside the name of its field. */
+  private static final int DEADLINE_BYTES = 11;
+
+  /** The steps for finding and changing one deadline. */
+  private static final int DEADLINE_STEPS = 48;
+
   /** The latest deadline that a field may have, Unix milliseconds. Source: Redis. */
   private static final long LATEST = 0xffff_ffff_ffffL >> 2;
 
@@ -129,6 +135,10 @@ final class FieldDeadlines {
       fields.forEach(field -> replies.add(NO_FIELD));
       return Reply.array(replies);
     }
+    reserveLookups(context, hash, fields);
+    if (deadline > context.nowMillis()) {
+      context.meter().store(fields.stream().mapToLong(FieldDeadlines::storedBytes).sum());
+    }
     hash.allowDeadlines();
     int set = 0;
     int removed = 0;
@@ -151,6 +161,17 @@ final class FieldDeadlines {
       context.changed(key, hash, EventClass.HASH, removed > 0 ? "hdel" : "hexpire");
     }
     return Reply.array(replies);
+  }
+
+  /** What the deadline of a field can take: the table holds its name twice. */
+  private static long storedBytes(byte[] field) {
+    return (field.length + DEADLINE_BYTES) * 9L / 4;
+  }
+
+  private static void reserveLookups(
+      ReadContext context, @Nullable HashValue hash, List<byte[]> fields) {
+    Hashes.reserveLookups(context, hash, fields.size());
+    context.meter().work((long) DEADLINE_STEPS * fields.size());
   }
 
   private static long deadline(Arguments arguments, int unit, long base) {
@@ -182,8 +203,10 @@ final class FieldDeadlines {
 
   private static Reply tell(ReadContext context, Arguments arguments, int unit, long base) {
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
+    List<byte[]> fields = fields(arguments, 2, NOT_POSITIVE);
+    reserveLookups(context, hash, fields);
     List<Reply> replies = new ArrayList<>();
-    for (byte[] field : fields(arguments, 2, NOT_POSITIVE)) {
+    for (byte[] field : fields) {
       replies.add(deadline(hash, field, unit, base));
     }
     return Reply.array(replies);
@@ -201,6 +224,7 @@ final class FieldDeadlines {
     byte[] key = arguments.at(1);
     HashValue hash = context.modify(key, DataType.HASH);
     List<byte[]> fields = fields(arguments, 2, NOT_POSITIVE);
+    reserveLookups(context, hash, fields);
     List<Reply> replies = new ArrayList<>();
     boolean changed = false;
     for (byte[] field : fields) {

@@ -6,11 +6,11 @@ import static io.flotilla.statemachine.command.Row.read;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -51,30 +51,39 @@ final class GetFields {
   private GetFields() {}
 
   private static Reply hget(ReadContext context, Arguments arguments) {
-    return value(context.read(arguments.at(1), DataType.HASH), arguments.at(2));
-  }
-
-  private static Reply hmget(ReadContext context, Arguments arguments) {
-    HashValue hash = context.read(arguments.at(1), DataType.HASH);
-    List<Reply> values = new ArrayList<>(arguments.count() - 2);
-    for (int i = 2; i < arguments.count(); i++) {
-      values.add(value(hash, arguments.at(i)));
-    }
-    return Reply.array(values);
-  }
-
-  private static Reply value(@Nullable HashValue hash, byte[] field) {
-    byte[] value = hash == null ? null : hash.get(field);
+    HashValue hash = hash(context, arguments);
+    byte[] value = hash == null ? null : hash.get(arguments.at(2));
     return value == null ? Reply.NIL : Reply.bulk(value);
   }
 
-  private static Reply hexists(ReadContext context, Arguments arguments) {
+  private static Reply hmget(ReadContext context, Arguments arguments) {
+    HashValue hash = hash(context, arguments);
+    ReplyElements values = new ReplyElements(context.meter());
+    for (int i = 2; i < arguments.count(); i++) {
+      byte[] value = hash == null ? null : hash.get(arguments.at(i));
+      if (value == null) {
+        values.add(Reply.NIL, 0);
+      } else {
+        values.add(value);
+      }
+    }
+    return Reply.array(values.list());
+  }
+
+  /** The hash of a command whose other arguments are fields to look up. */
+  private static @Nullable HashValue hash(ReadContext context, Arguments arguments) {
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
+    Hashes.reserveLookups(context, hash, arguments.count() - 2);
+    return hash;
+  }
+
+  private static Reply hexists(ReadContext context, Arguments arguments) {
+    HashValue hash = hash(context, arguments);
     return Reply.yesNo(hash != null && hash.contains(arguments.at(2)));
   }
 
   private static Reply hstrlen(ReadContext context, Arguments arguments) {
-    HashValue hash = context.read(arguments.at(1), DataType.HASH);
+    HashValue hash = hash(context, arguments);
     return Reply.integer(hash == null ? 0 : hash.valueLength(arguments.at(2)));
   }
 

@@ -5,6 +5,7 @@ import static io.flotilla.statemachine.command.Row.read;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.Sample;
@@ -34,9 +35,8 @@ final class RandomFields {
       if (hash == null) {
         return Reply.NIL;
       }
-      byte[][] drawn = new byte[1][];
-      hash.visitRank(context.dice().below(hash.size()), (field, value) -> drawn[0] = field);
-      return Reply.bulk(drawn[0]);
+      context.meter().worked(Sample.DRAW_STEPS);
+      return Reply.bulk(hash.fieldAt(context.dice().below(hash.size())));
     }
     long count = Sample.count(arguments, 2);
     boolean withValues = arguments.is(3, "WITHVALUES");
@@ -56,25 +56,24 @@ final class RandomFields {
     if (hash == null || count == 0) {
       return List.of();
     }
-    List<Reply> replies = new ArrayList<>();
-    HashValue.Visitor answer =
-        (field, value) -> {
-          replies.add(Reply.bulk(field));
-          if (withValues) {
-            replies.add(Reply.bulk(value));
-          }
-        };
+    Meter meter = context.meter();
     if (count >= hash.size()) {
-      hash.forEach(answer);
-      return replies;
+      return withValues ? WholeHash.pairs(meter, hash) : WholeHash.each(meter, hash::forEachField);
     }
-    long[] ranks =
-        count < 0
-            ? Sample.repeated(hash.size(), -count, context.dice())
-            : Sample.distinct(hash.size(), count, context.dice());
-    for (long rank : ranks) {
-      hash.visitRank(rank, answer);
-    }
-    return replies;
+    return withValues
+        ? Sample.draw(context, hash.size(), count, 2, rank -> pairAt(hash, rank))
+        : Sample.draw(
+            context, hash.size(), count, 1, rank -> List.of(Reply.bulk(hash.fieldAt(rank))));
+  }
+
+  private static List<Reply.Bulk> pairAt(HashValue hash, long rank) {
+    List<Reply.Bulk> pair = new ArrayList<>(2);
+    hash.visitRank(
+        rank,
+        (field, value) -> {
+          pair.add(Reply.bulk(field));
+          pair.add(Reply.bulk(value));
+        });
+    return pair;
   }
 }

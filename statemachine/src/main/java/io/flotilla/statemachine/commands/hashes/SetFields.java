@@ -67,6 +67,7 @@ final class SetFields {
     }
     byte[] key = arguments.at(1);
     HashValue hash = modifyOrCreate(context, key);
+    Hashes.reserveLookups(context, hash, (arguments.count() - 2) / 2);
     int longest = 0;
     for (int i = 2; i < arguments.count(); i++) {
       longest = Math.max(longest, arguments.at(i).length);
@@ -89,6 +90,7 @@ final class SetFields {
   private static Reply hsetnx(WriteContext context, Arguments arguments) {
     byte[] key = arguments.at(1);
     HashValue there = context.read(key, DataType.HASH);
+    Hashes.reserveLookups(context, there, 2);
     if (there != null && there.contains(arguments.at(2))) {
       return Reply.ZERO;
     }
@@ -104,6 +106,7 @@ final class SetFields {
     if (hash == null) {
       return Reply.ZERO;
     }
+    Hashes.reserveLookups(context, hash, arguments.count() - 2);
     int removed = 0;
     for (int i = 2; i < arguments.count(); i++) {
       removed += hash.remove(arguments.at(i)) ? 1 : 0;

@@ -3,8 +3,10 @@ package io.flotilla.statemachine.commands.hashes;
 import static io.flotilla.statemachine.command.Row.read;
 
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.ScanOptions;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -12,6 +14,7 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** HGETALL and its kin: all fields of a hash, at once or bit by bit. */
 final class WholeHash {
@@ -39,33 +42,38 @@ final class WholeHash {
 
   private static Reply hgetall(ReadContext context, Arguments arguments) {
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
-    if (hash == null) {
-      return Reply.EMPTY_MAP;
+    return hash == null ? Reply.EMPTY_MAP : new Reply.Map(pairs(context.meter(), hash));
+  }
+
+  /** Reserves all fields and values as a reply and returns them; none if nobody reads it. */
+  static List<Reply> pairs(Meter meter, HashValue hash) {
+    meter.reply(2 * hash.size(), hash.packedBytes());
+    if (!meter.isReplyNeeded()) {
+      return List.of();
     }
     List<Reply> pairs = new ArrayList<>((int) Math.min(hash.size() * 2, Integer.MAX_VALUE - 8));
     hash.forEach((field, value) -> {
       pairs.add(Reply.bulk(field));
       pairs.add(Reply.bulk(value));
     });
-    return new Reply.Map(pairs);
+    return pairs;
+  }
+
+  /** The same for the fields or the values alone. */
+  static List<Reply> each(Meter meter, Consumer<Consumer<byte[]>> source) {
+    ReplyElements elements = new ReplyElements(meter);
+    source.accept(elements::add);
+    return elements.list();
   }
 
   private static Reply hkeys(ReadContext context, Arguments arguments) {
-    List<Reply> fields = new ArrayList<>();
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
-    if (hash != null) {
-      hash.forEach((field, value) -> fields.add(Reply.bulk(field)));
-    }
-    return Reply.array(fields);
+    return Reply.array(hash == null ? List.of() : each(context.meter(), hash::forEachField));
   }
 
   private static Reply hvals(ReadContext context, Arguments arguments) {
-    List<Reply> values = new ArrayList<>();
     HashValue hash = context.read(arguments.at(1), DataType.HASH);
-    if (hash != null) {
-      hash.forEach((field, value) -> values.add(Reply.bulk(value)));
-    }
-    return Reply.array(values);
+    return Reply.array(hash == null ? List.of() : each(context.meter(), hash::forEachValue));
   }
 
   private static Reply hscan(ReadContext context, Arguments arguments) {
@@ -75,17 +83,20 @@ final class WholeHash {
       return ScanOptions.reply(0, List.of());
     }
     ScanOptions options = ScanOptions.of(arguments, 3);
-    List<Reply> found = new ArrayList<>();
+    Meter meter = context.meter();
+    ReplyElements found = new ReplyElements(meter);
     long next =
         hash.scan(
             cursor,
             options.count(),
             (field, value) -> {
-              if (options.matches(field)) {
-                found.add(Reply.bulk(field));
-                found.add(Reply.bulk(value));
+              if (options.matches(field, meter)) {
+                found.add(field);
+                found.add(value);
+              } else {
+                meter.worked(value.length / Meter.BYTES_PER_STEP);
               }
             });
-    return ScanOptions.reply(next, found);
+    return ScanOptions.reply(next, found.list());
   }
 }

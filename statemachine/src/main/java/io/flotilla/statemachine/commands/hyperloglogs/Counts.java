@@ -14,13 +14,22 @@ import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HyperLogLog;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.ObjIntConsumer;
 
 /** PFADD, PFCOUNT and PFMERGE. */
 final class Counts {
+  /** The steps for estimating a count from the histogram of the registers. */
+  private static final int ESTIMATE_STEPS = 64;
+
   static List<Row> rows() {
     return List.of(
         write("PFADD key [element [element ...]]", Counts::pfadd)
@@ -59,6 +68,7 @@ final class Counts {
       HyperLogLogs.check(hll);
     }
     for (int i = 2; i < arguments.count(); i++) {
+      context.meter().work(HyperLogLogs.raiseSteps(hll));
       changed |= hll.add(arguments.at(i), context.limits().hllSparseMaxBytes());
     }
     if (changed) {
@@ -72,6 +82,7 @@ final class Counts {
    * strings never do in place, and what a walk has captured stays as it is.
    */
   private static void store(WriteContext context, byte[] key, HyperLogLog hll) {
+    context.meter().store(hll.length());
     hll.touch();
     context.changed(key, hll.string(), EventClass.STRING, "pfadd");
   }
@@ -83,37 +94,53 @@ final class Counts {
         return Reply.ZERO;
       }
       HyperLogLogs.check(hll);
+      context.meter().worked(ESTIMATE_STEPS + 2 * HyperLogLogs.passSteps(hll));
       return Reply.integer(hll.count());
     }
     byte[] registers = new byte[HyperLogLog.REGISTERS];
+    merge(context, arguments, registers, (hll, place) -> {});
+    return Reply.integer(HyperLogLog.count(registers));
+  }
+
+  /** Merges all keys of a command into the registers, each key once, and shows what they hold. */
+  private static void merge(
+      ReadContext context,
+      Arguments arguments,
+      byte[] registers,
+      ObjIntConsumer<HyperLogLog> visitor) {
+    context.meter().worked(HyperLogLogs.PASS_STEPS);
+    Set<byte[]> merged = new TreeSet<>(Arrays::compare);
     for (int i = 1; i < arguments.count(); i++) {
-      HyperLogLog hll = HyperLogLogs.read(context, arguments.at(i));
-      if (hll != null) {
+      byte[] key = arguments.at(i);
+      if (context.read(key, DataType.STRING) != null && merged.add(key)) {
+        HyperLogLog hll = Objects.requireNonNull(HyperLogLogs.read(context, key));
         HyperLogLogs.check(hll);
+        context.meter().work(HyperLogLogs.passSteps(hll));
         hll.mergeInto(registers);
+        visitor.accept(hll, i);
       }
     }
-    return Reply.integer(HyperLogLog.count(registers));
   }
 
   private static Reply pfmerge(WriteContext context, Arguments arguments) {
     byte[] registers = new byte[HyperLogLog.REGISTERS];
-    boolean dense = false;
-    HyperLogLog target = HyperLogLog.empty();
-    for (int i = 1; i < arguments.count(); i++) {
-      HyperLogLog hll = HyperLogLogs.read(context, arguments.at(i));
-      if (hll != null) {
-        HyperLogLogs.check(hll);
-        hll.mergeInto(registers);
-        dense |= hll.isDense();
-        target = i == 1 ? hll : target;
-      }
-    }
-    if (dense) {
+    boolean[] dense = {false};
+    HyperLogLog[] destination = {HyperLogLog.empty()};
+    merge(
+        context,
+        arguments,
+        registers,
+        (hll, place) -> {
+          dense[0] |= hll.isDense();
+          destination[0] = place == 1 ? hll : destination[0];
+        });
+    HyperLogLog target = destination[0];
+    if (dense[0]) {
       target.toDense();
     }
     for (int i = 0; i < registers.length; i++) {
       if (registers[i] > 0) {
+        context.meter().work(HyperLogLogs.raiseSteps(target));
         target.raise(i, registers[i], context.limits().hllSparseMaxBytes());
       }
     }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.commands.hyperloglogs;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Family;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HyperLogLog;
@@ -22,7 +23,20 @@ public final class HyperLogLogs {
   private static final Reply.Error CORRUPT =
       new Reply.Error("INVALIDOBJ Corrupted HLL object detected");
 
+  /** The steps for one pass over all registers. */
+  static final int PASS_STEPS = HyperLogLog.REGISTERS / 8;
+
   private HyperLogLogs() {}
+
+  /** The steps for one pass over its registers or runs. */
+  static long passSteps(HyperLogLog hll) {
+    return hll.isDense() ? PASS_STEPS : hll.length() / 2;
+  }
+
+  /** The steps for raising one register, which a sparse one must search for. */
+  static long raiseSteps(HyperLogLog hll) {
+    return hll.isDense() ? 1 : Meter.ELEMENT_STEPS + hll.length() / 8;
+  }
 
   /** The HyperLogLog of a key, a copy of its own; null where there is no key. */
   static @Nullable HyperLogLog read(ReadContext context, byte[] key) {
@@ -33,6 +47,10 @@ public final class HyperLogLogs {
     if (!HyperLogLog.isOne(string)) {
       throw new CommandException(NOT_ONE);
     }
+    // Copying it, and for a sparse one checking its runs.
+    int length = string.length();
+    context.meter().work(length / (length == HyperLogLog.DENSE_BYTES ? Meter.BYTES_PER_STEP : 4));
+    context.meter().scratch(length > HyperLogLog.MAX_SOUND_BYTES ? length : 0);
     return HyperLogLog.of(string);
   }
 

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -58,6 +59,7 @@ final class Inspections {
     }
     return switch (arguments.text(1).toLowerCase(Locale.ROOT)) {
       case "getreg" -> {
+        context.meter().reply(HyperLogLog.REGISTERS, 0);
         makeDense(context, key, hll);
         byte[] registers = new byte[HyperLogLog.REGISTERS];
         hll.mergeInto(registers);
@@ -72,6 +74,7 @@ final class Inspections {
           throw new CommandException(NOT_SPARSE);
         }
         HyperLogLogs.check(hll);
+        context.meter().worked(4L * hll.length());
         yield Reply.bulk(hll.runs());
       }
       case "encoding" -> new Reply.Simple(hll.isDense() ? "dense" : "sparse");
@@ -88,6 +91,8 @@ final class Inspections {
   private static void makeDense(WriteContext context, byte[] key, HyperLogLog hll) {
     if (!hll.isDense()) {
       HyperLogLogs.check(hll);
+      context.meter().store(HyperLogLog.DENSE_BYTES);
+      context.meter().worked(HyperLogLogs.PASS_STEPS);
       hll.toDense();
       context.changedUnheard(key, hll.string());
     }
@@ -102,6 +107,7 @@ final class Inspections {
     int checkpoint = 10;
     for (int added = 1; added <= MOST_TESTED; added++) {
       byte[] element = Ascii.bytes(Long.toHexString(seed ^ added));
+      context.meter().work(2 * Meter.ELEMENT_STEPS + HyperLogLogs.raiseSteps(sparse));
       sparse.add(element, context.limits().hllSparseMaxBytes());
       dense.add(element, 0);
       if (added == checkpoint) {

@@ -12,6 +12,7 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -28,6 +29,12 @@ final class Dumps {
    * A payload is one array, built in the shard's turn; no command could bring a larger one back.
    */
   private static final long MAX_DUMPED_BYTES = 256L << 20;
+
+  /** The steps for encoding one element. */
+  private static final int DUMP_STEPS = 2 * Meter.ELEMENT_STEPS;
+
+  /** How many bytes are checksummed and copied in one step. */
+  private static final int CHECKED_BYTES_PER_STEP = 4;
 
   private static final String REFERENCE =
       " key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]";
@@ -79,7 +86,15 @@ final class Dumps {
     if (value.bytesUpTo(MAX_DUMPED_BYTES) > MAX_DUMPED_BYTES) {
       throw new CommandException(TOO_LARGE);
     }
-    return Reply.bulk(DumpPayload.of(value));
+    Meter meter = context.meter();
+    meter.work(value.weight() * DUMP_STEPS + value.footprint() / CHECKED_BYTES_PER_STEP);
+    return Reply.bulk(
+        DumpPayload.of(
+            value,
+            pieceBytes -> {
+              meter.scratch(pieceBytes);
+              meter.reply(1, pieceBytes);
+            }));
   }
 
   private static Reply restore(WriteContext context, Arguments arguments) {
@@ -130,15 +145,18 @@ final class Dumps {
   }
 
   private static Value value(WriteContext context, byte[] payload) {
+    context.meter().worked(payload.length / CHECKED_BYTES_PER_STEP);
     if (!DumpPayload.isWhole(payload)) {
       throw new CommandException(NOT_WHOLE);
     }
+    RestoreReservation reservation = new RestoreReservation(context.meter());
     DumpPayload.Restored restored;
     try {
-      restored = DumpPayload.restore(payload, context.hash(), context.limits());
+      restored = DumpPayload.restore(payload, context.hash(), context.limits(), reservation);
     } catch (CorruptException corrupt) {
       throw new CommandException(BAD_FORMAT);
     }
+    reservation.complete(restored.value().footprint());
     context.pad(restored.expandedBytes());
     return restored.value();
   }

@@ -7,7 +7,9 @@ import io.flotilla.statemachine.bytes.Glob;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.keyspace.KeyView;
 import io.flotilla.statemachine.keyspace.Keyspace;
@@ -43,7 +45,9 @@ final class Listings {
   private static Reply keys(ReadContext context, Arguments arguments) {
     Glob pattern = new Glob(arguments.at(1));
     Keyspace keyspace = context.keyspace();
-    List<Reply> keys = new ArrayList<>();
+    Meter meter = context.meter();
+    meter.worked(keyspace.size() * Meter.ELEMENT_STEPS);
+    ReplyElements keys = new ReplyElements(meter);
     for (int slot = keyspace.nextSlotWithKeys(0);
         slot < HashSlot.COUNT;
         slot = keyspace.nextSlotWithKeys(slot + 1)) {
@@ -51,13 +55,13 @@ final class Listings {
           slot,
           0,
           (key, value, deadline) -> {
-            if (pattern.isEverything() || pattern.matches(key)) {
-              keys.add(Reply.bulk(key));
+            if (pattern.isEverything() || pattern.matches(key, meter::work)) {
+              keys.add(key);
             }
             return true;
           });
     }
-    return Reply.array(keys);
+    return Reply.array(keys.list());
   }
 
   /**
@@ -70,6 +74,7 @@ final class Listings {
     if (keyspace.size() == 0) {
       return Reply.NIL;
     }
+    long skippedBefore = keyspace.expiredSkipped();
     int chosen = slotOfRank(keyspace, context.dice().below(keyspace.size()));
     long hash = context.dice().next();
     byte[] key =
@@ -86,6 +91,8 @@ final class Listings {
         break; // once around
       }
     }
+    long passed = RANDOM_CANDIDATES + keyspace.expiredSkipped() - skippedBefore;
+    context.meter().worked(2 * passed + Math.min(keyspace.size(), HashSlot.COUNT) / 2);
     return key == null ? Reply.NIL : Reply.bulk(key);
   }
 

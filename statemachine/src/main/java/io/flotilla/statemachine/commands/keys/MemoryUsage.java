@@ -7,6 +7,8 @@ import static io.flotilla.statemachine.command.Row.read;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.datatypes.StreamGroup;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -51,6 +53,11 @@ final class MemoryUsage {
     }
     byte[] key = arguments.at(2);
     Value value = context.inspect(key);
+    if (value instanceof StreamValue stream) { // its groups and consumers are counted one by one
+      for (StreamGroup group : stream.groups()) {
+        context.meter().worked(2 + 2L * group.consumers().size());
+      }
+    }
     return value == null
         ? Reply.NIL
         : Reply.integer(

@@ -113,6 +113,7 @@ final class Renames {
     if (value == null || (!replaces && context.exists(to))) {
       return Reply.ZERO;
     }
+    context.meter().store(value.footprint());
     context.put(to, value.copy(), context.deadlineMillis(from), EventClass.GENERIC, "copy_to");
     return Reply.ONE;
   }

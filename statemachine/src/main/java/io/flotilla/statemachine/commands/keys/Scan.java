@@ -9,14 +9,15 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReadFunction;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.ScanOptions;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,8 @@ public final class Scan {
    * fewer keys and a cursor, which it must be ready for anyway.
    */
   private static final long MAX_COUNT = 10_000;
+
+  private static final int HASHED_BYTES_PER_STEP = 8;
 
   private static final String REFERENCE = "SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]";
 
@@ -70,9 +73,9 @@ public final class Scan {
 
   /** What a call asks for. */
   private record Wanted(long count, @Nullable Glob pattern, @Nullable String type) {
-    boolean matches(byte[] key, Value value) {
+    boolean matches(byte[] key, Value value, Meter meter) {
       return (type == null || type.equals(value.type().toString()))
-          && (pattern == null || pattern.matches(key));
+          && (pattern == null || pattern.matches(key, meter::work));
     }
   }
 
@@ -80,7 +83,7 @@ public final class Scan {
     ScanCursor cursor = ScanCursor.at(arguments, 1);
     Wanted wanted = options(arguments);
     Keyspace keyspace = context.keyspace();
-    Page page = new Page(keyspace, wanted);
+    Page page = new Page(keyspace, wanted, context.meter());
     ScanCursor from = cursor.slot() < first ? ScanCursor.of(first) : cursor;
     int slot = from.slot();
     while (page.next == null && slot <= last && slot < HashSlot.COUNT) {
@@ -91,7 +94,7 @@ public final class Scan {
       }
     }
     ScanCursor next = page.next == null || page.next.slot() > last ? ScanCursor.END : page.next;
-    return ScanOptions.reply(next.number(), page.keys);
+    return ScanOptions.reply(next.number(), page.keys.list());
   }
 
   private static Wanted options(Arguments arguments) {
@@ -122,12 +125,15 @@ public final class Scan {
   private static final class Page {
     private final Keyspace keyspace;
     private final Wanted wanted;
-    private final List<Reply> keys = new ArrayList<>();
+    private final Meter meter;
+    private final ReplyElements keys;
     private long looked;
     private @Nullable ScanCursor behindLast;
     private @Nullable ScanCursor next;
 
-    Page(Keyspace keyspace, Wanted wanted) {
+    Page(Keyspace keyspace, Wanted wanted, Meter meter) {
+      this.meter = meter;
+      this.keys = new ReplyElements(meter);
       this.keyspace = keyspace;
       this.wanted = wanted;
     }
@@ -139,10 +145,12 @@ public final class Scan {
     /** Looks at keys of a slot until the page is full and a new prefix begins. */
     void visit(int slot, long fromHash) {
       behindLast = null;
+      long skippedBefore = keyspace.expiredSkipped();
       keyspace.visitSlot(
           slot,
           fromHash,
           (key, value, deadline) -> {
+            meter.work(2L * Meter.ELEMENT_STEPS + key.length / HASHED_BYTES_PER_STEP);
             ScanCursor behind = ScanCursor.behind(slot, keyspace.hashOf(key));
             if (isFull() && behindLast != null && !behind.equals(behindLast)) {
               next = behindLast;
@@ -150,11 +158,12 @@ public final class Scan {
             }
             behindLast = behind;
             looked++;
-            if (wanted.matches(key, value)) {
-              keys.add(Reply.bulk(key));
+            if (wanted.matches(key, value, meter)) {
+              keys.add(key);
             }
             return true;
           });
+      meter.worked(2 * (keyspace.expiredSkipped() - skippedBefore));
     }
   }
 }

@@ -18,6 +18,7 @@ import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -43,6 +44,10 @@ final class Sort {
   private static final String OPTIONS =
       " [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]";
   private static final int NO_PLACE = -1;
+  private static final int COMPARISON_STEPS = 3;
+
+  /** What an element of a list takes beside its bytes, about. */
+  private static final int STORED_BYTES = 4;
   private static final Reply.Error NOT_DOUBLES =
       new Reply.Error("ERR One or more scores can't be converted into double");
 
@@ -99,14 +104,17 @@ final class Sort {
     Wanted wanted = options(arguments, true);
     List<byte[]> sorted = sorted(context, arguments, wanted);
     if (wanted.store == NO_PLACE) {
-      return bulks(sorted);
+      return bulks(context, sorted);
     }
     byte[] destination = arguments.at(wanted.store);
     if (sorted.isEmpty()) {
       context.remove(destination);
       return Reply.ZERO;
     }
-    ListValue list = ListValue.empty();
+    long bytes = bytes(sorted);
+    context.meter().store(bytes + bytes / 8 + (long) STORED_BYTES * sorted.size());
+    context.meter().work((long) Meter.ELEMENT_STEPS * sorted.size());
+    ListValue list = ListValue.restoring(true);
     sorted.forEach(list::pushRight);
     list.fit(context.limits());
     context.put(destination, list, Expirable.NEVER, EventClass.LIST, "sortstore");
@@ -114,11 +122,17 @@ final class Sort {
   }
 
   private static Reply sortRo(ReadContext context, Arguments arguments) {
-    return bulks(sorted(context, arguments, options(arguments, false)));
+    return bulks(context, sorted(context, arguments, options(arguments, false)));
   }
 
-  private static Reply bulks(List<byte[]> elements) {
-    return Reply.array(elements.stream().map(Reply::bulk).toList());
+  private static Reply bulks(ReadContext context, List<byte[]> elements) {
+    return context.meter().isReplyNeeded()
+        ? Reply.array(elements.stream().map(Reply::bulk).toList())
+        : Reply.NIL;
+  }
+
+  private static long bytes(List<byte[]> elements) {
+    return elements.stream().mapToLong(element -> element.length).sum();
   }
 
   private static Wanted options(Arguments arguments, boolean mayStore) {
@@ -155,23 +169,35 @@ final class Sort {
     return new Wanted(ordered, alpha, descending, offset, count, store);
   }
 
+  /** The result, which is reserved as the reply unless it is to be stored. */
   private static List<byte[]> sorted(ReadContext context, Arguments arguments, Wanted wanted) {
     SortSource source = SortSource.of(context.readAny(arguments.at(1)));
     long size = source.size();
     long from = Math.min(Math.max(wanted.offset, 0), size);
     long to = wanted.count < 0 ? size : Math.min(size, from + Math.min(wanted.count, size));
+    Meter meter = context.meter();
+    boolean replies = wanted.store == NO_PLACE;
     boolean alpha = wanted.alpha;
     if (!wanted.ordered) {
-      if (source.hasOrder() || wanted.store == NO_PLACE) {
+      if (source.hasOrder() || replies) {
         return wanted.descending && source.hasOrder()
-            ? reversed(source.elements(size - to, size - from))
-            : source.elements(from, to);
+            ? reversed(source.elements(size - to, size - from, meter, replies))
+            : source.elements(from, to, meter, replies);
       }
       alpha = true; // what is stored must have an order
     }
-    List<byte[]> elements = source.elements(0, size);
+    boolean repliesAll = replies && to - from == size;
+    List<byte[]> elements = source.elements(0, size, meter, repliesAll);
+    long bytes = bytes(elements);
+    int depth = Long.SIZE - Long.numberOfLeadingZeros(size);
+    meter.work(depth * (COMPARISON_STEPS * size + bytes / Meter.BYTES_PER_STEP));
+    meter.work(alpha ? 0 : Meter.ELEMENT_STEPS * size + bytes);
     order(elements, alpha, wanted.descending);
-    return elements.subList((int) from, (int) to);
+    List<byte[]> result = elements.subList((int) from, (int) to);
+    if (replies && !repliesAll) {
+      meter.reply(result.size(), bytes(result));
+    }
+    return result;
   }
 
   private static List<byte[]> reversed(List<byte[]> elements) {

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.commands.keys;
 
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.SetValue;
@@ -9,6 +10,7 @@ import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -24,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 record SortSource(long size, boolean hasOrder, Range elements) {
   private static final Reply.Error WRONG_TYPE =
       new Reply.Error("WRONGTYPE Operation against a key holding the wrong kind of value");
+
+  /** The steps for finding the first element, which may pass a whole compact collection. */
+  private static final int SEEK_STEPS = 256;
 
   /** A run of elements. */
   @FunctionalInterface
@@ -50,10 +55,27 @@ record SortSource(long size, boolean hasOrder, Range elements) {
     };
   }
 
-  /** Elements from {@code from} to {@code to}, exclusive, in a list that may be changed. */
-  List<byte[]> elements(long from, long to) {
+  /**
+   * Elements from {@code from} to {@code to}, exclusive, in a list that may be changed.
+   *
+   * @param replied whether all of them go into the reply, so that their bytes are reserved as such
+   */
+  List<byte[]> elements(long from, long to, Meter meter, boolean replied) {
+    meter.scratch((to - from) * ReplySize.ELEMENT_BYTES);
+    meter.work(SEEK_STEPS + (to - from) * Meter.ELEMENT_STEPS);
     List<byte[]> run = new ArrayList<>((int) (to - from));
-    elements.forEach(from, to - from, run::add);
+    elements.forEach(
+        from,
+        to - from,
+        element -> {
+          if (replied) {
+            meter.reply(1, element.length);
+          } else {
+            meter.scratch(element.length);
+            meter.work(element.length / Meter.BYTES_PER_STEP);
+          }
+          run.add(element);
+        });
     return run;
   }
 }

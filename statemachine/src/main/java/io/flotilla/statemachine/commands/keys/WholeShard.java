@@ -10,12 +10,13 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -76,6 +77,8 @@ final class WholeShard {
         || (arguments.count() == 2 && !arguments.is(1, "ASYNC") && !arguments.is(1, "SYNC"))) {
       throw arguments.syntaxError();
     }
+    long slots = Math.min(context.keyspace().size(), HashSlot.COUNT); // at most; each goes whole
+    context.meter().worked(slots * Meter.ELEMENT_STEPS);
     context.keyspace().clear(slot -> true);
     return Reply.OK;
   }
@@ -95,16 +98,18 @@ final class WholeShard {
       throw new CommandException(INVALID_SLOT_OR_NUMBER);
     }
     Keyspace keyspace = context.keyspace();
-    List<Reply> keys = new ArrayList<>();
+    ReplyElements keys = new ReplyElements(context.meter());
+    long skippedBefore = keyspace.expiredSkipped();
     if (most > 0) {
       keyspace.visitSlot(
           (int) slot,
           0,
           (key, value, deadline) -> {
-            keys.add(Reply.bulk(key));
-            return keys.size() < most;
+            keys.add(key);
+            return keys.count() < most;
           });
     }
-    return Reply.array(keys);
+    context.meter().worked(2 * (keyspace.expiredSkipped() - skippedBefore));
+    return Reply.array(keys.list());
   }
 }

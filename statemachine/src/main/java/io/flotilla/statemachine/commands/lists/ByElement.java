@@ -9,14 +9,15 @@ import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 
 /** LPOS, LINSERT, LREM: elements by what they are. */
@@ -89,26 +90,43 @@ final class ByElement {
   private static Reply lpos(ReadContext context, Arguments arguments) {
     Search search = Search.of(arguments);
     ListValue list = context.read(arguments.at(1), DataType.LIST);
-    List<Reply> found = new ArrayList<>();
+    ReplyElements found = new ReplyElements(context.meter());
     if (list != null) {
+      byte[] element = arguments.at(2);
       long[] skipped = {0};
-      list.find(
-          arguments.at(2),
-          search.fromTail,
-          search.most,
-          index -> {
-            if (skipped[0] < search.skip) {
-              skipped[0]++;
-              return true;
-            }
-            found.add(Reply.integer(index));
-            return found.size() < search.wanted();
-          });
+      long[] compared = {0};
+      try {
+        compared[0] =
+            list.find(
+                element,
+                search.fromTail,
+                search.most,
+                index -> {
+                  if (skipped[0] < search.skip) {
+                    skipped[0]++;
+                    return true;
+                  }
+                  compared[0] = search.fromTail ? list.size() - index : index + 1;
+                  found.add(Reply.integer(index), 0);
+                  return found.count() < search.wanted();
+                });
+      } finally { // a search whose reply is refused pays too
+        Lists.compared(context.meter(), list, compared[0], element.length);
+      }
     }
     if (search.count >= 0) {
-      return Reply.array(found);
+      return Reply.array(found.list());
     }
-    return found.isEmpty() ? Reply.NIL : found.get(0);
+    return found.list().isEmpty() ? Reply.NIL : found.list().getFirst();
+  }
+
+  /** Counts the first {@code most} matches, and charges for the search and for one more like it. */
+  private static long matches(
+      Meter meter, ListValue list, byte[] element, boolean fromTail, long most) {
+    long[] matches = {0};
+    long compared = list.find(element, fromTail, Long.MAX_VALUE, index -> ++matches[0] < most);
+    Lists.compared(meter, list, matches[0] > 0 ? 2 * compared : compared, element.length);
+    return matches[0];
   }
 
   private static Reply linsert(WriteContext context, Arguments arguments) {
@@ -121,7 +139,9 @@ final class ByElement {
     if (list == null) {
       return Reply.ZERO;
     }
-    if (!list.insertBeside(arguments.at(3), before, arguments.at(4), context.limits())) {
+    byte[] pivot = arguments.at(3);
+    if (matches(context.meter(), list, pivot, false, 1) == 0
+        || !list.insertBeside(pivot, before, arguments.at(4), context.limits())) {
       return Reply.integer(-1);
     }
     context.changed(key, list, EventClass.LIST, "linsert");
@@ -136,8 +156,9 @@ final class ByElement {
       return Reply.ZERO;
     }
     long most = count == 0 || count == Long.MIN_VALUE ? Long.MAX_VALUE : Math.abs(count);
-    long removed = list.remove(arguments.at(3), count < 0, most);
+    long removed = matches(context.meter(), list, arguments.at(3), count < 0, most);
     if (removed > 0) {
+      list.remove(arguments.at(3), count < 0, removed);
       list.shrunk(context.limits());
       context.changed(key, list, EventClass.LIST, "lrem");
     }

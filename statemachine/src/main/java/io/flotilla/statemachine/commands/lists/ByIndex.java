@@ -11,6 +11,7 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -23,6 +24,9 @@ import java.util.List;
 
 /** LINDEX, LRANGE and their kin: elements by where they stand; −1 is the last one. */
 final class ByIndex {
+  /** LTRIM drops whole leaves without looking at their elements. */
+  private static final int DROPPED_BYTES_PER_STEP = 512;
+
   static List<Row> rows() {
     return List.of(
         read("LLEN key", ByIndex::llen)
@@ -59,7 +63,11 @@ final class ByIndex {
       return Reply.NIL;
     }
     long index = fromHead(arguments.integer(2), list.size());
-    return index < 0 || index >= list.size() ? Reply.NIL : Reply.bulk(list.get(index));
+    if (index < 0 || index >= list.size()) {
+      return Reply.NIL;
+    }
+    Lists.sought(context.meter(), list, index);
+    return Reply.bulk(list.get(index));
   }
 
   private static long fromHead(long index, long size) {
@@ -78,6 +86,7 @@ final class ByIndex {
     }
     ListValue changed = context.modify(key, DataType.LIST);
     if (changed != null) {
+      Lists.sought(context.meter(), changed, index);
       byte[] element = arguments.at(3);
       changed.expect(1, element.length, context.limits());
       changed.set(index, element);
@@ -114,6 +123,13 @@ final class ByIndex {
     if (range.isEmpty()) {
       return Reply.EMPTY_ARRAY;
     }
+    Meter meter = context.meter();
+    Lists.sought(meter, list, range.first);
+    meter.reply(range.count(), 0); // first, for it bounds the leaves whose bytes are summed
+    meter.reply(0, list.bytes(range.first, range.count()));
+    if (!meter.isReplyNeeded()) {
+      return Reply.NIL;
+    }
     List<Reply> elements = new ArrayList<>((int) range.count());
     list.forEach(range.first, range.count(), element -> elements.add(Reply.bulk(element)));
     return Reply.array(elements);
@@ -127,12 +143,16 @@ final class ByIndex {
       return Reply.OK;
     }
     Range range = Range.of(arguments, 2, list.size());
+    long before = list.footprint();
     if (range.isEmpty()) {
       list.removeLeft(list.size());
     } else {
+      Lists.sought(context.meter(), list, range.first);
+      Lists.sought(context.meter(), list, range.last);
       list.removeRight(list.size() - 1 - range.last);
       list.removeLeft(range.first);
     }
+    context.meter().worked((before - list.footprint()) / DROPPED_BYTES_PER_STEP);
     list.shrunk(context.limits());
     context.changed(key, list, EventClass.LIST, "ltrim");
     return Reply.OK;

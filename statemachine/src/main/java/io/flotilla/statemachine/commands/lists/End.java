@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.commands.lists;
 
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.reply.Reply;
@@ -49,19 +50,26 @@ enum End {
     return element;
   }
 
-  /** Takes up to so many elements, and answers them in the order of popping. */
-  List<Reply> pop(ListValue list, long most, EncodingLimits limits) {
+  /**
+   * Takes up to so many elements, and returns them in the order of popping. Several are reserved as
+   * the reply first; a single one is never refused.
+   */
+  List<Reply> pop(ListValue list, long most, WriteContext context) {
     long count = Math.min(most, list.size());
+    long from = this == LEFT ? 0 : list.size() - count;
+    if (count > 1) {
+      context.meter().reply(count, 0);
+      context.meter().reply(0, list.bytes(from, count));
+    }
     List<Reply> popped = new ArrayList<>((int) count);
-    list.forEach(
-        this == LEFT ? 0 : list.size() - count, count, element -> popped.add(Reply.bulk(element)));
+    list.forEach(from, count, element -> popped.add(Reply.bulk(element)));
     if (this == LEFT) {
       list.removeLeft(count);
     } else {
       Collections.reverse(popped);
       list.removeRight(count);
     }
-    list.shrunk(limits);
+    list.shrunk(context.limits());
     return popped;
   }
 }

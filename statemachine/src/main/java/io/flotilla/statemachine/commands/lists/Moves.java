@@ -11,6 +11,7 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.blocking.Timeouts;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.Wait;
 import io.flotilla.statemachine.command.WriteContext;
@@ -27,6 +28,9 @@ import java.util.List;
  * one.
  */
 final class Moves {
+  /** How often an element is copied on its way: unpacked, packed, framed. */
+  private static final long COPIES = 3;
+
   static List<Row> rows() {
     return List.of(
         write("LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>", Moves::lmove)
@@ -98,6 +102,7 @@ final class Moves {
       target = ListValue.empty();
     }
     byte[] element = from.pop(source, context.limits());
+    context.meter().worked(COPIES * element.length / Meter.BYTES_PER_STEP);
     target.expect(1, element.length, context.limits());
     to.push(target, element);
     context.changed(targetKey, target, EventClass.LIST, to.pushEvent);

@@ -89,7 +89,7 @@ final class Pops {
     }
     Reply reply =
         counted
-            ? Reply.array(end.pop(list, count, context.limits()))
+            ? Reply.array(end.pop(list, count, context))
             : Reply.bulk(end.pop(list, context.limits()));
     context.changed(key, list, EventClass.LIST, end.popEvent);
     return reply;
@@ -142,7 +142,7 @@ final class Pops {
     for (int i = countPlace + 1; i < endPlace; i++) {
       ListValue list = context.modify(arguments.at(i), DataType.LIST);
       if (list != null) {
-        List<Reply> popped = end.pop(list, count, context.limits());
+        List<Reply> popped = end.pop(list, count, context);
         context.changed(arguments.at(i), list, EventClass.LIST, end.popEvent);
         return Reply.array(Reply.bulk(arguments.at(i)), Reply.array(popped));
       }

@@ -12,10 +12,11 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
@@ -26,6 +27,8 @@ import java.util.function.Consumer;
 
 /** SINTER and its kin: what several sets have in common. The smallest set is gone through. */
 final class Intersections {
+  private static final int MIN_BATCH = 32;
+
   private static final Reply.Error NO_KEYS =
       new Reply.Error("ERR numkeys should be greater than 0");
   private static final Reply.Error TOO_MANY_KEYS =
@@ -52,12 +55,10 @@ final class Intersections {
   private Intersections() {}
 
   private static Reply sinter(ReadContext context, Arguments arguments) {
-    List<Reply> common = new ArrayList<>();
-    intersect(
-        smallestFirst(context, arguments, 1, arguments.count()),
-        Long.MAX_VALUE,
-        member -> common.add(Reply.bulk(member)));
-    return new Reply.Set(common);
+    List<SetValue> sets = smallestFirst(context, arguments, 1, arguments.count());
+    ReplyElements common = new ReplyElements(context.meter());
+    intersect(context.meter(), sets, Long.MAX_VALUE, common::add);
+    return new Reply.Set(common.list());
   }
 
   private static Reply sintercard(ReadContext context, Arguments arguments) {
@@ -75,6 +76,7 @@ final class Intersections {
     }
     return Reply.integer(
         intersect(
+            context.meter(),
             smallestFirst(context, arguments, 2, end),
             limit == 0 ? Long.MAX_VALUE : limit,
             member -> {}));
@@ -87,19 +89,20 @@ final class Intersections {
         !sets.isEmpty() && sets.get(0).form() == SetValue.Form.INTEGERS
             ? SetValue.Form.INTEGERS
             : SetValue.Form.SMALL;
-    SetValue result = SetValue.empty(context.hash(), form);
+    ResultSet result = ResultSet.stored(context, form);
     boolean[] onlyIntegers = {true};
     intersect(
+        context.meter(),
         sets,
         Long.MAX_VALUE,
         member -> {
           onlyIntegers[0] &= Integers.isStrict(member);
-          result.add(member, context.limits());
+          result.add(member);
         });
     if (onlyIntegers[0]) {
-      result.maybeBecomeIntegers(context.limits());
+      result.set().maybeBecomeIntegers(context.limits());
     }
-    return store(context, key, result, "sinterstore");
+    return store(context, key, result.set(), "sinterstore");
   }
 
   /** Puts a result in place of whatever there is, or nothing if it is empty; tells its size. */
@@ -116,40 +119,41 @@ final class Intersections {
   private static List<SetValue> smallestFirst(
       ReadContext context, Arguments arguments, int from, int to) {
     List<SetValue> sets = new ArrayList<>();
-    boolean missing = false;
-    for (int i = from; i < to; i++) {
-      SetValue set = context.read(arguments.at(i), DataType.SET);
+    for (SetValue set : Sets.distinct(context, arguments, from, to)) {
       if (set == null) {
-        missing = true;
-      } else {
-        sets.add(set);
+        return List.of();
       }
-    }
-    if (missing) {
-      return List.of();
+      sets.add(set);
     }
     sets.sort(Comparator.comparingLong(SetValue::size));
     return sets;
   }
 
   /** Shows up to so many common members; how many there were to show. */
-  private static long intersect(List<SetValue> sets, long most, Consumer<byte[]> visitor) {
+  private static long intersect(
+      Meter meter, List<SetValue> sets, long most, Consumer<byte[]> visitor) {
     if (sets.isEmpty()) {
       return 0;
     }
     long[] found = {0};
-    sets.get(0)
-        .forEach(member -> {
-          if (found[0] < most && inAllButFirst(sets, member)) {
+    Consumer<byte[]> candidate =
+        member -> {
+          meter.work(Meter.ELEMENT_STEPS / 2 + member.length / Meter.BYTES_PER_STEP);
+          if (found[0] < most && inAllButFirst(meter, sets, member)) {
             found[0]++;
             visitor.accept(member);
           }
-        });
+        };
+    long cursor = 0;
+    do { // in batches, so that a limit ends the walk early
+      cursor = sets.getFirst().scan(cursor, Math.max(most - found[0], MIN_BATCH), candidate);
+    } while (cursor != 0 && found[0] < most);
     return found[0];
   }
 
-  private static boolean inAllButFirst(List<SetValue> sets, byte[] member) {
+  private static boolean inAllButFirst(Meter meter, List<SetValue> sets, byte[] member) {
     for (int i = 1; i < sets.size(); i++) {
+      Sets.reserveLookup(meter, sets.get(i), member);
       if (!sets.get(i).contains(member)) {
         return false;
       }

@@ -12,7 +12,9 @@ import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.ScanOptions;
 import io.flotilla.statemachine.command.WriteContext;
@@ -23,6 +25,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** SADD, SREM and their kin: members by what they are. */
 final class Members {
@@ -77,15 +80,18 @@ final class Members {
     SetValue set = context.modify(key, DataType.SET);
     if (set == null) {
       set = SetValue.beginning(context.hash(), arguments.at(2), members, context.limits());
-    } else {
-      set.expect(members, context.limits());
     }
+    reserveLookups(context, set, members);
+    SetValue.Form form = set.form();
+    set.expect(members, context.limits());
     int added = 0;
     for (int i = 2; i < arguments.count(); i++) {
       added += set.add(arguments.at(i), context.limits()) ? 1 : 0;
     }
     if (added > 0) {
       context.changed(key, set, EventClass.SET, "sadd");
+    } else if (set.form() != form) {
+      context.reencoded(key);
     }
     return Reply.integer(added);
   }
@@ -96,6 +102,7 @@ final class Members {
     if (set == null) {
       return Reply.ZERO;
     }
+    reserveLookups(context, set, arguments.count() - 2);
     int removed = 0;
     for (int i = 2; i < arguments.count(); i++) {
       removed += set.remove(arguments.at(i)) ? 1 : 0;
@@ -115,6 +122,8 @@ final class Members {
     }
     SetValue source = context.modify(sourceKey, DataType.SET);
     SetValue target = context.modify(targetKey, DataType.SET);
+    reserveLookups(context, source, 2);
+    reserveLookups(context, target, 1);
     if (source == null || !source.contains(member)) {
       return Reply.ZERO;
     }
@@ -139,11 +148,13 @@ final class Members {
 
   private static Reply sismember(ReadContext context, Arguments arguments) {
     SetValue set = context.read(arguments.at(1), DataType.SET);
+    reserveLookups(context, set, 1);
     return Reply.yesNo(set != null && set.contains(arguments.at(2)));
   }
 
   private static Reply smismember(ReadContext context, Arguments arguments) {
     SetValue set = context.read(arguments.at(1), DataType.SET);
+    reserveLookups(context, set, arguments.count() - 2);
     List<Reply> answers = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
       answers.add(Reply.yesNo(set != null && set.contains(arguments.at(i))));
@@ -153,14 +164,29 @@ final class Members {
 
   private static Reply smembers(ReadContext context, Arguments arguments) {
     SetValue set = context.read(arguments.at(1), DataType.SET);
-    return set == null ? Reply.EMPTY_SET : all(set);
+    return set == null ? Reply.EMPTY_SET : all(context.meter(), set);
   }
 
-  /** All members as a reply. */
-  static Reply.Set all(SetValue set) {
-    List<Reply> members = new ArrayList<>();
+  /** All members as a reply, which is reserved first. */
+  static Reply all(Meter meter, SetValue set) {
+    reserveAll(meter, set);
+    return meter.isReplyNeeded() ? new Reply.Set(bulks(set)) : Reply.NIL;
+  }
+
+  static void reserveAll(Meter meter, SetValue set) {
+    meter.reply(set.size(), set.bytesUpTo(Long.MAX_VALUE));
+  }
+
+  static List<Reply> bulks(SetValue set) {
+    List<Reply> members = new ArrayList<>((int) set.size());
     set.forEach(member -> members.add(Reply.bulk(member)));
-    return new Reply.Set(members);
+    return members;
+  }
+
+  private static void reserveLookups(ReadContext context, @Nullable SetValue set, int count) {
+    if (set != null) {
+      context.meter().work(count * Sets.lookupSteps(set));
+    }
   }
 
   private static Reply sscan(ReadContext context, Arguments arguments) {
@@ -170,16 +196,16 @@ final class Members {
       return ScanOptions.reply(0, List.of());
     }
     ScanOptions options = ScanOptions.of(arguments, 3);
-    List<Reply> found = new ArrayList<>();
+    ReplyElements found = new ReplyElements(context.meter());
     long next =
         set.scan(
             cursor,
             options.count(),
             member -> {
-              if (options.matches(member)) {
-                found.add(Reply.bulk(member));
+              if (options.matches(member, context.meter())) {
+                found.add(member);
               }
             });
-    return ScanOptions.reply(next, found);
+    return ScanOptions.reply(next, found.list());
   }
 }

@@ -9,6 +9,7 @@ import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.Sample;
@@ -55,21 +56,41 @@ final class RandomMembers {
     if (set == null || count == 0) {
       return counted ? Reply.EMPTY_SET : Reply.NIL;
     }
+    Meter meter = context.meter();
+    boolean several = Math.min(count, set.size()) > 1; // a single member is never refused
     List<Reply> popped = new ArrayList<>();
     SetValue left = set;
     if (count >= set.size()) {
+      if (several) {
+        Members.reserveAll(meter, set);
+      }
       set.forEach(member -> popped.add(Reply.bulk(member)));
       left = SetValue.empty(context.hash(), SetValue.Form.SMALL);
     } else {
+      if (several) {
+        meter.reply(count, 0);
+      }
+      meter.work(count * (Sample.DRAW_STEPS + Sets.lookupSteps(set)));
       List<byte[]> members = new ArrayList<>();
+      long bytesLeft = set.footprint();
       for (long rank : Sample.distinct(set.size(), count, context.dice())) {
         members.add(set.at(rank));
+        bytesLeft -= members.getLast().length;
+        if (several) {
+          meter.reply(0, members.getLast().length);
+        }
+      }
+      boolean renews =
+          set.form() == SetValue.Form.LARGE && (set.size() - count) * RENEWED_SHARE <= count;
+      if (renews) {
+        meter.scratch(bytesLeft);
+        meter.worked(bytesLeft / Meter.BYTES_PER_STEP);
       }
       for (byte[] member : members) {
         set.remove(member);
         popped.add(Reply.bulk(member));
       }
-      if (set.form() == SetValue.Form.LARGE && set.size() * RENEWED_SHARE <= count) {
+      if (renews) {
         SetValue renewed = SetValue.empty(context.hash(), SetValue.Form.SMALL);
         set.forEach(member -> renewed.add(member, context.limits()));
         left = renewed;
@@ -85,6 +106,7 @@ final class RandomMembers {
     }
     if (arguments.count() == 2) {
       SetValue set = context.read(arguments.at(1), DataType.SET);
+      context.meter().worked(Sample.DRAW_STEPS);
       return set == null ? Reply.NIL : Reply.bulk(set.at(context.dice().below(set.size())));
     }
     long count = Sample.count(arguments, 2);
@@ -92,18 +114,11 @@ final class RandomMembers {
     if (set == null || count == 0) {
       return Reply.EMPTY_ARRAY;
     }
-    List<Reply> drawn = new ArrayList<>();
     if (count >= set.size()) {
-      set.forEach(member -> drawn.add(Reply.bulk(member)));
-      return Reply.array(drawn);
+      Members.reserveAll(context.meter(), set);
+      return context.meter().isReplyNeeded() ? Reply.array(Members.bulks(set)) : Reply.NIL;
     }
-    long[] ranks =
-        count < 0
-            ? Sample.repeated(set.size(), -count, context.dice())
-            : Sample.distinct(set.size(), count, context.dice());
-    for (long rank : ranks) {
-      drawn.add(Reply.bulk(set.at(rank)));
-    }
-    return Reply.array(drawn);
+    return Reply.array(
+        Sample.draw(context, set.size(), count, 1, rank -> List.of(Reply.bulk(set.at(rank)))));
   }
 }

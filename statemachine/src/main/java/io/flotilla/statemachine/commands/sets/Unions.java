@@ -10,6 +10,7 @@ import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -18,7 +19,6 @@ import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** SUNION, SDIFF and their kin: all members of several sets, or those of the first alone. */
 final class Unions {
@@ -47,58 +47,85 @@ final class Unions {
   private Unions() {}
 
   private static Reply sunion(ReadContext context, Arguments arguments) {
-    return Members.all(union(context, sets(context, arguments, 1)));
+    return Members.all(context.meter(), union(context, arguments, 1, ResultSet.temporary(context)));
   }
 
   private static Reply sunionstore(WriteContext context, Arguments arguments) {
+    ResultSet result = ResultSet.stored(context, SetValue.Form.INTEGERS);
     return Intersections.store(
-        context, arguments.at(1), union(context, sets(context, arguments, 2)), "sunionstore");
+        context, arguments.at(1), union(context, arguments, 2, result), "sunionstore");
   }
 
   private static Reply sdiff(ReadContext context, Arguments arguments) {
-    return Members.all(difference(context, sets(context, arguments, 1)));
+    return Members.all(
+        context.meter(), difference(context, arguments, 1, ResultSet.temporary(context)));
   }
 
   private static Reply sdiffstore(WriteContext context, Arguments arguments) {
+    ResultSet result = ResultSet.stored(context, SetValue.Form.INTEGERS);
     return Intersections.store(
-        context, arguments.at(1), difference(context, sets(context, arguments, 2)), "sdiffstore");
+        context, arguments.at(1), difference(context, arguments, 2, result), "sdiffstore");
   }
 
-  private static List<@Nullable SetValue> sets(ReadContext context, Arguments arguments, int from) {
-    List<@Nullable SetValue> sets = new ArrayList<>();
-    for (int i = from; i < arguments.count(); i++) {
-      sets.add(context.read(arguments.at(i), DataType.SET));
+  private static SetValue union(
+      ReadContext context, Arguments arguments, int from, ResultSet result) {
+    for (SetValue set : present(context, arguments, from)) {
+      set.forEach(result::add);
+    }
+    return result.set();
+  }
+
+  private static SetValue difference(
+      ReadContext context, Arguments arguments, int from, ResultSet result) {
+    SetValue first = context.read(arguments.at(from), DataType.SET);
+    List<SetValue> others = present(context, arguments, from + 1);
+    if (first != null) {
+      List<SetValue> excluded = fewestLookups(context, first, others);
+      first.forEach(member -> {
+        if (isInNone(context.meter(), excluded, member)) {
+          result.add(member);
+        }
+      });
+    }
+    return result.set();
+  }
+
+  /**
+   * Sets that exclude the same members of the first as these do. Many small sets are merged into
+   * one, so that the cost is the sum of the sizes and not their product.
+   */
+  private static List<SetValue> fewestLookups(
+      ReadContext context, SetValue first, List<SetValue> others) {
+    long members = others.stream().mapToLong(SetValue::size).sum();
+    if (others.isEmpty() || Meter.product(first.size(), others.size() - 1L) <= 2 * members) {
+      return others;
+    }
+    ResultSet merged = ResultSet.temporary(context);
+    for (SetValue other : others) {
+      other.forEach(member -> {
+        Sets.reserveLookup(context.meter(), first, member);
+        if (first.contains(member)) {
+          merged.add(member);
+        }
+      });
+    }
+    return List.of(merged.set());
+  }
+
+  private static List<SetValue> present(ReadContext context, Arguments arguments, int from) {
+    List<SetValue> sets = new ArrayList<>();
+    for (SetValue set : Sets.distinct(context, arguments, from, arguments.count())) {
+      if (set != null) {
+        sets.add(set);
+      }
     }
     return sets;
   }
 
-  private static SetValue union(ReadContext context, List<@Nullable SetValue> sets) {
-    SetValue result = SetValue.empty(context.hash(), SetValue.Form.INTEGERS);
+  private static boolean isInNone(Meter meter, List<SetValue> sets, byte[] member) {
     for (SetValue set : sets) {
-      if (set != null) {
-        set.forEach(member -> result.add(member, context.limits()));
-      }
-    }
-    return result;
-  }
-
-  private static SetValue difference(ReadContext context, List<@Nullable SetValue> sets) {
-    SetValue result = SetValue.empty(context.hash(), SetValue.Form.INTEGERS);
-    SetValue first = sets.get(0);
-    if (first != null) {
-      List<@Nullable SetValue> others = sets.subList(1, sets.size());
-      first.forEach(member -> {
-        if (isInNone(others, member)) {
-          result.add(member, context.limits());
-        }
-      });
-    }
-    return result;
-  }
-
-  private static boolean isInNone(List<@Nullable SetValue> sets, byte[] member) {
-    for (SetValue set : sets) {
-      if (set != null && set.contains(member)) {
+      Sets.reserveLookup(meter, set, member);
+      if (set.contains(member)) {
         return false;
       }
     }

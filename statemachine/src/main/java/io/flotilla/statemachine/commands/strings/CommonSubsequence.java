@@ -27,7 +27,7 @@ final class CommonSubsequence {
   /** The most cells: Redis allows 512 MB for the table, with 4 bytes a cell. */
   private static final long MAX_CELLS = 512L * 1024 * 1024 / 4;
 
-  private static final byte[] EMPTY = {};
+  private static final int CELLS_PER_STEP = 4;
 
   static List<Row> rows() {
     return List.of(
@@ -52,13 +52,17 @@ final class CommonSubsequence {
       throw new CommandException("ERR The specified keys must contain string values");
     }
     Wanted wanted = options(arguments);
-    byte[] a = first instanceof StringValue string ? string.bytes() : EMPTY;
-    byte[] b = second instanceof StringValue string ? string.bytes() : EMPTY;
-    if ((a.length + 1L) * (b.length + 1L) > MAX_CELLS) {
+    StringValue a = first instanceof StringValue string ? string : StringValue.of(new byte[0]);
+    StringValue b = second instanceof StringValue string ? string : StringValue.of(new byte[0]);
+    long cells = (a.length() + 1L) * (b.length() + 1L);
+    if (cells > MAX_CELLS) {
       throw new CommandException(
           "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
     }
-    Table table = new Table(a, b);
+    // The table's bits, its last row, and copies of both strings.
+    context.meter().scratch(cells / Byte.SIZE + (Integer.BYTES + 1L) * b.length() + a.length());
+    context.meter().work(cells / CELLS_PER_STEP);
+    Table table = new Table(a.bytes(), b.bytes());
     if (wanted.length) {
       return Reply.integer(table.length());
     }

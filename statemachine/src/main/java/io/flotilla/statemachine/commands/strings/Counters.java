@@ -19,7 +19,6 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** INCR and its kin: a string that is a number goes up or down; its deadline stays. */
 final class Counters {
@@ -77,7 +76,7 @@ final class Counters {
     if (old == null) {
       sum = increment;
     } else {
-      byte[] digits = old.bytes();
+      byte[] digits = digits(old);
       if (!Integers.isStrict(digits)) {
         throw new CommandException(Errors.NOT_AN_INTEGER);
       }
@@ -94,8 +93,8 @@ final class Counters {
   private static Reply incrbyfloat(WriteContext context, Arguments arguments) {
     byte[] key = arguments.at(1);
     StringValue old = context.read(key, DataType.STRING);
-    LongDouble before = old == null ? LongDouble.ZERO : floating(LongDouble.parse(old.bytes()));
-    LongDouble sum = before.plus(floating(LongDouble.parse(arguments.at(2))));
+    LongDouble before = old == null ? LongDouble.ZERO : floating(context, digits(old));
+    LongDouble sum = before.plus(floating(context, arguments.at(2)));
     if (!sum.isFinite()) {
       throw new CommandException(Errors.NAN_OR_INFINITY);
     }
@@ -104,7 +103,14 @@ final class Counters {
     return Reply.bulk(digits);
   }
 
-  private static LongDouble floating(@Nullable LongDouble parsed) {
+  /** The bytes of a string; none, which is no number either, if it is too long for one. */
+  private static byte[] digits(StringValue string) {
+    return string.length() < LongDouble.MAX_LENGTH ? string.bytes() : string.range(0, 0);
+  }
+
+  private static LongDouble floating(WriteContext context, byte[] text) {
+    context.meter().worked(LongDouble.steps(text));
+    LongDouble parsed = LongDouble.parse(text);
     if (parsed == null) {
       throw new CommandException(Errors.NOT_A_FLOAT);
     }

@@ -10,6 +10,7 @@ import static io.flotilla.statemachine.command.Row.read;
 import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -21,6 +22,9 @@ import java.util.List;
 
 /** GET, and GET that also removes the key or moves its deadline. */
 final class GetValue {
+  /** The keyspace hands out copies of strings up to this length. */
+  private static final int COPIED_LENGTH = 256;
+
   static List<Row> rows() {
     return List.of(
         read("GET key", GetValue::get)
@@ -59,7 +63,23 @@ final class GetValue {
   /** A key's string as a reply; WRONGTYPE if it is none. */
   static Reply value(ReadContext context, byte[] key) {
     StringValue value = context.read(key, DataType.STRING);
-    return value == null ? Reply.NIL : Reply.bulk(value.bytes());
+    return value == null ? Reply.NIL : whole(context.meter(), value);
+  }
+
+  /** A whole string as the reply of a command; never refused. */
+  static Reply whole(Meter meter, StringValue value) {
+    if (isShared(value)) {
+      meter.valueReply(0);
+      meter.sharedReply(value.length());
+    } else {
+      meter.valueReply(value.length());
+    }
+    return meter.isReplyNeeded() ? Reply.bulk(value.bytes()) : Reply.NIL;
+  }
+
+  /** Whether a reply holds the keyspace's own array. */
+  static boolean isShared(StringValue value) {
+    return value.length() > COPIED_LENGTH && !value.isChangedInPlace();
   }
 
   private static Reply strlen(ReadContext context, Arguments arguments) {
@@ -96,7 +116,7 @@ final class GetValue {
     if (value == null) {
       return Reply.NIL; // before the time is looked at: an absent key forgives a wrong one
     }
-    Reply reply = Reply.bulk(value.bytes());
+    Reply reply = whole(context.meter(), value);
     if (expire != null) {
       long now = context.nowMillis();
       long deadline = expire.deadlineMillis(arguments.integer(amountPlace), now, "getex");

@@ -11,13 +11,15 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** MGET and MSET: many keys at once. */
 final class ManyValues {
@@ -46,14 +48,30 @@ final class ManyValues {
   private ManyValues() {}
 
   private static Reply mget(ReadContext context, Arguments arguments) {
-    Reply[] values = new Reply[arguments.count() - 1];
-    for (int i = 0; i < values.length; i++) {
-      values[i] =
-          context.readAny(arguments.at(i + 1)) instanceof StringValue string
-              ? Reply.bulk(string.bytes())
-              : Reply.NIL;
+    Meter meter = context.meter();
+    @Nullable StringValue[] strings = new StringValue[arguments.count() - 1];
+    long copiedBytes = 0;
+    for (int i = 0; i < strings.length; i++) {
+      if (context.readAny(arguments.at(i + 1)) instanceof StringValue string) {
+        strings[i] = string;
+        if (GetValue.isShared(string)) {
+          meter.sharedReply(string.length());
+        } else if (string.isChangedInPlace()) {
+          copiedBytes += string.length();
+        } else {
+          meter.reply(0, string.length()); // the lookup has copied it
+        }
+      }
     }
-    return Reply.array(Arrays.asList(values));
+    meter.reply(strings.length, copiedBytes);
+    if (!meter.isReplyNeeded()) {
+      return Reply.NIL;
+    }
+    List<Reply> values = new ArrayList<>(strings.length);
+    for (StringValue string : strings) {
+      values.add(string == null ? Reply.NIL : Reply.bulk(string.bytes()));
+    }
+    return Reply.array(values);
   }
 
   private static Reply mset(WriteContext context, Arguments arguments) {

@@ -13,13 +13,11 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** SET and the older commands that are SET with an option or two. */
 final class SetValue {
@@ -142,8 +140,7 @@ final class SetValue {
   }
 
   private static Reply getset(WriteContext context, Arguments arguments) {
-    @Nullable StringValue old = context.read(arguments.at(1), DataType.STRING);
-    Reply reply = old == null ? Reply.NIL : Reply.bulk(old.bytes());
+    Reply reply = GetValue.value(context, arguments.at(1));
     put(context, arguments.at(1), arguments.at(2));
     return reply;
   }

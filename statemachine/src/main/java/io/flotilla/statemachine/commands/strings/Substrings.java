@@ -11,6 +11,7 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
@@ -58,6 +59,7 @@ final class Substrings {
       value = StringValue.of(more);
     } else {
       checkLength((long) value.length() + more.length);
+      context.reserveString(value, (long) value.length() + more.length);
       value.append(more);
     }
     context.changed(key, value, EventClass.STRING, "append");
@@ -76,10 +78,11 @@ final class Substrings {
       return value == null ? Reply.ZERO : Reply.integer(value.length());
     }
     checkLength(offset > StringValue.MAX_LENGTH ? Long.MAX_VALUE : offset + bytes.length);
-    context.pad(offset - (value == null ? 0 : value.length()));
     if (value == null) {
       value = StringValue.changedInPlace(new byte[0]);
     }
+    context.reserveString(value, offset + bytes.length);
+    context.pad(offset - value.length());
     value.write((int) offset, bytes);
     context.changed(key, value, EventClass.STRING, "setrange");
     return Reply.integer(value.length());
@@ -101,6 +104,14 @@ final class Substrings {
     long length = value.length();
     long from = start < 0 ? Math.max(0, length + start) : start;
     long to = Math.min(length - 1, end < 0 ? Math.max(0, length + end) : end);
-    return from > to ? Reply.EMPTY_BULK : Reply.bulk(value.range((int) from, (int) to + 1));
+    if (from > to) {
+      return Reply.EMPTY_BULK;
+    }
+    Meter meter = context.meter();
+    if (to - from + 1 == length) {
+      return GetValue.whole(meter, value);
+    }
+    meter.reply(1, to - from + 1);
+    return meter.isReplyNeeded() ? Reply.bulk(value.range((int) from, (int) to + 1)) : Reply.NIL;
   }
 }

@@ -1,0 +1,54 @@
+package io.flotilla.statemachine.commands.keys;
+
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.rdb.RestoreMeter;
+
+/** Reserves the memory and the work of RESTORE while its payload is decoded. */
+final class RestoreReservation implements RestoreMeter {
+  /** What a stored element takes beside its bytes, about. */
+  private static final int STORED_BYTES = 8;
+
+  /** What an array and its place in a list take beside its bytes. */
+  private static final int ARRAY_BYTES = 32;
+
+  /** The steps for decoding and inserting one element. */
+  private static final int INSERT_STEPS = 32;
+
+  /** Packed elements take two bytes or more, and each is decoded and inserted. */
+  private static final int PACKED_BYTES_PER_STEP = 2;
+
+  private final Meter meter;
+  private long reservedBytes;
+
+  RestoreReservation(Meter meter) {
+    this.meter = meter;
+  }
+
+  @Override
+  public void stored(long bytes) {
+    store(STORED_BYTES + bytes);
+    meter.work(INSERT_STEPS + bytes / PACKED_BYTES_PER_STEP);
+  }
+
+  @Override
+  public void unpacked(long bytes) {
+    meter.scratch(ARRAY_BYTES + bytes);
+    meter.work(INSERT_STEPS);
+  }
+
+  @Override
+  public void repeated(long bytes, boolean storedAgain) {
+    store(storedAgain ? bytes : 0);
+    meter.work(bytes / Meter.BYTES_PER_STEP);
+  }
+
+  /** Reserves what the finished value takes beyond the estimate. */
+  void complete(long footprint) {
+    meter.store(footprint - reservedBytes);
+  }
+
+  private void store(long bytes) {
+    meter.store(bytes);
+    reservedBytes += bytes;
+  }
+}
