@@ -252,7 +252,7 @@ final class ClientServer implements AutoCloseable {
      */
     @Override
     public @Nullable Reply refusalOfLarge() {
-      return 2 * node.door().front().intake().heldBytes() > node.dataLimit().heapRoomBytes()
+      return 2 * node.door().front().intake().heldBytes() > node.memory().heapRoomBytes()
           ? OUT_OF_MEMORY
           : null;
     }

@@ -348,7 +348,7 @@ final class NodeMeters implements AutoCloseable {
     metrics.gauge(
         "flotilla.memory.refuse.writes.bytes",
         "What must not be live before writes are refused.",
-        () -> node.memory().markBytes());
+        () -> node.memory().refusalBytes());
     metrics.gauge(
         "flotilla.memory.writes.refused",
         "1 while writes are refused because too much is live.",

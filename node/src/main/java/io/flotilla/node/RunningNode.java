@@ -20,7 +20,7 @@ import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.guards.DataLimit;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LiveHeap;
-import io.flotilla.node.guards.MemoryGuard;
+import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaWatch;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
@@ -37,6 +37,7 @@ import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.migration.SlotMovers;
 import io.flotilla.node.peer.ConfirmationFrames;
 import io.flotilla.node.peer.LeaderFrames;
+import io.flotilla.node.peer.MemoryFrames;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.ProgressFrames;
 import io.flotilla.node.proposal.Clocks;
@@ -146,8 +147,7 @@ final class RunningNode implements AutoCloseable {
   private final DiskGuard disk;
   private final ReplicaWatch watch;
   private final LocalCuts cuts = new LocalCuts();
-  private final MemoryGuard memory;
-  private final DataLimit dataLimit;
+  private final NodeMemory memory;
   private final NodeMeters meters;
   private final ClientServer door;
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
@@ -210,22 +210,19 @@ final class RunningNode implements AutoCloseable {
               config.of(Keys.DISK_REFUSE_WRITES_PERCENT),
               config.of(Keys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
       NodeEnding.refuseDistrusted(directory);
-      long heapBytes = Runtime.getRuntime().maxMemory();
-      int markPercent = config.of(Keys.MEMORY_REFUSE_WRITES_PERCENT);
       long logBytes =
           2 * SettingsMapping.raftSettings(config).segmentBytes(); // one open, one cached
-      dataLimit =
-          new DataLimit(
-              directory.nodeId(), views, this::sizeOf, heapBytes / 100 * markPercent, logBytes);
       memory =
-          new MemoryGuard(
-              heapBytes,
-              markPercent,
-              dataLimit::maxLiveHeapBytes,
-              dataLimit::isBoundedCache,
-              this::collect,
+          new NodeMemory(
+              directory.nodeId(),
+              NodeMemory.Heap.ofProcess(),
+              config.of(Keys.MEMORY_REFUSE_WRITES_PERCENT),
+              logBytes,
+              views,
+              this::sizeOf,
+              this::leads,
               System::nanoTime);
-      parts.keep(new LiveHeap(memory::left));
+      parts.keep(new LiveHeap(memory::collected));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
       parts.<AutoCloseable>keep(calls::shutdownNow);
       ScheduledExecutorService access =
@@ -289,22 +286,19 @@ final class RunningNode implements AutoCloseable {
     }
   }
 
-  private @Nullable ShardSize sizeOf(GroupId shard) {
+  private @Nullable ShardReplica replicaOf(GroupId shard) {
     ClusterMember joined = member();
-    ShardReplica replica = joined == null ? null : joined.shards().shard(shard);
+    return joined == null ? null : joined.shards().shard(shard);
+  }
+
+  private @Nullable ShardSize sizeOf(GroupId shard) {
+    ShardReplica replica = replicaOf(shard);
     return replica == null ? null : replica.size();
   }
 
-  /** Collects the whole heap on a thread of its own: the call lasts as long as the collection. */
-  private void collect(Runnable atEnd) {
-    Thread unused =
-        Thread.ofPlatform()
-            .daemon()
-            .name("flotilla-memory-" + self.getName())
-            .start(() -> {
-              System.gc();
-              atEnd.run();
-            });
+  private boolean leads(GroupId shard) {
+    ShardReplica replica = replicaOf(shard);
+    return replica != null && replica.isLeading();
   }
 
   /** Who should lead each shard, as the newest view has it, once its replica has caught up. */
@@ -394,7 +388,7 @@ final class RunningNode implements AutoCloseable {
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(cluster, Duration.ofMinutes(config.of(Keys.CHECK_EVERY_MINUTES)), chores);
-    every(chores, CHORES, "looking at the memory", memory::look);
+    every(chores, TICK, "checking the memory", memory::tick);
     awaitReady(made);
     phase = draining ? NodePhase.NODE_PHASE_DRAINED : NodePhase.NODE_PHASE_SERVING;
     log.info(
@@ -423,7 +417,9 @@ final class RunningNode implements AutoCloseable {
     frames.serve(shards);
     ProgressFrames.serve(met, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     door.listenTo(shards);
-    shards.divideMemory(dataLimit);
+    memory.reportTo(new MemoryFrames(met, memory::received)::broadcast);
+    shards.divideMemory(memory.dataLimit());
+    shards.limitBy(memory.budgets());
     shards.takeCommandsUpTo(SettingsMapping.commandBytesMax(config));
     met.onLongestEntry(shards::longestEntryOfPeers);
     hints.subscribe(new LeaderFrames(met, directory.nodeId(), hints::confirmed)::leaderChanged);
@@ -648,17 +644,17 @@ final class RunningNode implements AutoCloseable {
     return disk;
   }
 
-  MemoryGuard memory() {
+  NodeMemory memory() {
     return memory;
   }
 
   DataLimit dataLimit() {
-    return dataLimit;
+    return memory.dataLimit();
   }
 
   /** Whether what may add data is refused. */
   boolean isShortOfMemory() {
-    return memory.isFull() || dataLimit.isFull();
+    return memory.isFull();
   }
 
   ClusterViews views() {

@@ -2,7 +2,6 @@ package io.flotilla.node;
 
 import io.flotilla.node.commands.NodeFacts;
 import io.flotilla.node.commands.SettingsFailure;
-import io.flotilla.node.guards.MemoryGuard;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.LocalShards;
@@ -248,14 +247,13 @@ final class RunningNodeFacts implements NodeFacts {
   public Memory memory() {
     long used = node.dataLimit().usedBytes();
     long peak = peakBytes.accumulateAndGet(used, Math::max);
-    MemoryGuard guard = node.memory();
     return new Memory(
         used,
         peak,
         residentBytes(),
         node.dataLimit().maxBytes(),
-        guard.liveBytes(),
-        guard.markBytes(),
+        node.memory().liveBytes(),
+        node.memory().refusalBytes(),
         node.isShortOfMemory());
   }
 

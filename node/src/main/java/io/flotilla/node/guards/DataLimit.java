@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,10 +50,15 @@ public final class DataLimit implements MemoryShares {
 
   /** What follows from one view: {@code held} are the shards of each node. */
   private record Layout(
-      ClusterView view, MemorySettings settings, Map<NodeId, List<GroupId>> held) {
+      ClusterView view,
+      MemorySettings settings,
+      Map<NodeId, List<GroupId>> held,
+      Map<GroupId, List<NodeId>> replicas) {
     static Layout of(ClusterView view) {
       Map<NodeId, List<GroupId>> held = new HashMap<>();
+      Map<GroupId, List<NodeId>> replicas = new HashMap<>();
       for (ClusterView.Shard shard : view.shards()) {
+        replicas.put(shard.group(), shard.replicas());
         if (shard.slots().isEmpty()) {
           continue; // No key is evicted for the sake of a shard that cannot have any.
         }
@@ -62,7 +68,7 @@ public final class DataLimit implements MemoryShares {
                 node -> held.computeIfAbsent(node, first -> new ArrayList<>()).add(shard.group()));
       }
       return new Layout(
-          view, MemorySettings.of(view.settings().values(), view.featureLevel()), held);
+          view, MemorySettings.of(view.settings().values(), view.featureLevel()), held, replicas);
     }
 
     List<GroupId> on(NodeId node) {
@@ -73,7 +79,7 @@ public final class DataLimit implements MemoryShares {
   private final NodeId self;
   private final Supplier<ClusterView> views;
   private final Function<GroupId, @Nullable ShardSize> sizes;
-  private final long heapMarkBytes;
+  private final ToLongFunction<NodeId> heapMarkBytes;
   private final long logBytes;
   private volatile long warnedOfBytes;
   private volatile Layout last = Layout.of(ClusterView.EMPTY);
@@ -82,14 +88,14 @@ public final class DataLimit implements MemoryShares {
    * The limit as one node sees it.
    *
    * @param sizes of this node's replicas; null for a shard of which none is open
-   * @param heapMarkBytes how much of the heap may be live
+   * @param heapMarkBytes how much of a node's heap may be live
    * @param logBytes how much of each replica's log may be in the heap
    */
   public DataLimit(
       NodeId self,
       Supplier<ClusterView> views,
       Function<GroupId, @Nullable ShardSize> sizes,
-      long heapMarkBytes,
+      ToLongFunction<NodeId> heapMarkBytes,
       long logBytes) {
     this.self = self;
     this.views = views;
@@ -114,28 +120,32 @@ public final class DataLimit implements MemoryShares {
     return layout().settings().maxBytes();
   }
 
-  /**
-   * What maxmemory allows the whole live heap; 0 for no bound. A cache is bounded by its keys
-   * alone, or it could not evict its way out.
-   */
-  public long maxLiveHeapBytes() {
-    MemorySettings settings = layout().settings();
-    return settings.evicts() ? 0 : settings.maxBytes();
+  /** The shards with slots of which the node holds a replica. */
+  List<GroupId> shardsOn(NodeId node) {
+    return layout().on(node);
   }
 
-  private long maxCacheBytes(Layout layout) {
-    return heapForKeys(layout) / 100 * CACHE_PERCENT;
+  List<NodeId> replicasOf(GroupId shard) {
+    return layout().replicas().getOrDefault(shard, List.of());
   }
 
-  private long heapForKeys(Layout layout) {
-    long left = heapMarkBytes - NODE_BYTES - logBytes * layout.on(self).size();
-    return Math.max(left, heapMarkBytes / LEAST_PART);
+  private long maxCacheBytes(Layout layout, NodeId node) {
+    return heapForKeys(layout, node) / 100 * CACHE_PERCENT;
+  }
+
+  private long heapForKeys(Layout layout, NodeId node) {
+    return heapForKeys(heapMarkBytes.applyAsLong(node), layout.on(node).size());
+  }
+
+  /** What a node with this mark and this many shards has for keys, besides itself and its logs. */
+  long heapForKeys(long markBytes, int shards) {
+    return Math.max(markBytes - NODE_BYTES - logBytes * shards, markBytes / LEAST_PART);
   }
 
   /** Whether eviction keeps the keys well within the heap. */
   public boolean isBoundedCache() {
     Layout layout = layout();
-    long max = maxCacheBytes(layout);
+    long max = maxCacheBytes(layout, self);
     return layout.settings().evicts() && usedBytes() <= max + max / TOLERATED_PART;
   }
 
@@ -151,8 +161,8 @@ public final class DataLimit implements MemoryShares {
   }
 
   /** What the keys and the logs leave of the heap. */
-  public long heapRoomBytes() {
-    return Math.max(0, heapForKeys(layout()) - usedBytes());
+  long heapRoomBytes() {
+    return Math.max(0, heapForKeys(layout(), self) - usedBytes());
   }
 
   /** What the keys of all replicas of this node take. */
@@ -196,7 +206,10 @@ public final class DataLimit implements MemoryShares {
   @Override
   public long allowance(GroupId shard, long maxBytes) {
     Layout layout = layout();
-    long max = Math.min(maxBytes, maxCacheBytes(layout));
+    long max = Math.min(maxBytes, maxCacheBytes(layout, self));
+    for (NodeId node : replicasOf(shard)) {
+      max = Math.min(max, maxCacheBytes(layout, node));
+    }
     if (max < maxBytes && warnedOfBytes != maxBytes) {
       warnedOfBytes = maxBytes;
       log.warn(

@@ -3,20 +3,20 @@ package io.flotilla.node.guards;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * Watches how full the heap is (ARCHITECTURE §11): above a mark writes are refused. All replicas
- * hold the same data, so a client that fills one fills all, and the JVM would end each of them.
+ * Refuses writes when garbage collections leave too much of the heap in use. This is the second
+ * line of defense: counted bytes ({@link HeapBudgets}) stop writes first, unless much of the heap
+ * is memory that they miss.
  *
  * <pre>
  *   100 %  the heap: the JVM ends the process
+ *    92 %  the ceiling: entries add no data, even that of admitted writes
  *    85 %  refused at once
- *    80 %  the mark (memory.refuse-writes-percent, or maxmemory if that is lower): refused once a collection was asked for
- *          and has not helped
- *    76 %  taken again
+ *    80 %  the mark (memory.refuse-writes-percent): refused if a forced collection does not help
+ *    76 %  accepted again
  * </pre>
  *
  * <p>The measure is what collections leave ({@link LiveHeap}). That has dead objects in it: old
@@ -29,9 +29,7 @@ import org.slf4j.LoggerFactory;
  * <p>Marks are left again only some percent below, so that a heap at the mark does not flap. Time
  * is an argument but for its source; any thread.
  */
-public final class MemoryGuard {
-  private static final Logger log = LoggerFactory.getLogger(MemoryGuard.class);
-
+final class MemoryGuard {
   /** How far above the mark, in percent of the heap, there is no time left to ask. */
   private static final int HASTE_PERCENT = 5;
 
@@ -41,6 +39,9 @@ public final class MemoryGuard {
    * node for a collection, or to refuse.
    */
   private static final int CACHE_PERCENT = 90;
+
+  /** Where the ceiling lies between the mark and the whole heap, in percent. */
+  private static final int CEILING_PERCENT = 60;
 
   /** How far below the mark, in percent of it, writes are taken again. */
   private static final int HYSTERESIS_PERCENT = 5;
@@ -62,16 +63,14 @@ public final class MemoryGuard {
 
   private final long heapBytes;
   private final int refusePercent;
-  private final LongSupplier maxMemory;
   private final BooleanSupplier isBoundedCache;
-  private final Consumer<Runnable> collector;
+  private final Consumer<LongConsumer> collector;
   private final LongSupplier nanoTime;
   private volatile long liveBytes;
   private volatile boolean refusing;
   private boolean collecting;
   private boolean helpless;
   private boolean others;
-  private long askedNanos;
   private long collectedNanos;
   private long tookNanos;
 
@@ -79,20 +78,17 @@ public final class MemoryGuard {
    * A guard that takes writes.
    *
    * @param heapBytes what the heap grows to
-   * @param maxMemory see {@link DataLimit#maxLiveHeapBytes}
    * @param isBoundedCache see {@link DataLimit#isBoundedCache}
-   * @param collector begins a collection of the whole heap, and runs what it is given at its end
+   * @param collector requests a full collection, and afterwards passes on its length in nanoseconds
    */
-  public MemoryGuard(
+  MemoryGuard(
       long heapBytes,
       int refusePercent,
-      LongSupplier maxMemory,
       BooleanSupplier isBoundedCache,
-      Consumer<Runnable> collector,
+      Consumer<LongConsumer> collector,
       LongSupplier nanoTime) {
     this.heapBytes = heapBytes;
     this.refusePercent = refusePercent;
-    this.maxMemory = maxMemory;
     this.isBoundedCache = isBoundedCache;
     this.collector = collector;
     this.nanoTime = nanoTime;
@@ -100,24 +96,22 @@ public final class MemoryGuard {
   }
 
   /** A collection has left so much. */
-  public synchronized void left(long bytes) {
+  synchronized void left(long bytes) {
     liveBytes = bytes;
     others |= !collecting && sinceCollected() >= SETTLE.toNanos();
     look();
   }
 
   /** Judges what is known, now; at least every second. */
-  public synchronized void look() {
+  synchronized void look() {
     long mark = markBytes();
     boolean over = liveBytes >= mark;
     helpless &= over;
     if (refusing ? liveBytes < leaveBytes(mark) : over && (isHasty() || isConfirmed())) {
       refusing = !refusing;
-      tell(mark);
     }
     if ((over || refusing) && mayAsk()) {
       collecting = true;
-      askedNanos = nanoTime.getAsLong();
       collector.accept(this::collected);
     }
   }
@@ -138,52 +132,37 @@ public final class MemoryGuard {
             >= Math.max(least.toNanos(), ASK_EVERY_SO_MANY_TIMES_ITS_LENGTH * tookNanos);
   }
 
-  private synchronized void collected() {
+  private synchronized void collected(long pauseNanos) {
     collecting = false;
     helpless = liveBytes >= markBytes(); // It may yet be told to have left less.
     others = false;
     collectedNanos = nanoTime.getAsLong();
-    tookNanos = collectedNanos - askedNanos;
+    tookNanos = pauseNanos;
   }
 
   private long sinceCollected() {
     return nanoTime.getAsLong() - collectedNanos;
   }
 
-  private void tell(long mark) {
-    if (refusing) {
-      log.warn(
-          "{} MiB of the heap's {} MiB are live, the mark is {}: writes are refused with OOM",
-          liveBytes >> 20,
-          heapBytes >> 20,
-          mark >> 20);
-    } else {
-      log.info(
-          "{} MiB of the heap's {} MiB are live, the mark is {}: writes are taken again",
-          liveBytes >> 20,
-          heapBytes >> 20,
-          mark >> 20);
-    }
-  }
-
-  /**
-   * Whether writes are to be refused. A mark that was raised counts at once: who has heard OK to
-   * CONFIG SET maxmemory writes in the next moment.
-   */
-  public boolean isFull() {
-    return refusing && liveBytes >= leaveBytes(markBytes());
+  /** Whether writes are to be refused. */
+  boolean isFull() {
+    return refusing;
   }
 
   /** What the last collection has left. */
-  public long liveBytes() {
+  long liveBytes() {
     return liveBytes;
   }
 
   /** Above this writes are refused. */
-  public long markBytes() {
-    long ofHeap = percentOfHeap(markPercent());
-    long max = maxMemory.getAsLong();
-    return max == 0 ? ofHeap : Math.min(max, ofHeap);
+  long markBytes() {
+    return percentOfHeap(markPercent());
+  }
+
+  /** Above this, entries may add no data. */
+  long ceilingBytes() {
+    long mark = markBytes();
+    return mark + (heapBytes - mark) / 100 * CEILING_PERCENT;
   }
 
   private int markPercent() {

@@ -4,6 +4,7 @@ import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.Confirmed;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.GroupTerm;
+import io.flotilla.node.proposal.MemoryReport;
 import io.flotilla.node.proposal.ProgressReport;
 import io.flotilla.node.proposal.ProgressReport.Progress;
 import io.flotilla.node.proposal.ReadIndexAnswer;
@@ -189,6 +190,39 @@ final class FrameCodec {
       return new ProgressReport(wantsAnswer, replicas);
     } catch (BufferUnderflowException e) {
       throw cutShort(FrameKind.PROGRESS);
+    }
+  }
+
+  static byte[] memory(MemoryReport report) {
+    int count = report.shardBytes().size();
+    ByteBuffer out = ByteBuffer.allocate(4 * Long.BYTES + 2 + Short.BYTES + count * 3 * Long.BYTES);
+    out.putLong(report.heapBytes())
+        .putLong(report.markBytes())
+        .putLong(report.ceilingBytes())
+        .putLong(report.uncountedBytes())
+        .put((byte) (report.refusesWrites() ? 1 : 0))
+        .put((byte) (report.claimsCollection() ? 1 : 0))
+        .putShort((short) count);
+    report.shardBytes().forEach((group, bytes) -> put(out, group).putLong(bytes));
+    return out.array();
+  }
+
+  static MemoryReport memory(ByteBuffer in) {
+    try {
+      long heap = in.getLong();
+      long mark = in.getLong();
+      long ceiling = in.getLong();
+      long uncounted = in.getLong();
+      boolean refuses = in.get() != 0;
+      boolean claims = in.get() != 0;
+      Map<GroupId, Long> shardBytes = new HashMap<>();
+      for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
+        shardBytes.put(group(in), in.getLong());
+      }
+      end(in);
+      return new MemoryReport(heap, mark, ceiling, uncounted, refuses, claims, shardBytes);
+    } catch (BufferUnderflowException e) {
+      throw cutShort(FrameKind.MEMORY);
     }
   }
 

@@ -37,6 +37,9 @@ public record FrameKind(int number, String name) {
   /** How far a node's replicas have applied. */
   public static final FrameKind PROGRESS = new FrameKind(22, "PROGRESS");
 
+  /** How full a node's heap is. */
+  public static final FrameKind MEMORY = new FrameKind(23, "MEMORY");
+
   /** A question of {@link PeerCalls}. */
   public static final FrameKind ASK = new FrameKind(32, "ASK");
 

@@ -21,29 +21,33 @@ import org.junit.jupiter.api.Test;
 final class DataLimitTest {
   private static final long MAX = 900;
 
-  private record Size(long bytes, boolean canEvict, boolean isCurrent) implements ShardSize {}
+  record Size(long bytes, boolean canEvict, boolean isCurrent) implements ShardSize {}
 
   private final Map<GroupId, Size> sizes = new HashMap<>();
   private ClusterView view = view(2, "allkeys-lru", "abc", "abc", "abc");
   private final DataLimit limit =
-      new DataLimit(node('a'), () -> view, sizes::get, 200 << 20, 32 << 20);
+      new DataLimit(node('a'), () -> view, sizes::get, node -> 200 << 20, 32 << 20);
 
-  private static NodeId node(int letter) {
+  static NodeId node(int letter) {
     return new NodeId(Character.toString(letter).repeat(40));
   }
 
-  private static GroupId shard(int number) {
+  static GroupId shard(int number) {
     return new GroupId(new UUID(0, number));
   }
 
   /** A cluster whose shards are on the nodes of these letters; the first three have slots. */
   private static ClusterView view(int level, String policy, String... shards) {
+    return view(level, MAX, policy, shards);
+  }
+
+  static ClusterView view(int level, long max, String policy, String... shards) {
     ClusterView.Builder view =
         new ClusterView.Builder()
             .featureLevel(level)
             .settings(
                 new ClusterView.Settings(
-                    1, new TreeMap<>(Map.of("maxmemory", "" + MAX, "maxmemory-policy", policy))));
+                    1, new TreeMap<>(Map.of("maxmemory", "" + max, "maxmemory-policy", policy))));
     for (int i = 0; i < shards.length; i++) {
       List<NodeId> nodes = shards[i].chars().mapToObj(DataLimitTest::node).toList();
       view.shard(
@@ -114,15 +118,6 @@ final class DataLimitTest {
     assertThat(limit.isBoundedCache()).isTrue();
     holds(0, 100 << 20, false);
     assertThat(limit.isBoundedCache()).isFalse();
-  }
-
-  @Test
-  void withoutEvictionMaxmemoryBoundsTheLiveHeapToo() {
-    assertThat(limit.maxLiveHeapBytes()).isZero();
-    view = view(2, "noeviction", "abc");
-    assertThat(limit.maxLiveHeapBytes()).isEqualTo(MAX);
-    view = view(1, "allkeys-lru", "abc");
-    assertThat(limit.maxLiveHeapBytes()).isEqualTo(MAX);
   }
 
   /** A full cache lost a quarter of its keys when a node was added. */

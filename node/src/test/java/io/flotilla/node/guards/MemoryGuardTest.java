@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.function.LongConsumer;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -15,12 +16,12 @@ final class MemoryGuardTest {
   private static final long HEAP = 100_000;
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
-  private final Deque<Runnable> asked = new ArrayDeque<>();
+  private final Deque<LongConsumer> asked = new ArrayDeque<>();
   private long nanos = -5; // any number may be where the clock begins
-  private long maxMemory;
+  private long pauseNanos;
   private boolean boundedCache;
   private final MemoryGuard memory =
-      new MemoryGuard(HEAP, 80, () -> maxMemory, () -> boundedCache, asked::add, () -> nanos);
+      new MemoryGuard(HEAP, 80, () -> boundedCache, asked::add, () -> nanos);
 
   private void pass(long seconds) {
     for (int i = 0; i < seconds; i++) {
@@ -32,7 +33,7 @@ final class MemoryGuardTest {
   /** A collection that was asked for leaves so much, and has ended. */
   private void collect(long leaves) {
     memory.left(leaves);
-    asked.remove().run();
+    asked.remove().accept(pauseNanos);
   }
 
   /** Ten seconds behind the last collection, of which one has passed. */
@@ -146,7 +147,7 @@ final class MemoryGuardTest {
   @Test
   void longCollectionsAreAskedForMoreRarely() {
     memory.left(82_000);
-    pass(3);
+    pauseNanos = 3 * SECOND;
     collect(81_000);
     pass(1);
     assertThat(memory.isFull()).isTrue();
@@ -167,33 +168,5 @@ final class MemoryGuardTest {
     assertThat(asked).isEmpty();
     pass(3);
     assertThat(asked).hasSize(1);
-  }
-
-  @Test
-  void maxmemoryCountsWhereItIsLower() {
-    maxMemory = 50_000;
-    assertThat(memory.markBytes()).isEqualTo(50_000);
-    memory.left(60_000);
-    collect(60_000);
-    pass(1);
-    assertThat(memory.isFull()).isTrue();
-    maxMemory = 70_000;
-    assertThat(memory.isFull()).as("at once, without a look").isFalse();
-    maxMemory = 200_000;
-    assertThat(memory.markBytes()).isEqualTo(80_000);
-    maxMemory = 0;
-    assertThat(memory.markBytes()).isEqualTo(80_000);
-  }
-
-  @Test
-  void aMaxmemoryThatIsTakenBackInTimeRefusesNothing() {
-    memory.left(60_000);
-    maxMemory = 10_000;
-    pass(1);
-    maxMemory = 0;
-    collect(60_000);
-    pass(100);
-    assertThat(memory.isFull()).isFalse();
-    assertThat(asked).isEmpty();
   }
 }

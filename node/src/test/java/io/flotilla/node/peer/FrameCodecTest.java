@@ -7,6 +7,7 @@ import io.flotilla.node.proposal.Confirm;
 import io.flotilla.node.proposal.Confirmed;
 import io.flotilla.node.proposal.GroupId;
 import io.flotilla.node.proposal.GroupTerm;
+import io.flotilla.node.proposal.MemoryReport;
 import io.flotilla.node.proposal.ProgressReport;
 import io.flotilla.node.proposal.ReadIndexAnswer;
 import io.flotilla.node.proposal.ReadIndexRequest;
@@ -48,11 +49,21 @@ final class FrameCodecTest {
   private static final LeaderHint HINT = new LeaderHint(9, NODE);
   private static final ProgressReport PROGRESS =
       new ProgressReport(true, Map.of(GROUP, new ProgressReport.Progress(7, false, true, true)));
+  private static final MemoryReport MEMORY =
+      new MemoryReport(9, 7, 8, 1, true, false, Map.of(GROUP, 5L));
 
   private static final String GROUP_HEX = "0102030405060708090a0b0c0d0e0f10";
 
   static Stream<Arguments> golden() {
     return Stream.of(
+        golden(
+            FrameCodec.memory(MEMORY),
+            "0000000000000009000000000000000700000000000000080000000000000001"
+                + "01000001"
+                + GROUP_HEX
+                + "0000000000000005",
+            FrameCodec::memory,
+            MEMORY),
         golden(
             FrameCodec.progress(PROGRESS),
             "010001" + GROUP_HEX + "000000000000000706",

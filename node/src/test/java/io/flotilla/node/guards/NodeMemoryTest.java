@@ -1,0 +1,233 @@
+package io.flotilla.node.guards;
+
+import static io.flotilla.node.guards.DataLimitTest.node;
+import static io.flotilla.node.guards.DataLimitTest.shard;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.guards.DataLimitTest.Size;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.metadata.NodeId;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongConsumer;
+import org.junit.jupiter.api.Test;
+
+/** Nodes with simulated heaps that exchange reports. Node a leads shard 0. */
+final class NodeMemoryTest {
+  private static final long MIB = 1 << 20;
+  private static final Duration TICK = Duration.ofMillis(50);
+
+  private final Map<GroupId, Size> sizes = new HashMap<>();
+  private final List<Node> running = new ArrayList<>();
+  private final Deque<Runnable> inTransit = new ArrayDeque<>();
+  private final Deque<Runnable> collections = new ArrayDeque<>();
+  private ClusterView view = DataLimitTest.view(3, 0, "noeviction", "abc");
+  private long nanos;
+
+  private final class Node {
+    final NodeId id;
+    final NodeMemory memory;
+    long usedBytes;
+
+    Node(char letter, long heapMebibytes) {
+      id = node(letter);
+      memory =
+          new NodeMemory(
+              id,
+              new NodeMemory.Heap(heapMebibytes * MIB, () -> usedBytes, this::force),
+              80,
+              40 * MIB,
+              () -> view,
+              group -> holds(group) ? sizes.get(group) : null,
+              group -> letter == 'a' && group.equals(shard(0)),
+              () -> nanos);
+      memory.reportTo(report ->
+          running.stream()
+              .filter(other -> !other.id.equals(id))
+              .forEach(other -> inTransit.add(() -> other.memory.received(id, report))));
+      running.add(this);
+    }
+
+    private boolean holds(GroupId group) {
+      return view.shards().stream()
+          .anyMatch(each -> each.group().equals(group) && each.replicas().contains(id));
+    }
+
+    private void force(LongConsumer atEnd) {
+      collections.add(() -> {
+        collectionLeaves(50);
+        atEnd.accept(0);
+      });
+    }
+
+    void collectionLeaves(long mebibytes) {
+      usedBytes = mebibytes * MIB;
+      memory.collected(usedBytes);
+    }
+
+    EntryBudget budget() {
+      return memory.budgets().forBatch(shard(0));
+    }
+  }
+
+  private void pass(Duration time) {
+    for (long i = time.dividedBy(TICK); i > 0; i--) {
+      nanos += TICK.toNanos();
+      running.forEach(each -> each.memory.tick());
+      while (!inTransit.isEmpty()) {
+        inTransit.remove().run();
+      }
+    }
+  }
+
+  private void store(int number, long mebibytes) {
+    sizes.put(shard(number), new Size(mebibytes * MIB, false, true));
+  }
+
+  @Test
+  void budgetFollowsTheReplicaWithTheSmallestHeap() {
+    Node a = new Node('a', 4096);
+    pass(TICK);
+    assertThat(a.budget().growthBytes()).isGreaterThan(StringValue.MAX_LENGTH);
+    long readBytes = a.memory.budgets().readBytes();
+
+    Node b = new Node('b', 256);
+    pass(TICK);
+    assertThat(a.budget()).isEqualTo(b.budget());
+    assertThat(a.budget().growthBytes()).isLessThan(64 * MIB);
+    assertThat(a.memory.budgets().readBytes()).isEqualTo(readBytes);
+  }
+
+  @Test
+  void admissionEndsBeforeTheBudgetAndResumesWithTheFirstDelete() {
+    Node a = new Node('a', 512);
+    pass(TICK);
+    store(0, 340);
+    assertThat(a.budget().freeBytes()).isBetween(10 * MIB, 30 * MIB);
+    assertThat(a.memory.isFull()).isTrue();
+
+    store(0, 370);
+    assertThat(a.budget().freeBytes()).isZero();
+    assertThat(a.budget().replyBytes()).isGreaterThan(8 * MIB);
+
+    store(0, 330);
+    assertThat(a.memory.isFull()).isFalse();
+  }
+
+  @Test
+  void shardsOfANodeShareItsRoom() {
+    Node a = new Node('a', 4096);
+    long alone = a.budget().growthBytes();
+    view = DataLimitTest.view(3, 0, "noeviction", "abc", "abc", "abc");
+    assertThat(a.budget().growthBytes()).isBetween(alone / 4, alone / 3);
+  }
+
+  @Test
+  void followerThatIsFullOfAnotherShardStopsWritesUntilItFallsSilent() {
+    view = DataLimitTest.view(3, 0, "noeviction", "abc", "bde");
+    Node a = new Node('a', 512);
+    Node b = new Node('b', 512);
+    store(1, 400);
+    pass(TICK.multipliedBy(2));
+    assertThat(a.memory.isFull()).isTrue();
+    assertThat(a.budget().freeBytes()).isZero();
+
+    running.remove(b);
+    pass(MemoryReports.EXPIRY);
+    assertThat(a.memory.isFull()).isFalse();
+  }
+
+  @Test
+  void silentFollowerKeepsItsCapacity() {
+    Node a = new Node('a', 4096);
+    Node b = new Node('b', 256);
+    pass(TICK);
+    running.remove(b);
+    store(0, 200);
+    pass(Duration.ofMinutes(1));
+    assertThat(a.memory.isFull()).isTrue();
+  }
+
+  @Test
+  void memoryThatIsNotCountedEndsTheBudgetToo() {
+    Node a = new Node('a', 512);
+    Node b = new Node('b', 512);
+    store(0, 240);
+    b.collectionLeaves(480);
+    pass(TICK);
+    assertThat(a.budget().freeBytes()).isZero();
+  }
+
+  @Test
+  void dataThatACollectionFoundBeforeItWasCountedCountsOnce() {
+    Node a = new Node('a', 512);
+    a.collectionLeaves(250);
+    store(0, 230);
+    pass(TICK);
+    assertThat(a.budget().freeBytes()).isGreaterThan(100 * MIB);
+  }
+
+  @Test
+  void cacheEvictsForItsSmallestReplica() {
+    view = DataLimitTest.view(3, 2048 * MIB, "allkeys-lru", "abc");
+    Node a = new Node('a', 4096);
+    Node b = new Node('b', 256);
+    pass(TICK);
+    sizes.put(shard(0), new Size(a.memory.dataLimit().allowance(shard(0), 2048 * MIB), true, true));
+    b.collectionLeaves(225); // mostly evicted keys
+    pass(Duration.ofSeconds(5));
+    assertThat(a.memory.isFull()).isFalse();
+    assertThat(a.budget().freeBytes()).isGreaterThan(16 * MIB);
+    assertThat(collections).isEmpty();
+  }
+
+  @Test
+  void maxmemoryIsJudgedByCountedBytesWithoutACollection() {
+    view = DataLimitTest.view(3, 8 * MIB, "noeviction", "abc");
+    Node a = new Node('a', 512);
+    store(0, 1);
+    a.collectionLeaves(30);
+    pass(Duration.ofSeconds(5));
+    assertThat(a.memory.isFull()).isFalse();
+    store(0, 9);
+    pass(Duration.ofSeconds(5));
+    assertThat(a.memory.isFull()).isTrue();
+    assertThat(collections).isEmpty();
+  }
+
+  @Test
+  void nodesThatFillTogetherCollectOneAtATime() {
+    for (Node each : List.of(new Node('a', 512), new Node('b', 512), new Node('c', 512))) {
+      each.collectionLeaves(420);
+    }
+    for (int i = 0; i < 3; i++) {
+      pass(Duration.ofSeconds(10));
+      assertThat(collections).hasSize(1);
+      collections.remove().run();
+    }
+    pass(Duration.ofSeconds(60));
+    assertThat(collections).isEmpty();
+  }
+
+  @Test
+  void claimOfANodeThatDiedExpires() {
+    Node a = new Node('a', 512);
+    Node b = new Node('b', 512);
+    a.collectionLeaves(420);
+    pass(TICK);
+    running.remove(a);
+    b.collectionLeaves(420);
+    pass(MemoryReports.CLAIM_EXPIRY);
+    assertThat(collections).isEmpty();
+    pass(Duration.ofSeconds(1));
+    assertThat(collections).hasSize(1);
+  }
+}
