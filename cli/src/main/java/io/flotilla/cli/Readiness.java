@@ -3,6 +3,8 @@ package io.flotilla.cli;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.ReplicaStatus;
+import io.flotilla.proto.admin.ShardStatus;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -39,6 +41,39 @@ final class Readiness {
       lacks.add(status.getSlotsServed() + " of " + ALL_SLOTS + " slots are served");
     }
     return lacks;
+  }
+
+  /**
+   * One sentence for each replica on these nodes that has not yet applied what was committed in
+   * {@code earlier}. A node can serve some shards while it replays another, and still fail in that.
+   */
+  static List<String> replaying(
+      ClusterStatus status, ClusterStatus earlier, Set<String> nodeNames) {
+    List<String> replaying = new ArrayList<>();
+    for (ShardStatus shard : status.getShardsList()) {
+      long committed =
+          earlier.getShardsList().stream()
+              .filter(each -> each.getShardId().equals(shard.getShardId()))
+              .flatMap(each -> each.getGroup().getReplicasList().stream())
+              .filter(ReplicaStatus::getReachable)
+              .mapToLong(ReplicaStatus::getCommittedIndex)
+              .max()
+              .orElse(-1);
+      for (ReplicaStatus replica : shard.getGroup().getReplicasList()) {
+        if (nodeNames.contains(replica.getNodeName())
+            && replica.getVoter()
+            && replica.getAppliedIndex() < committed) {
+          replaying.add(
+              "%s is replaying shard %d (entry %d of %d)"
+                  .formatted(
+                      replica.getNodeName(),
+                      shard.getNumber(),
+                      replica.getAppliedIndex(),
+                      committed));
+        }
+      }
+    }
+    return replaying;
   }
 
   /** Whether every slot has an owner and a leader that serves. */

@@ -60,8 +60,8 @@ final class UpCommand implements Callable<Integer> {
 
   private static final int TAIL_LINES = 15;
 
-  /** A node that is retired says so within its last lines. */
-  private static final int RETIRED_LINES = 200;
+  /** A node that is retired, or crashes at its start, says so within its last lines. */
+  private static final int LAST_START_LINES = 200;
 
   private final Context context;
 
@@ -193,7 +193,7 @@ final class UpCommand implements Callable<Integer> {
 
   private boolean wasRemoved(LocalCluster cluster, NodePlan node) {
     return !isMember(node)
-        && NodeProcess.tail(cluster.logOf(node), RETIRED_LINES).contains("its id is retired");
+        && NodeProcess.tail(cluster.logOf(node), LAST_START_LINES).contains("its id is retired");
   }
 
   private ClusterPlan grown(LocalCluster cluster, ClusterPlan plan, int count)
@@ -410,6 +410,9 @@ final class UpCommand implements Callable<Integer> {
 
     private @Nullable AdminSession session;
 
+    /** The status when all slots came to be served: a fixed goal for replay, even under load. */
+    private @Nullable ClusterStatus firstServing;
+
     /** Whether at the last look every shard was led by the node that is to lead it. */
     private boolean settled;
 
@@ -438,10 +441,9 @@ final class UpCommand implements Callable<Integer> {
         ClusterStatus status = open.ask(s -> s.status(StatusRequest.getDefaultInstance()));
         lastStatus = status;
         settled = Readiness.isSettled(status);
-        List<String> lacks =
-            Readiness.lacks(
-                status,
-                alive.stream().map(r -> r.node.name()).collect(Collectors.toUnmodifiableSet()));
+        Set<String> names =
+            alive.stream().map(r -> r.node.name()).collect(Collectors.toUnmodifiableSet());
+        List<String> lacks = Readiness.lacks(status, names);
         outside =
             !lacks.isEmpty() && Readiness.servesAll(status)
                 ? alive.stream()
@@ -450,7 +452,14 @@ final class UpCommand implements Callable<Integer> {
                     .map(NodePlan::name)
                     .toList()
                 : List.of();
-        return lacks;
+        if (!lacks.isEmpty()) {
+          firstServing = null;
+          return lacks;
+        }
+        if (firstServing == null) {
+          firstServing = status;
+        }
+        return Readiness.replaying(status, firstServing, names);
       } catch (CliException e) {
         if (e.reason().equals("unauthenticated")) {
           throw e;
@@ -491,10 +500,20 @@ final class UpCommand implements Callable<Integer> {
           .append(" ended; the end of ")
           .append(cluster.logOf(r.node))
           .append(":\n")
+          .append(previousExits(cluster.logOf(r.node)).indent(4))
           .append(NodeProcess.tail(cluster.logOf(r.node), TAIL_LINES).indent(4));
     }
     return new CliException(
         ExitCode.LOCAL_FAILURE, "node-ended", message.append(whatNow).toString().strip());
+  }
+
+  /** What the node said at its start about an earlier crash, which may lie before the tail. */
+  private static String previousExits(Path log) {
+    List<String> lines = NodeProcess.tail(log, LAST_START_LINES).lines().toList();
+    return lines.subList(0, Math.max(0, lines.size() - TAIL_LINES)).stream()
+        .filter(line -> line.contains("the previous process ended"))
+        .reduce((earlier, later) -> later)
+        .orElse("");
   }
 
   private void report(

@@ -42,6 +42,23 @@ final class ReadinessTest {
   }
 
   @Test
+  void replicaThatIsStillReplayingIsNamed() {
+    ClusterStatus earlier = Examples.healthy();
+    ClusterStatus.Builder now = earlier.toBuilder();
+    now.getShardsBuilderList().stream()
+        .flatMap(shard -> shard.getGroupBuilder().getReplicasBuilderList().stream())
+        .forEach(replica -> replica.setCommittedIndex(300_000).setAppliedIndex(200_000));
+    assertThat(Readiness.replaying(now.build(), earlier, ALL)).as("later writes").isEmpty();
+
+    now.getShardsBuilder(0).getGroupBuilder().getReplicasBuilder(1).setAppliedIndex(0);
+    assertThat(Readiness.replaying(now.build(), earlier, ALL))
+        .singleElement()
+        .asString()
+        .startsWith("n2 is replaying shard ");
+    assertThat(Readiness.replaying(now.build(), earlier, Set.of("n1", "n3"))).isEmpty();
+  }
+
+  @Test
   void aLeaderThatIsToMoveLeavesTheClusterUnsettled() {
     ClusterStatus status =
         Examples.healthy().toBuilder()

@@ -2,7 +2,7 @@ package io.flotilla.node;
 
 /**
  * What a node's process says when it ends: docs/operations tells operators; the numbers are those
- * of sysexits.h.
+ * of sysexits.h. A JVM that runs out of memory ends the process itself, with code 3.
  */
 enum ExitCode {
   /** Stopped as it was asked to. */

@@ -15,18 +15,25 @@ import io.flotilla.node.proposal.ShardLog;
 import io.flotilla.node.proposal.ShardLoop;
 import io.flotilla.node.proposal.ShardReplica;
 import io.flotilla.node.raft.MachineFactory;
+import io.flotilla.node.replicas.ApplyMarker;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.EntrySkippingMachine;
 import io.flotilla.node.replicas.LeaderReportingMachine;
+import io.flotilla.node.replicas.MarkingMachine;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.statemachine.apply.Check;
 import io.flotilla.statemachine.command.CommandTable;
+import java.io.IOException;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Makes the machine of each replica that opens: the metadata's, or a shard's. */
 final class ReplicaMachines implements MachineFactory {
+  private static final Logger log = LoggerFactory.getLogger(ReplicaMachines.class);
+
   private volatile @Nullable MetadataGroup metadataMade;
   private final NodeConfig config;
   private final DataDirectory directory;
@@ -58,13 +65,27 @@ final class ReplicaMachines implements MachineFactory {
 
   @Override
   public ReplicatedMachine open(GroupId group, ShardLog groupLog, ShardLoop loop) {
-    ReplicatedMachine made = made(group, groupLog, loop);
+    ReplicatedMachine made = marked(group, made(group, groupLog, loop));
     Set<LogPosition> passed =
         config.of(Keys.RAFT_PASS_ENTRIES).stream()
             .filter(e -> e.group().equals(group.uuid()))
             .map(e -> new LogPosition(e.term(), e.index()))
             .collect(Collectors.toUnmodifiableSet());
     return passed.isEmpty() ? made : new EntrySkippingMachine(group, made, passed);
+  }
+
+  private ReplicatedMachine marked(GroupId group, ReplicatedMachine machine) {
+    try {
+      ApplyMarker marker = ApplyMarker.open(directory.applyMarkers(), group);
+      String previousExit = marker.previousExit();
+      if (previousExit != null) {
+        log.warn("group {}: {}", group, previousExit);
+      }
+      return new MarkingMachine(machine, marker);
+    } catch (IOException e) {
+      log.warn("group {}: a crash will not be traced to its entry: {}", group, e.toString());
+      return machine;
+    }
   }
 
   private ReplicatedMachine made(GroupId group, ShardLog groupLog, ShardLoop loop) {

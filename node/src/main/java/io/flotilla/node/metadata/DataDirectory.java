@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  *   node.lock       held while a process uses the directory; its first line is the process id
  *   node.identity   see {@link IdentityFile}
  *   node.distrust   only where a majority has contradicted what is here: why, for people
+ *   applying/       one file per group: the entry that is being applied
  *   raft/           one directory per group
  * </pre>
  *
@@ -52,6 +53,7 @@ import org.jspecify.annotations.Nullable;
 public final class DataDirectory implements AutoCloseable {
   private static final String LOCK = "node.lock";
   private static final String RAFT = "raft";
+  private static final String APPLYING = "applying";
   private static final String DISTRUST = "node.distrust";
 
   private static final String USERS = "users";
@@ -176,6 +178,11 @@ public final class DataDirectory implements AutoCloseable {
   /** Where Raft keeps its groups. */
   public Path raft() {
     return directory.resolve(RAFT);
+  }
+
+  /** Where replicas record the entry that they are applying. */
+  public Path applyMarkers() {
+    return directory.resolve(APPLYING);
   }
 
   /** The cluster that the node belongs to, if any. */

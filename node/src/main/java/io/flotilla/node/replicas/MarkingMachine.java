@@ -1,0 +1,42 @@
+package io.flotilla.node.replicas;
+
+import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.proposal.Proposal;
+import io.flotilla.node.proposal.ReplicatedMachine;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A machine that records each entry and snapshot in an {@link ApplyMarker} while it works on it. An
+ * exception clears the marker, because the node reports that failure itself.
+ */
+public final class MarkingMachine extends ForwardingMachine {
+  private final ApplyMarker marker;
+
+  public MarkingMachine(ReplicatedMachine machine, ApplyMarker marker) {
+    super(machine);
+    this.marker = marker;
+  }
+
+  @Override
+  public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
+    marker.beginApply(term, index);
+    try {
+      super.apply(term, index, entry, own);
+    } finally {
+      marker.end();
+    }
+  }
+
+  @Override
+  public void restore(LogPosition position, InputStream snapshot) throws IOException {
+    marker.beginSnapshotLoad(position.term(), position.index());
+    try {
+      super.restore(position, snapshot);
+    } finally {
+      marker.end();
+    }
+  }
+}
