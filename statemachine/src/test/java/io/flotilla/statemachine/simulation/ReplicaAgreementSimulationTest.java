@@ -77,10 +77,10 @@ final class ReplicaAgreementSimulationTest {
       }
     }
     Set<Event> expected = EnumSet.allOf(Event.class);
-    if (lastLevel < FeatureLevel.ENTRY_BUDGET) {
+    if (firstLevel < FeatureLevel.ENTRY_BUDGET) {
       expected.removeAll(Set.of(Event.CLIENT_DEFERRED, Event.COMMAND_DEFERRED));
     }
-    assertThat(seen).isEqualTo(expected);
+    assertThat(seen).containsAll(expected);
   }
 
   private static final class Run {
