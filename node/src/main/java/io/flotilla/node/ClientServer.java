@@ -167,6 +167,7 @@ final class ClientServer implements AutoCloseable {
                 loops == 0 ? Math.max(1, Runtime.getRuntime().availableProcessors() / 2) : loops,
                 limits,
                 intake,
+                front.replyMemory(),
                 password == null,
                 KEEP_ALIVE_SECONDS,
                 node.tls().clients()),

@@ -19,8 +19,9 @@ public interface ConnectionListener {
   void relieved();
 
   /**
-   * Runs the task on the connection's loop once the connection has room for more replies, or has
-   * closed; at once if that is so already.
+   * Runs the task on the connection's loop once the connection and the node have room for more
+   * replies, or the connection has closed; at once if that is so already. Prefer {@link
+   * Request#whenRoom} if the task continues with a known request.
    */
   default void whenDrained(Runnable task) {
     task.run();

@@ -81,6 +81,9 @@ public abstract class Request {
   /** Whether its client is not to wait any longer. */
   volatile boolean withdrawn;
 
+  /** Whether its reply has turned out too large for {@link ReplyRoom#SMALL}. */
+  boolean hasLargeReply;
+
   /** Whether it went into a batch of writes, else into a round of reads. */
   boolean riding;
 
@@ -222,6 +225,32 @@ public abstract class Request {
 
   /** There is no reply of the machine. */
   protected abstract void failed(Failure failure);
+
+  /** The room that there is for its reply now. Any thread. */
+  protected ReplyRoom room() {
+    return ReplyRoom.ANY;
+  }
+
+  /** Whether it may run with this much room, as far as the size of its reply is known. */
+  public final boolean fits(ReplyRoom room) {
+    return room != ReplyRoom.NONE && !(room == ReplyRoom.SMALL && hasLargeReply);
+  }
+
+  /**
+   * As {@link ConnectionListener#whenDrained}, for a task that continues with this request: it does
+   * not wait for replies that themselves wait for this one. On the connection's loop.
+   */
+  protected void whenRoom(Runnable task) {
+    task.run();
+  }
+
+  /** A read has made its reply, of this size. On the shard's loop, before the answer. */
+  protected void made(long replyBytes) {}
+
+  /** Whether this read must see the same state as the one before it, and shares its limits. */
+  protected boolean continuesTransaction() {
+    return false;
+  }
 
   /** The number of its client. On the shard's loop. */
   protected long clientId() {

@@ -1,13 +1,17 @@
 package io.flotilla.node.proposal;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.statemachine.apply.ItemListener;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Queue;
-import java.util.SplittableRandom;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.LongSupplier;
@@ -16,12 +20,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs reads on one shard's machine: the part of a read's way that lies on the shard's loop.
  *
- * <p>A batch of reads waits until its read index is applied. Then all of it runs at one point of
- * the log and with one <i>now</i>, the later of machine time and the leader's. A read that meets a
+ * <p>A batch of reads waits until its read index is applied. Then it runs at one point of the
+ * log and with one <i>now</i>, the later of machine time and the leader's. A read that meets a
  * deadline between the two would answer by a time that no replica has agreed on: under a slower
  * clock the key could come back. Such reads wait, together, until machine time has reached their
  * now (a time entry is proposed for it, unless other entries are sooner), and run once more
  * (ARCHITECTURE §2). Later reads of the same connection wait behind them, those of others do not.
+ *
+ * <p>A {@link ReadTurn} ends at a budget of bytes and work, and passes over connections that have no
+ * room for replies. The reads that are left are paused, for each connection in order, and continue
+ * in later turns. They need no new confirmation, since every later state is as current as the one
+ * that was confirmed. They have no deadline, since they wait for their client, and they do not count
+ * toward the shard's {@link Pressure}.
  *
  * <p>Threads: the shard's loop, but where a method says otherwise.
  */
@@ -31,7 +41,15 @@ final class ShardReader {
   private final ShardMachine machine;
   private final LongSupplier nanoTime;
   private final ProposalCounters counters;
-  private final SplittableRandom dice = new SplittableRandom();
+  private final long readDeadlineNanos;
+  private final ReadTurn turn;
+
+  private final Set<PausedReads> paused = new LinkedHashSet<>();
+
+  /** Those of the paused that wait only for a turn. */
+  private final Queue<PausedReads> ready = new ArrayDeque<>();
+
+  private boolean turnPosted;
 
   /** Confirmed, but not yet applied far enough. */
   private final List<ReadBatch> behind = new ArrayList<>();
@@ -49,17 +67,14 @@ final class ShardReader {
 
   private volatile boolean closed;
 
-  ShardReader(
-      ShardReplica shard,
-      ShardLoop loop,
-      ShardMachine machine,
-      LongSupplier nanoTime,
-      ProposalCounters counters) {
+  ShardReader(ShardReplica shard, ShardLoop loop, ShardMachine machine, LocalShards node) {
     this.shard = shard;
     this.loop = loop;
     this.machine = machine;
-    this.nanoTime = nanoTime;
-    this.counters = counters;
+    this.nanoTime = node.clocks.nanoTime();
+    this.counters = node.counters;
+    this.readDeadlineNanos = node.settings.readDeadlineNanos();
+    this.turn = new ReadTurn(shard, machine, node);
   }
 
   /**
@@ -117,7 +132,7 @@ final class ShardReader {
 
   private void answer(ReadBatch batch, long nowMillis) {
     ItemListener laps = Stopwatch.of(nanoTime, batch.shares);
-    shard.news.begin(true);
+    turn.begin();
     for (BatchSlice share : batch.shares) {
       @Nullable Reply[] replies = new Reply[share.count];
       BatchSlice lateShare = null;
@@ -126,28 +141,131 @@ final class ShardReader {
           lookAhead(share, i);
         }
         Request request = share.requests[i];
-        ShardStrand strand = request.strand;
-        if (strand == null || strand.waitingForTime == 0) {
-          machine.countUses(request.usesKeys());
-          replies[i] =
-              machine.read(
-                  request.command(), request.argv(), request.caller, nowMillis, dice.nextLong());
-          shard.hasRead(request, replies[i]);
-        }
+        ShardStrand strand = requireNonNull(request.strand);
+        Reply reply = strand.paused != null ? Reply.DEFERRED : attempt(request, strand, nowMillis);
         laps.answered();
-        if (replies[i] == null) {
-          lateShare = lateShare == null ? new BatchSlice(share.lane) : lateShare;
-          lateShare.add(request);
-          if (strand != null) {
-            strand.waitingForTime++;
-          }
+        if (reply == null) {
+          lateShare = addLate(lateShare, request, strand);
+        } else if (reply instanceof Reply.Deferred) {
+          pause(request, strand, batch.byLeaderTime);
+        } else {
+          replies[i] = reply;
         }
       }
       share.settle(replies, 0);
       if (lateShare != null) {
-        lateShare.bytes = 0; // they are counted in the share that they came with
         awaitTime(lateShare, nowMillis, batch.deadlineNanos);
       }
+    }
+    if (closed) {
+      failPaused();
+    }
+  }
+
+  /** See {@link ReadTurn#read}. A strand never has both paused reads and late ones. */
+  private @Nullable Reply attempt(Request request, ShardStrand strand, long nowMillis) {
+    return strand.waitingForTime > 0 ? null : turn.read(request, nowMillis);
+  }
+
+  private static BatchSlice addLate(@Nullable BatchSlice share, Request read, ShardStrand strand) {
+    BatchSlice lateShare = share == null ? new BatchSlice(strand.lane()) : share;
+    lateShare.add(read);
+    lateShare.bytes = 0; // they are counted in the share that they came with
+    strand.waitingForTime++;
+    return lateShare;
+  }
+
+  private void pause(Request read, ShardStrand strand, boolean byLeaderTime) {
+    PausedReads reads = strand.paused;
+    if (reads == null) {
+      reads = new PausedReads(strand);
+      strand.paused = reads;
+      paused.add(reads);
+      continueLater(reads, read);
+    }
+    reads.reads.add(read);
+    reads.byLeaderTime |= byLeaderTime;
+  }
+
+  private void continueLater(PausedReads reads, Request next) {
+    if (next.fits(next.room())) {
+      makeReady(reads);
+    } else {
+      reads.strand.lane().loop.execute(() -> next.whenRoom(() -> onLoop(() -> makeReady(reads))));
+    }
+  }
+
+  private void makeReady(PausedReads reads) {
+    ready.add(reads);
+    postTurn();
+  }
+
+  /** One task at a time, so that entries and new reads wait for one turn only. */
+  private void postTurn() {
+    if (!turnPosted && !ready.isEmpty()) {
+      turnPosted = true;
+      onLoop(this::continuePaused);
+    }
+  }
+
+  private void continuePaused() {
+    turn.begin();
+    for (int n = ready.size(); n > 0 && !closed && !turn.isOver(); n--) {
+      resume(ready.remove());
+    }
+    turnPosted = false;
+    if (!closed) {
+      postTurn();
+    }
+  }
+
+  private void resume(PausedReads reads) {
+    ShardStrand strand = reads.strand;
+    long nowMillis = reads.byLeaderTime ? shard.readersNowMillis() : 0;
+    BatchSlice answered = new BatchSlice(strand.lane());
+    List<Reply> replies = new ArrayList<>();
+    BatchSlice lateShare = null;
+    for (Request read = reads.reads.peek(); read != null; read = reads.reads.peek()) {
+      long begunNanos = read.mayBeSlow() ? nanoTime.getAsLong() : 0;
+      Reply reply = attempt(read, strand, nowMillis);
+      if (reply instanceof Reply.Deferred) {
+        break;
+      }
+      reads.reads.remove();
+      if (reply == null) {
+        lateShare = addLate(lateShare, read, strand);
+      } else {
+        read.ranNanos = read.mayBeSlow() ? nanoTime.getAsLong() - begunNanos : 0;
+        answered.add(read);
+        replies.add(reply);
+      }
+    }
+    if (answered.count > 0) {
+      answered.bytes = 0; // as for late reads
+      answered.settle(replies.toArray(Reply[]::new), 0);
+      answered.goBack();
+    }
+    if (reads.reads.isEmpty()) {
+      strand.paused = null;
+      paused.remove(reads);
+    } else {
+      continueLater(reads, reads.reads.element());
+    }
+    if (lateShare != null) {
+      awaitTime(lateShare, nowMillis, nanoTime.getAsLong() + readDeadlineNanos);
+    }
+  }
+
+  private void failPaused() {
+    List<PausedReads> all = List.copyOf(paused);
+    paused.clear();
+    for (PausedReads reads : all) {
+      reads.strand.paused = null;
+      BatchSlice share = new BatchSlice(reads.strand.lane());
+      reads.reads.forEach(share::add);
+      share.bytes = 0; // as for late reads
+      share.settle(Refusals.failure(Proposal.Refusal.CLOSED, null));
+      share.goBack();
     }
   }
 
@@ -251,6 +369,7 @@ final class ShardReader {
       takeLate(batch);
       batch.fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
     }
+    failPaused();
     failOutstanding();
   }
 

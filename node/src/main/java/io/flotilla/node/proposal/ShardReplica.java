@@ -136,7 +136,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     this.news = new ShardNews(log.group(), machine, node.subscribers, node.caches, waiting::find);
     news.watchScripts(node.scriptWatch);
     machine.observer(news);
-    this.reader = new ShardReader(this, loop, machine, node.clocks.nanoTime(), counters);
+    this.reader = new ShardReader(this, loop, machine, node);
     this.queue = new ReadRounds.Queue(log, reader, settings);
     this.replicaReads =
         new ReplicaReads(

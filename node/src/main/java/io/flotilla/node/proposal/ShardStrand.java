@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  * would run if the leader served a moment later, and the read could not be tried again.
  *
  * <p>Invariants: {@link #inRounds} and {@link #inBatches} are never both above zero. While {@link
- * #heldFirst} is set, {@code inRounds} is above zero or reads are queued or a parcel is sent: that
- * is what it waits for.
+ * #heldFirst} is set, reads are unanswered or queued, or a parcel is sent: that is what it waits
+ * for.
  */
 final class ShardStrand implements Strand {
   final ConnectionListener asker;
@@ -28,6 +28,9 @@ final class ShardStrand implements Strand {
 
   /** Reads of this strand that wait for machine time; touched on the shard's loop only. */
   int waitingForTime;
+
+  /** Reads of this strand that wait for their turn or for room; on the shard's loop only. */
+  @Nullable PausedReads paused;
 
   /** The last entry of the log that holds a command of this strand; 0 before there is one. */
   long lastIndex;
@@ -49,7 +52,7 @@ final class ShardStrand implements Strand {
   /** Which road they took. */
   private Request.Kind roundsKind = Request.Kind.READ;
 
-  /** Stale reads, which no order binds. */
+  /** Stale reads, which wait for nothing. A write waits for them: they may be paused. */
   private int stale;
 
   /** Whether the first of those that are held is going through the log in pieces. */
@@ -94,7 +97,7 @@ final class ShardStrand implements Strand {
         }
       }
       case WRITE -> {
-        if (heldFirst != null || inRounds > 0) {
+        if (heldFirst != null || inRounds > 0 || stale > 0) {
           hold(request);
         } else if (lane.needsParcel(request)) {
           hold(request);
@@ -204,7 +207,7 @@ final class ShardStrand implements Strand {
 
   /** What was held behind reads may go, if they are answered. */
   private void releaseHeld() {
-    if (heldFirst == null || sendsParcel || inRounds > 0 || queuedFirst != null) {
+    if (heldFirst == null || sendsParcel || inRounds > 0 || stale > 0 || queuedFirst != null) {
       return;
     }
     Request request = heldFirst;

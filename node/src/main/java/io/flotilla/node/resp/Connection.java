@@ -10,7 +10,7 @@ import io.flotilla.statemachine.reply.Reply;
  * <p>All methods belong to the connection's event loop unless they say otherwise. None blocks.
  */
 public interface Connection {
-  /** Encodes a reply behind those before it; it leaves with the next {@link #flush}. */
+  /** Adds a reply behind those before it; it leaves with the next {@link #flush}. */
   void reply(Reply reply, Protocol protocol);
 
   /**
@@ -63,10 +63,16 @@ public interface Connection {
   ConnectionLoop loop();
 
   /**
-   * Bytes that were encoded and that the socket has not taken yet. Any thread; as of the last flush
+   * About how many bytes of replies the socket has not taken yet. Any thread; as of the last flush
    * elsewhere.
    */
   long outputBytes();
+
+  /** The memory that those replies take, with an equal part of what others share. Any thread. */
+  long heldOutputBytes();
+
+  /** For how many {@link ConnectionHandler#tick}s in a row the client has left replies unread. */
+  int stalledTicks();
 
   /**
    * Bytes that were read and do not make a whole request yet. Any thread; as of the last read

@@ -7,7 +7,6 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
@@ -29,7 +28,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   socket ─ read ─▶ decoder ─▶ handler ─▶ … the node …
- *   socket ◀─ flush ─ encoder ◀─ reply ─ handler
+ *   socket ◀─ flush ─ output ◀─ reply ─ handler
  * </pre>
  *
  * <p>Requests are decoded only while {@link #mayDecode}: the session does not stall, the socket
@@ -69,7 +68,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private final NettyLoop loop;
   private final Intake intake;
   private final RequestDecoder decoder;
-  private final ReplyEncoder encoder;
+  private final ReplyMemory replies;
   private @Nullable ConnectionHandler handler;
   private @Nullable Channel channel;
   private @Nullable PacedOutput output;
@@ -86,6 +85,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private boolean pumping;
 
+  /** Whether the sending side closes once the output has handed everything to the socket. */
+  private boolean closeWhenSent;
+
   /** Whether another thread is making room for a huge argument. */
   private boolean growing;
 
@@ -100,21 +102,19 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private long reads;
   private volatile long bytesIn;
-  private volatile long bytesOut;
   private volatile long inputBytes;
-  private volatile long outputBytes;
 
-  NettyConnection(NettyLoop loop, Intake intake, RequestLimits limits, boolean authenticated) {
+  NettyConnection(NettyLoop loop, RespServer.Options options) {
     this.loop = loop;
-    this.intake = intake;
-    this.decoder = new RequestDecoder(limits, authenticated);
-    this.encoder = new ReplyEncoder(loop.buffers(), new Outlet());
+    this.intake = options.intake();
+    this.replies = options.replies();
+    this.decoder = new RequestDecoder(options.limits(), options.authenticated());
   }
 
   /** Binds the connection to its socket and to what its requests mean. */
   void open(Channel socket, RespServer.Sessions sessions) {
     channel = socket;
-    output = new PacedOutput(socket, this::drained);
+    output = new PacedOutput(socket, loop, replies, this::progressed);
     handler = sessions.open(this);
     loop.add(this);
     flush();
@@ -178,14 +178,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   @Override
-  public void channelWritabilityChanged(ChannelHandlerContext ctx) {
-    if (ctx.channel().isWritable()) {
-      pump();
-      flush();
-    }
-  }
-
-  @Override
   public void channelInactive(ChannelHandlerContext ctx) {
     end();
   }
@@ -204,17 +196,23 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   /** Some time has passed. */
   void tick() {
+    if (state == State.CLOSED) {
+      return;
+    }
+    output().tick();
     if (inputEnded
         && state == State.OPEN
-        && socket().isWritable()
+        && output().isEmpty()
+        && !output().isFull()
         && ++quietTicks > PATIENCE_TICKS) {
       abort();
     }
     if (state == State.OPEN) {
-      outputBytes = pendingOutput();
       handler().tick();
       pump();
       flush();
+    } else if (output().unsentBytes() > 0) {
+      handler().tick(); // the limits on unread replies still apply
     }
   }
 
@@ -224,7 +222,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     state = State.CLOSED;
     loop.remove(this);
-    encoder.finish();
+    output().discard();
     inFlight = 0;
     intake.add(-reported);
     reported = 0;
@@ -306,8 +304,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     return state == State.OPEN
         && !stalled
         && !growing
-        && output().waitingBytes() == 0
-        && socket().isWritable()
+        && !output().isFull()
         && inFlight < intake.maxPerConnectionBytes()
         && (inFlight == 0 || !intake.isFull());
   }
@@ -342,7 +339,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   @Override
   public void reply(Reply reply, Protocol protocol) {
     if (state != State.CLOSED) {
-      encoder.write(reply, protocol);
+      output().write(reply, protocol);
     }
   }
 
@@ -351,12 +348,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (state == State.CLOSED) {
       return;
     }
-    encoder.finish();
-    if (state == State.OPEN && handler != null && !handler.maySend(pendingOutput())) {
+    long unsent = output().finish();
+    if (state == State.OPEN && handler != null && !handler.maySend(unsent)) {
       return;
     }
-    socket().flush();
-    outputBytes = pendingOutput();
+    boolean wasFull = output().isFull();
+    output().flush();
+    if (wasFull && !output().isFull()) {
+      loop.execute(this::pumpAndFlush);
+    }
     if (state == State.OPEN && handler != null) {
       handler.flushed();
     }
@@ -424,8 +424,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       return;
     }
     state = State.CLOSING;
-    encoder.finish();
-    if (output().waitingBytes() > 0) {
+    output().finish();
+    output().flush();
+    closeWhenSent = !output().isEmpty();
+    if (closeWhenSent) {
       return;
     }
     Channel socket = socket();
@@ -466,6 +468,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (state != State.CLOSED) {
       state = State.CLOSING;
       var unused = socket().close();
+      output().discard();
     }
   }
 
@@ -476,7 +479,17 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public long outputBytes() {
-    return outputBytes;
+    return output().unsentBytes();
+  }
+
+  @Override
+  public long heldOutputBytes() {
+    return output().heldBytes();
+  }
+
+  @Override
+  public int stalledTicks() {
+    return output().stalledTicks();
   }
 
   @Override
@@ -501,7 +514,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public long bytesOut() {
-    return bytesOut;
+    return output().bytesOut();
   }
 
   @Override
@@ -519,13 +532,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     return channel instanceof EpollSocketChannel epoll ? epoll.fd().intValue() : -1;
   }
 
-  private long pendingOutput() {
-    ChannelOutboundBuffer pending = socket().unsafe().outboundBuffer();
-    return pending == null ? 0 : pending.totalPendingWriteBytes() + output().waitingBytes();
-  }
-
-  private void drained() {
-    if (state == State.CLOSING) {
+  private void progressed() {
+    if (closeWhenSent) {
       closeAfterReplies();
     } else {
       pumpAndFlush();
@@ -558,26 +566,5 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     String host = inet.getAddress().getHostAddress();
     return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + inet.getPort();
-  }
-
-  /** The encoder's way to the socket. */
-  private final class Outlet implements ReplyEncoder.Sink {
-    @Override
-    public void bytes(byte[] array, int length) {
-      ByteBuf buffer = socket().alloc().directBuffer(length);
-      buffer.writeBytes(array, 0, length);
-      send(buffer, length);
-    }
-
-    @Override
-    public void whole(byte[] array) {
-      send(Unpooled.wrappedBuffer(array), array.length);
-    }
-
-    @SuppressWarnings("NonAtomicVolatileUpdate") // one thread writes
-    private void send(ByteBuf buffer, int length) {
-      bytesOut += length;
-      output().write(buffer);
-    }
   }
 }

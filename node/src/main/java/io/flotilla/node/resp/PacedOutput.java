@@ -1,71 +1,304 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.statemachine.reply.Reply;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelOutboundBuffer;
 import java.util.ArrayDeque;
 import java.util.Queue;
-import java.util.concurrent.TimeUnit;
 
 /**
- * Writes to a socket, and a huge value piece by piece as the client takes it. Netty would copy all
- * of it out of the heap in one go, on the thread that carries Raft's heartbeats too. On the
- * socket's loop.
+ * A connection's unsent replies, in order.
+ *
+ * <p>A small reply is encoded at once. A large one is kept as it is and encoded a piece at a time,
+ * each when the socket has taken the one before. So it is never copied whole, connections can share
+ * it, and the loop, which carries Raft's heartbeats too, serves other sockets in between.
+ *
+ * <p>Threads: the socket's loop, except for the getters of the counts.
  */
 final class PacedOutput {
-  private static final int HUGE_BYTES = 16 << 20;
-  private static final int PIECE_BYTES = 1 << 20;
+  /** A longer reply is large. */
+  private static final int SMALL_BYTES = 16 << 10;
+
+  /** The same while buffers are scarce, as in a fan-out to many clients. */
+  private static final int SMALL_BYTES_WHEN_SCARCE = 1 << 10;
+
+  /** What a waiting buffer takes beside its content. */
+  private static final int BUFFER_OVERHEAD_BYTES = 96;
+
+  /** A large reply, or small ones behind it. */
+  private sealed interface Waiting {}
+
+  private record Encoded(ByteBuf buffer) implements Waiting {
+    long bytes() {
+      return (long) buffer.readableBytes() + BUFFER_OVERHEAD_BYTES;
+    }
+  }
+
+  private static final class Large implements Waiting {
+    final ReplyCursor cursor;
+    final ReplyMemory.Held held;
+    long unsentBytes;
+    long shareBytes;
+
+    Large(ReplyCursor cursor, ReplyMemory.Held held) {
+      this.cursor = cursor;
+      this.held = held;
+      this.unsentBytes = held.length();
+    }
+  }
 
   private final Channel socket;
-  private final Runnable drained;
+  private final NettyLoop loop;
+  private final ReplyMemory memory;
+  private final Runnable progressed;
+  private final ReplyEncoder smallReplies;
+  private final ReplyEncoder pieces;
+  private final Queue<Waiting> waiting = new ArrayDeque<>(0);
 
-  /** The rest of a huge value, and all that came behind it. */
-  private final Queue<ByteBuf> waiting = new ArrayDeque<>(0);
+  // Sums over what waits.
+  private long encodedBytes;
+  private long largeUnsentBytes;
+  private long largeShareBytes;
 
-  private long waitingBytes;
+  /** What {@link ReplyMemory} knows of this connection's buffers. */
+  private long reportedBytes;
 
-  PacedOutput(Channel socket, Runnable drained) {
+  private boolean countsOutdated;
+
+  /** Whether {@link #progressed} is going to run, once the socket and the loop are ready. */
+  private boolean suspended;
+
+  private long takenAtLastTick;
+  private int stalledTicks;
+  private volatile long bytesOut;
+  private volatile long unsentBytes;
+  private volatile long heldBytes;
+
+  /**
+   * An output without replies.
+   *
+   * @param progressed runs when the socket has taken a backlog; must call {@link #flush}
+   */
+  PacedOutput(Channel socket, NettyLoop loop, ReplyMemory memory, Runnable progressed) {
     this.socket = socket;
-    this.drained = drained;
+    this.loop = loop;
+    this.memory = memory;
+    this.progressed = progressed;
+    this.smallReplies = new ReplyEncoder(loop.buffers(), this::append);
+    this.pieces =
+        new ReplyEncoder(
+            loop.buffers(), (array, offset, length) -> send(copy(array, offset, length)));
   }
 
-  long waitingBytes() {
-    return waitingBytes;
-  }
-
-  void write(ByteBuf bytes) {
-    if (waitingBytes == 0) {
-      if (bytes.readableBytes() < HUGE_BYTES) {
-        var unused = socket.write(bytes, socket.voidPromise());
-        return;
-      }
-      goOnSoon();
+  /** Adds a reply; it starts to leave with the next {@link #flush}. */
+  void write(Reply reply, Protocol protocol) {
+    if (isLarge(reply)) {
+      smallReplies.finish();
+      Large large = new Large(new ReplyCursor(reply, protocol), memory.hold(reply));
+      waiting.add(large);
+      largeUnsentBytes += large.unsentBytes;
+      updateShare(large);
+      countsOutdated = true;
+    } else {
+      smallReplies.write(reply, protocol);
     }
-    waitingBytes += bytes.readableBytes();
-    waiting.add(bytes);
+    if (countsOutdated) {
+      count();
+    }
   }
 
-  /** By a timer, since tasks that post tasks would keep the loop from its sockets. */
-  private void goOnSoon() {
-    var unused = socket.eventLoop().schedule(this::goOn, 1, TimeUnit.NANOSECONDS);
+  private boolean isLarge(Reply reply) {
+    if (!ReplyParts.isLongerThan(reply, SMALL_BYTES_WHEN_SCARCE)) {
+      return false;
+    }
+    return loop.buffers().isExhausted()
+        || memory.pieceBytes() == ReplyMemory.MIN_PIECE_BYTES
+        || ReplyParts.isLongerThan(reply, SMALL_BYTES);
   }
 
-  /** On a closed socket each write fails and lets go of its piece. */
-  private void goOn() {
-    ByteBuf piece =
-        waiting.element().readableBytes() > PIECE_BYTES
-            ? waiting.element().readRetainedSlice(PIECE_BYTES)
-            : waiting.remove();
-    int length = piece.readableBytes();
+  private void append(byte[] array, int offset, int length) {
+    ByteBuf buffer = copy(array, offset, length);
+    if (waiting.isEmpty()) {
+      send(buffer);
+    } else {
+      Encoded encoded = new Encoded(buffer);
+      waiting.add(encoded);
+      encodedBytes += encoded.bytes();
+    }
+    countsOutdated = true;
+  }
+
+  private ByteBuf copy(byte[] array, int offset, int length) {
+    return socket.alloc().directBuffer(length).writeBytes(array, offset, length);
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // one thread writes
+  private void send(ByteBuf buffer) {
+    bytesOut += buffer.readableBytes();
+    var unused = socket.write(buffer, socket.voidPromise());
+  }
+
+  /** Ends a run of replies, and returns how many bytes are unsent. */
+  long finish() {
+    smallReplies.finish();
+    return socketBytes() + encodedBytes + largeUnsentBytes;
+  }
+
+  /** Sends what the socket takes now; the rest follows by itself. After {@link #finish}. */
+  void flush() {
+    if (!suspended) {
+      while (!waiting.isEmpty() && loop.maySend() && socket.isActive()) {
+        if (socketBytes() >= ReplyMemory.MIN_PIECE_BYTES) {
+          socket.flush();
+          if (socketBytes() > 0) {
+            break;
+          }
+        }
+        sendPiece();
+      }
+    }
+    socket.flush();
+    count();
+    if (!suspended
+        && (!waiting.isEmpty() || unsentBytes >= ReplyMemory.CONNECTION_BYTES_WHEN_FULL)) {
+      suspend();
+    }
+  }
+
+  private void sendPiece() {
+    long size = memory.pieceBytes();
+    long room = size;
+    while (room > 0 && !waiting.isEmpty()) {
+      switch (waiting.element()) {
+        case Encoded encoded -> {
+          pieces.finish();
+          waiting.remove();
+          encodedBytes -= encoded.bytes();
+          room -= encoded.bytes();
+          send(encoded.buffer());
+        }
+        case Large large -> room -= advance(large, room);
+      }
+    }
+    pieces.finish();
+    loop.sent(size - room);
+  }
+
+  /** Encodes more of the first waiting reply, and returns how many bytes. */
+  private long advance(Large large, long room) {
+    long start = pieces.position();
+    boolean complete = large.cursor.advance(pieces, room);
+    long length = pieces.position() - start;
+    long counted = complete ? large.unsentBytes : Math.min(length, large.unsentBytes);
+    large.unsentBytes -= counted;
+    largeUnsentBytes -= counted;
+    if (complete) {
+      waiting.remove();
+      largeShareBytes -= large.shareBytes;
+      memory.release(large.held);
+    }
+    return length;
+  }
+
+  /** The empty write completes when the socket has taken everything before it. */
+  private void suspend() {
+    suspended = true;
     var unused =
         socket
-            .writeAndFlush(piece)
+            .writeAndFlush(Unpooled.EMPTY_BUFFER)
             .addListener(written -> {
-              waitingBytes -= length;
-              if (waitingBytes > 0) {
-                goOnSoon();
+              if (written.isSuccess()) {
+                loop.sendLater(this::resume);
               } else {
-                socket.eventLoop().execute(drained);
+                var ignored = socket.close();
               }
             });
+  }
+
+  private void resume() {
+    suspended = false;
+    progressed.run();
+  }
+
+  /** Notes whether the client reads, and what others have come to share. */
+  void tick() {
+    long pending = socketBytes();
+    long taken = bytesOut - pending;
+    // Netty adds an overhead to each pending buffer, so further replies lower this.
+    stalledTicks = pending > 0 && taken <= takenAtLastTick ? stalledTicks + 1 : 0;
+    takenAtLastTick = taken;
+    for (Waiting each : waiting) {
+      if (each instanceof Large large) {
+        updateShare(large);
+      }
+    }
+    count();
+  }
+
+  private void updateShare(Large large) {
+    long share = memory.shareOf(large.held);
+    largeShareBytes += share - large.shareBytes;
+    large.shareBytes = share;
+  }
+
+  /** Drops what has not reached the socket. */
+  void discard() {
+    smallReplies.finish();
+    for (Waiting each = waiting.poll(); each != null; each = waiting.poll()) {
+      switch (each) {
+        case Encoded encoded -> encoded.buffer().release();
+        case Large large -> memory.release(large.held);
+      }
+    }
+    encodedBytes = 0;
+    largeUnsentBytes = 0;
+    largeShareBytes = 0;
+    count();
+  }
+
+  private void count() {
+    countsOutdated = false;
+    long buffered = socketBytes() + encodedBytes;
+    if (buffered != reportedBytes) {
+      memory.addBuffered(buffered - reportedBytes);
+      reportedBytes = buffered;
+    }
+    if (unsentBytes != buffered + largeUnsentBytes || heldBytes != buffered + largeShareBytes) {
+      unsentBytes = buffered + largeUnsentBytes;
+      heldBytes = buffered + largeShareBytes;
+    }
+  }
+
+  private long socketBytes() {
+    ChannelOutboundBuffer pending = socket.unsafe().outboundBuffer();
+    return pending == null ? 0 : pending.totalPendingWriteBytes();
+  }
+
+  /** Whether every reply has been handed to the socket. After {@link #finish}. */
+  boolean isEmpty() {
+    return waiting.isEmpty();
+  }
+
+  /** Whether the client must read before it gets further replies. */
+  boolean isFull() {
+    return memory.isTooMuch(unsentBytes);
+  }
+
+  int stalledTicks() {
+    return stalledTicks;
+  }
+
+  long bytesOut() {
+    return bytesOut;
+  }
+
+  long unsentBytes() {
+    return unsentBytes;
+  }
+
+  long heldBytes() {
+    return heldBytes;
   }
 }

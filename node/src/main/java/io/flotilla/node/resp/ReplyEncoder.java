@@ -2,6 +2,7 @@ package io.flotilla.node.resp;
 
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;
+import java.util.AbstractList;
 import java.util.List;
 
 /**
@@ -9,8 +10,8 @@ import java.util.List;
  *
  * <p>It writes into a plain array that it borrows from its event loop with the first reply of a
  * flush and returns with the last, so idle connections own no buffer. What does not fit well leaves
- * early: the array when it is full, and a large bulk string as it is, uncopied, in its place in the
- * stream. One thread.
+ * early: the array when it is full, and a long string directly, in its place in the stream. One
+ * thread.
  *
  * <p>Source: the RESP3 specification, and what Redis really sends (a missing array is {@code _} in
  * RESP3 but {@code *-1} in RESP2; scores are {@code ,1.5} or a bulk string).
@@ -18,17 +19,14 @@ import java.util.List;
 final class ReplyEncoder {
   /** Where the bytes go, in order. */
   interface Sink {
-    /** Takes a full array's first bytes, which it must copy before it returns. */
-    void bytes(byte[] array, int length);
-
-    /** Takes a whole array that nobody writes again. */
-    void whole(byte[] array);
+    /** Takes a range of an array, which it must copy before it returns. */
+    void bytes(byte[] array, int offset, int length);
   }
 
   /** The array's size: a pipeline's worth of small replies, and what one write call takes well. */
   static final int BUFFER_BYTES = 32 << 10;
 
-  /** From here on a bulk string is handed on instead of being copied. */
+  /** From here on a bulk string goes to the sink without passing the array. */
   static final int WHOLE_BYTES = 16 << 10;
 
   /** Enough for a type byte, the longest number and CRLF. */
@@ -41,6 +39,7 @@ final class ReplyEncoder {
   private final Sink sink;
   private byte[] out = BufferPool.NONE;
   private int length;
+  private long spilledBytes;
 
   ReplyEncoder(BufferPool pool, Sink sink) {
     this.pool = pool;
@@ -49,6 +48,14 @@ final class ReplyEncoder {
 
   /** Encodes a reply. */
   void write(Reply reply, Protocol protocol) {
+    List<? extends Reply> elements = begin(reply, protocol);
+    for (int i = 0, n = elements.size(); i < n; i++) {
+      write(elements.get(i), protocol);
+    }
+  }
+
+  /** Encodes a reply without its elements, and returns those: they must be encoded next. */
+  List<? extends Reply> begin(Reply reply, Protocol protocol) {
     boolean resp3 = protocol == Protocol.RESP3;
     switch (reply) {
       case Reply.Simple simple -> line('+', simple.text());
@@ -57,21 +64,20 @@ final class ReplyEncoder {
       case Reply.Bulk bulk -> bulk(bulk.bytes());
       case Reply.Nil nil -> constant(resp3 ? NULL : NULL_BULK);
       case Reply.NilArray nil -> constant(resp3 ? NULL : NULL_ARRAY);
-      case Reply.Array array -> aggregate('*', array.elements(), protocol);
-      case Reply.Map map -> {
-        header(
-            resp3 ? '%' : '*', resp3 ? map.keysAndValues().size() / 2 : map.keysAndValues().size());
-        elements(map.keysAndValues(), protocol);
+      case Reply.Array array -> {
+        return aggregate('*', array.elements());
       }
-      case Reply.Set set -> aggregate(resp3 ? '~' : '*', set.elements(), protocol);
-      case Reply.Pairs pairs -> pairs(pairs.firstsAndSeconds(), protocol);
+      case Reply.Map map -> {
+        return resp3 ? map(map.keysAndValues()) : aggregate('*', map.keysAndValues());
+      }
+      case Reply.Set set -> {
+        return aggregate(resp3 ? '~' : '*', set.elements());
+      }
+      case Reply.Pairs pairs -> {
+        return aggregate('*', resp3 ? twos(pairs.firstsAndSeconds()) : pairs.firstsAndSeconds());
+      }
       case Reply.MapOfPairs map -> {
-        header(resp3 ? '%' : '*', map.keysAndValues().size() / 2);
-        if (resp3) {
-          elements(map.keysAndValues(), protocol);
-        } else {
-          twos(map.keysAndValues(), protocol);
-        }
+        return resp3 ? map(map.keysAndValues()) : aggregate('*', twos(map.keysAndValues()));
       }
       case Reply.Double number -> {
         byte[] text = latin1(number.text());
@@ -91,17 +97,13 @@ final class ReplyEncoder {
         }
       }
       case Reply.Verbatim verbatim -> {
-        if (resp3) {
-          header('=', verbatim.bytes().length + 4L);
-          raw(latin1(verbatim.format()));
-          constant(COLON);
-          raw(verbatim.bytes());
-          constant(CRLF);
-        } else {
-          bulk(verbatim.bytes());
-        }
+        beginString(verbatim, verbatim.bytes().length, protocol);
+        raw(verbatim.bytes(), 0, verbatim.bytes().length);
+        endString();
       }
-      case Reply.Push push -> aggregate(resp3 ? '>' : '*', push.elements(), protocol);
+      case Reply.Push push -> {
+        return aggregate(resp3 ? '>' : '*', push.elements());
+      }
       case Reply.Elsewhere elsewhere ->
           throw new IllegalStateException(
               "slot " + elsewhere.slot() + " is elsewhere: the session must say where");
@@ -110,68 +112,79 @@ final class ReplyEncoder {
       case Reply.Waits waits ->
           throw new IllegalStateException("a client that waits has no reply yet");
     }
+    return List.of();
+  }
+
+  /** Begins a bulk or verbatim string; {@link #raw} and {@link #endString} must follow. */
+  void beginString(Reply string, int bytes, Protocol protocol) {
+    if (protocol == Protocol.RESP3 && string instanceof Reply.Verbatim verbatim) {
+      header('=', bytes + 4L);
+      constant(latin1(verbatim.format()));
+      constant(COLON);
+    } else {
+      header('$', bytes);
+    }
+  }
+
+  void raw(byte[] bytes, int offset, int count) {
+    if (count >= WHOLE_BYTES) {
+      spill();
+      sink.bytes(bytes, offset, count);
+      spilledBytes += count;
+      return;
+    }
+    reserve(count);
+    System.arraycopy(bytes, offset, out, length, count);
+    length += count;
+  }
+
+  void endString() {
+    constant(CRLF);
+  }
+
+  /** How many bytes have been encoded so far. */
+  long position() {
+    return spilledBytes + length;
   }
 
   /** Hands what is left to the sink and returns the array. */
   void finish() {
-    if (length > 0) {
-      sink.bytes(out, length);
-      length = 0;
-    }
+    spill();
     if (out.length > 0) {
       pool.put(out);
       out = BufferPool.NONE;
     }
   }
 
-  /** Whether something waits for {@link #finish}. */
-  boolean isEmpty() {
-    return length == 0;
-  }
-
-  private void aggregate(char type, List<? extends Reply> elements, Protocol protocol) {
+  private List<? extends Reply> aggregate(char type, List<? extends Reply> elements) {
     header(type, elements.size());
-    elements(elements, protocol);
+    return elements;
   }
 
-  private void elements(List<? extends Reply> elements, Protocol protocol) {
-    for (int i = 0, n = elements.size(); i < n; i++) {
-      write(elements.get(i), protocol);
-    }
+  private List<? extends Reply> map(List<? extends Reply> keysAndValues) {
+    header('%', keysAndValues.size() / 2);
+    return keysAndValues;
   }
 
-  private void pairs(List<? extends Reply> elements, Protocol protocol) {
-    if (protocol == Protocol.RESP2) {
-      aggregate('*', elements, protocol);
-      return;
-    }
-    header('*', elements.size() / 2);
-    twos(elements, protocol);
-  }
+  /** A view of the elements as arrays of two. */
+  private static List<Reply> twos(List<? extends Reply> elements) {
+    return new AbstractList<>() {
+      @Override
+      public Reply get(int index) {
+        return new Reply.Array(List.of(elements.get(2 * index), elements.get(2 * index + 1)));
+      }
 
-  private void twos(List<? extends Reply> elements, Protocol protocol) {
-    for (int i = 0, n = elements.size(); i < n; i += 2) {
-      header('*', 2);
-      write(elements.get(i), protocol);
-      write(elements.get(i + 1), protocol);
-    }
+      @Override
+      public int size() {
+        return elements.size() / 2;
+      }
+    };
   }
 
   private void bulk(byte[] bytes) {
     header('$', bytes.length);
-    raw(bytes);
-    constant(CRLF);
-  }
-
-  private void raw(byte[] bytes) {
-    if (bytes.length >= WHOLE_BYTES) {
-      spill();
-      sink.whole(bytes);
-      return;
-    }
-    reserve(bytes.length);
-    System.arraycopy(bytes, 0, out, length, bytes.length);
-    length += bytes.length;
+    raw(bytes, 0, bytes.length);
+    endString();
   }
 
   private void constant(byte[] bytes) {
@@ -240,16 +253,15 @@ final class ReplyEncoder {
 
   private void reserve(int bytes) {
     if (out.length - length < bytes) {
-      spill();
-      if (out.length == 0) {
-        out = pool.take();
-      }
+      finish();
+      out = pool.take(bytes);
     }
   }
 
   private void spill() {
     if (length > 0) {
-      sink.bytes(out, length);
+      sink.bytes(out, 0, length);
+      spilledBytes += length;
       length = 0;
     }
   }

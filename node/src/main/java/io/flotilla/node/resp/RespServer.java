@@ -6,7 +6,6 @@ import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
-import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
@@ -33,13 +32,6 @@ public final class RespServer implements AutoCloseable {
 
   private static final int KEEPALIVE_PROBES = 3;
 
-  /**
-   * Beyond this many unsent bytes a connection's requests are not decoded until half has gone. Far
-   * above what a client that pipelines before it reads can be expected to await, since with it such
-   * a client waits for us while we wait for it.
-   */
-  private static final int OUTPUT_TAP_BYTES = 64 << 20;
-
   /** Makes what a new connection's requests are for. Called on the connection's loop. */
   public interface Sessions {
     /** The handler for this connection; may reply and close at once. */
@@ -63,6 +55,7 @@ public final class RespServer implements AutoCloseable {
       int loops,
       RequestLimits limits,
       Intake intake,
+      ReplyMemory replies,
       boolean authenticated,
       int keepAliveSeconds,
       PortTls tls) {}
@@ -89,9 +82,6 @@ public final class RespServer implements AutoCloseable {
             .childOption(ChannelOption.TCP_NODELAY, true)
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
             .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
-            .childOption(
-                ChannelOption.WRITE_BUFFER_WATER_MARK,
-                new WriteBufferWaterMark(OUTPUT_TAP_BYTES / 2, OUTPUT_TAP_BYTES))
             .childHandler(new Initializer());
     if (options.keepAliveSeconds() > 0) {
       keepAlive(bootstrap, loops.isEpoll(), options.keepAliveSeconds());
@@ -192,8 +182,7 @@ public final class RespServer implements AutoCloseable {
 
     private void serve(Channel channel) {
       NettyLoop loop = loops.loop(channel.eventLoop());
-      NettyConnection connection =
-          new NettyConnection(loop, options.intake(), options.limits(), options.authenticated());
+      NettyConnection connection = new NettyConnection(loop, options);
       channel.pipeline().addLast(connection);
       connection.open(channel, sessions);
     }

@@ -32,6 +32,12 @@ public final class ClientRequest implements Later {
   /** Whether a part of its reply was made, and may grow old while the rest is awaited. */
   private volatile boolean partlyAnswered;
 
+  /** Whether it is known to be the first in its line; see {@link ReplyFlow}. */
+  private volatile boolean first;
+
+  /** What {@link ReplyFlow} has counted for its reply. */
+  private volatile long pendingBytes;
+
   private boolean cached;
 
   /** Whether it is a script that goes to its shard though memory is short. */
@@ -163,6 +169,22 @@ public final class ClientRequest implements Later {
   /** Whether its reply, or a part of it, is there. */
   boolean isBegun() {
     return partlyAnswered || reply != null;
+  }
+
+  boolean isFirst() {
+    return first;
+  }
+
+  void markFirst() {
+    first = true;
+  }
+
+  long pendingBytes() {
+    return pendingBytes;
+  }
+
+  void pendingBytes(long bytes) {
+    pendingBytes = bytes;
   }
 
   /** Answers what has not run: it was refused, or queued. */

@@ -5,11 +5,11 @@ import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Intake;
+import io.flotilla.node.resp.ReplyMemory;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -20,11 +20,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread. Its parts are ports or counters; nothing here blocks.
  */
 public final class Front implements RespServer.Sessions {
-  /**
-   * What all clients together may leave untaken: a quarter of the heap. Beyond it those that leave
-   * more than their share are closed.
-   */
-  static final long MAX_OUTPUT_BYTES = Runtime.getRuntime().maxMemory() / 4;
+  /** What the unsent replies of all clients may take at most: a quarter of the heap. */
+  private static final long MAX_OUTPUT_BYTES = Runtime.getRuntime().maxMemory() / 4;
 
   /**
    * What is said of a command that Flotilla does not have, where there is more to say than that it
@@ -52,7 +49,8 @@ public final class Front implements RespServer.Sessions {
   private final LatencyEvents latency;
   private final WebPageGuard webPageGuard = new WebPageGuard();
   private final Rate commandRate = new Rate();
-  private final AtomicLong output = new AtomicLong();
+  private final ReplyMemory replyMemory = new ReplyMemory(MAX_OUTPUT_BYTES);
+  private final PendingReplies pendingReplies = new PendingReplies(replyMemory);
   private final AtomicInteger parked = new AtomicInteger();
   private volatile SessionSettings settings;
 
@@ -125,7 +123,7 @@ public final class Front implements RespServer.Sessions {
 
   /** What requests and unsent replies of all clients take. */
   public long clientBytes() {
-    return intake().heldBytes() + output.get();
+    return intake().heldBytes() + replyMemory.bytes();
   }
 
   /** How many commands a second ran in the last seconds. */
@@ -208,8 +206,12 @@ public final class Front implements RespServer.Sessions {
     return parked;
   }
 
-  /** Bytes of replies that all clients together have not taken, as of the last tick of each. */
-  AtomicLong output() {
-    return output;
+  /** What the replies take that clients have not read. */
+  public ReplyMemory replyMemory() {
+    return replyMemory;
+  }
+
+  PendingReplies pendingReplies() {
+    return pendingReplies;
   }
 }

@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.resp.Connection;
+import io.flotilla.node.resp.ReplyMemory;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,16 +21,22 @@ final class OutputLimits {
   /** Who is told what others say may get many of these between two ticks. */
   private static final long MUCH_BYTES = 1L << 20;
 
+  /** After two seconds without reading, a client gives way to those who wait for memory. */
+  private static final int MAX_STALLED_TICKS = 20;
+
+  private final Session session;
   private final Front front;
   private final Connection connection;
   private final ClientState client;
   private long softLimitSinceNanos;
-  private long reportedBytes;
+  private long checkedBytes;
+  private boolean disconnected;
 
-  OutputLimits(Front front, Connection connection, ClientState client) {
-    this.front = front;
-    this.connection = connection;
-    this.client = client;
+  OutputLimits(Session session) {
+    this.session = session;
+    this.front = session.front();
+    this.connection = session.connection();
+    this.client = session.client();
   }
 
   /**
@@ -47,31 +54,54 @@ final class OutputLimits {
 
   /** Looks at once if much has come since the last look. */
   void checkAfterMuch() {
-    if (connection.outputBytes() - reportedBytes > MUCH_BYTES) {
+    if (outputBytes() - checkedBytes > MUCH_BYTES) {
       check(front.nanoTime());
     }
   }
 
   /** Looks at what the client has not taken, and closes it if that is too much. */
   void check(long nowNanos) {
-    long output = connection.outputBytes();
-    long all = front.output().addAndGet(output - reportedBytes);
-    reportedBytes = output;
-    boolean share =
-        all > Front.MAX_OUTPUT_BYTES && output > all / Math.max(1, front.clients().count());
+    long output = outputBytes();
+    checkedBytes = output;
+    boolean share = output > 0 && holdsTooMuchOfTheNode();
     boolean monitor = client.isMonitoring() && output > MAX_MONITOR_BYTES;
     if (isOver(front.settings().outputLimit(client.type()), output, nowNanos) || share || monitor) {
       disconnect(output, share);
     }
   }
 
+  private long outputBytes() {
+    return connection.outputBytes() + session.line().pushBytes();
+  }
+
+  /**
+   * At the node's limit large reads wait, so a client that keeps reading is left alone. Messages
+   * and the replies to writes cannot wait, so at twice the limit it is not.
+   */
+  private boolean holdsTooMuchOfTheNode() {
+    int clients = Math.max(1, front.clients().count());
+    ReplyMemory memory = front.replyMemory();
+    long held = connection.heldOutputBytes();
+    if (memory.bytes() / 2 > memory.limitBytes() && held > memory.bytes() / clients) {
+      return true;
+    }
+    PendingReplies pending = front.pendingReplies();
+    return connection.stalledTicks() >= MAX_STALLED_TICKS
+        && pending.isFull(false)
+        && held + session.flow().pendingBytes() > pending.totalBytes() / clients;
+  }
+
   private void disconnect(long output, boolean share) {
+    if (disconnected) {
+      return;
+    }
+    disconnected = true;
     front.counters().outputLimitDisconnections.increment();
     log.warn(
         "client {} is closed: it has left {} bytes of replies unread{}",
         connection.remote(),
         output,
-        share ? ", and all clients together a quarter of the heap" : "");
+        share ? ", and all clients together more than the heap allows" : "");
     connection.abort();
   }
 
@@ -85,10 +115,5 @@ final class OutputLimits {
       softLimitSinceNanos = nowNanos;
     }
     return over || nowNanos - softLimitSinceNanos > TimeUnit.SECONDS.toNanos(limit.softSeconds());
-  }
-
-  /** The connection is gone, and what it held is free. */
-  void close() {
-    front.output().addAndGet(-reportedBytes);
   }
 }

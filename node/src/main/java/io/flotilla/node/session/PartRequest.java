@@ -17,6 +17,7 @@ final class PartRequest extends ShardRequest {
   private final boolean alone;
   private boolean filled;
   private boolean watches;
+  private boolean continuesTransaction;
 
   /**
    * A shard's share of a command.
@@ -54,6 +55,16 @@ final class PartRequest extends ShardRequest {
     this.then = then;
     this.alone = false;
     this.watches = !transaction.watched().isEmpty();
+  }
+
+  /** Makes it run in the same turn as the part before it. */
+  void continueTransaction() {
+    continuesTransaction = true;
+  }
+
+  @Override
+  protected boolean continuesTransaction() {
+    return continuesTransaction;
   }
 
   @Override

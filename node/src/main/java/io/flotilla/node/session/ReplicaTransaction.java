@@ -12,8 +12,8 @@ import java.util.function.Consumer;
  * A transaction that only reads, on a replica, for a client that wants that (READONLY).
  *
  * <p>A replica writes nothing to the log, so the commands are sent one by one, and the watched keys
- * before them. Reads that are submitted in one pass run in one turn of the shard's loop, so they
- * all see the same moment, as those of an entry do.
+ * before them. They run in one turn of the shard's loop, so they all see the same moment, as those
+ * of an entry do, and they share one limit on replies and work.
  *
  * @param exec the client's request
  * @param watched the keys that must not have changed
@@ -39,7 +39,7 @@ record ReplicaTransaction(ClientRequest exec, List<Item.Watched> watched, List<b
     for (byte[][] argv : reads) {
       round.add(shard, slot, kind, book.command(argv), argv);
     }
-    round.begin();
+    round.beginAsTransaction();
   }
 
   private Reply result(List<Reply> replies) {

@@ -6,6 +6,7 @@ import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Iterator;
@@ -32,22 +33,37 @@ final class ReplyLine {
   private final Front front;
   private final Connection connection;
   private final ClientState client;
+  private final ReplyFlow flow;
   private final ArrayDeque<ClientRequest> line = new ArrayDeque<>();
 
   /** In the order of the line. */
   private final ArrayDeque<Push> pushes = new ArrayDeque<>(1);
 
+  private long pushBytes;
+
   /** The time of the run of replies that is being written, {@code nanoTime}; 0 outside of one. */
   private long runNanos;
 
-  ReplyLine(Front front, Connection connection, ClientState client) {
+  ReplyLine(Front front, Connection connection, ClientState client, ReplyFlow flow) {
     this.front = front;
     this.connection = connection;
     this.client = client;
+    this.flow = flow;
   }
 
   boolean isEmpty() {
     return line.isEmpty();
+  }
+
+  /** Whether every earlier reply has left. */
+  @SuppressWarnings("ReferenceEquality") // the very request
+  boolean isFirst(ClientRequest request) {
+    return line.peekFirst() == request;
+  }
+
+  /** The size of the pushes that wait behind a reply. */
+  long pushBytes() {
+    return pushBytes;
   }
 
   /** Those whose replies have not left, in order. */
@@ -84,6 +100,7 @@ final class ReplyLine {
     if (!request.isSilent()) {
       connection.reply(reply, client.protocol());
     }
+    flow.written(request);
     connection.settled(request.cost());
     boolean failed = reply instanceof Reply.Error;
     if (failed) {
@@ -148,6 +165,7 @@ final class ReplyLine {
       ClientRequest request = last.next();
       if (request.isBegun()) {
         pushes.add(new Push(request, reply));
+        pushBytes += ReplySize.of(reply);
         return;
       }
     }
@@ -160,6 +178,7 @@ final class ReplyLine {
         next != null && next.behind() == request;
         next = pushes.peekFirst()) {
       pushes.pollFirst();
+      pushBytes -= ReplySize.of(next.reply());
       connection.reply(next.reply(), client.protocol());
     }
   }
@@ -168,5 +187,6 @@ final class ReplyLine {
   void clear() {
     line.clear();
     pushes.clear();
+    pushBytes = 0;
   }
 }

@@ -35,6 +35,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final Connection connection;
   private final long id;
   private final ClientState client;
+  private final ReplyFlow flow;
   private final ReplyLine line;
   private final WaitReasons waits;
   private final OutputLimits outputLimits;
@@ -64,9 +65,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.connection = connection;
     this.id = front.clients().nextId();
     this.client = new ClientState(front);
-    this.line = new ReplyLine(front, connection, client);
+    this.flow = new ReplyFlow(this);
+    this.line = new ReplyLine(front, connection, client, flow);
     this.waits = new WaitReasons(connection);
-    this.outputLimits = new OutputLimits(front, connection, client);
+    this.outputLimits = new OutputLimits(this);
     this.memory = front.clientMemory().new Account(this);
     this.transactions = new Transactions(this);
     this.shards = new ShardRequests(this);
@@ -133,13 +135,15 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Override
   public void flushed() {
+    outputLimits.checkAfterMuch();
     countMemory();
+    flow.wake(false);
   }
 
   private void countMemory() {
     if (!memory.holds(
         connection.requestBytes()
-            + connection.outputBytes()
+            + connection.heldOutputBytes()
             + transactions.watchedBytes()
             + features.heldBytes())) {
       waits.begin(Reason.LEAVING);
@@ -172,6 +176,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
       connection.abort();
     } else {
       outputLimits.check(now);
+      flow.wake(true);
     }
   }
 
@@ -191,7 +196,6 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   public void closed() {
     closed = true;
     reportTraffic();
-    outputLimits.close();
     memory.end();
     waits.begin(Reason.LEAVING);
     path.close();
@@ -199,6 +203,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     transactions.forget();
     features.forEach(SessionFeature::closed);
     front.clients().leave(this);
+    flow.close();
   }
 
   private void reportTraffic() {
@@ -228,6 +233,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   public void relieved() {
     waits.end(Reason.PRESSED);
     waits.resume();
+  }
+
+  @Override
+  public void whenDrained(Runnable task) {
+    flow.whenRoom(null, task);
   }
 
   /** A request was answered by something else than a run of a shard's completions. */
@@ -262,6 +272,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   ReplyLine line() {
     return line;
+  }
+
+  ReplyFlow flow() {
+    return flow;
   }
 
   WaitReasons waits() {
@@ -359,7 +373,6 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   public void flushPushes() {
     if (!closed) {
       connection.flush();
-      outputLimits.checkAfterMuch();
     }
   }
 

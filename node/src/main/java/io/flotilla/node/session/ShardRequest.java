@@ -3,12 +3,14 @@ package io.flotilla.node.session;
 import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.proposal.Failure;
+import io.flotilla.node.proposal.ReplyRoom;
 import io.flotilla.node.proposal.Request;
 import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +34,9 @@ abstract class ShardRequest extends Request {
 
   /** What its scripts were denied; handed over with the reply. */
   private @Nullable List<Denial> denials;
+
+  /** Whether the shard has told the size of the reply. */
+  private boolean measured;
 
   ShardRequest(Session session, Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
     super(kind, command, argv, command.runsScript() ? session.rights() : Rights.ALL);
@@ -87,6 +92,22 @@ abstract class ShardRequest extends Request {
   }
 
   @Override
+  protected final ReplyRoom room() {
+    return session.flow().room(whole());
+  }
+
+  @Override
+  protected final void whenRoom(Runnable task) {
+    session.flow().whenRoom(this, task);
+  }
+
+  @Override
+  protected final void made(long replyBytes) {
+    measured = true;
+    session.flow().made(whole(), replyBytes);
+  }
+
+  @Override
   protected final void denied(List<Denial> inScripts) {
     denials = inScripts;
   }
@@ -98,9 +119,12 @@ abstract class ShardRequest extends Request {
     }
     if (reply instanceof Reply.Elsewhere elsewhere) {
       failed(new Failure.NotOwned(elsewhere.slot()));
-    } else {
-      fill(reply);
+      return;
     }
+    if (!measured && !(reply instanceof Reply.Simple) && !session.line().isFirst(whole())) {
+      made(ReplySize.of(reply));
+    }
+    fill(reply);
   }
 
   @Override

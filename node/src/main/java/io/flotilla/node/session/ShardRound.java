@@ -36,6 +36,12 @@ final class ShardRound {
             session, shard, slot, kind, command, argv, request, reply -> take(at, reply)));
   }
 
+  /** As {@link #begin}, for reads of one shard that must all see the same state. */
+  void beginAsTransaction() {
+    parts.stream().skip(1).forEach(PartRequest::continueTransaction);
+    begin();
+  }
+
   /** Submits them all, in one pass. */
   void begin() {
     replies = new Reply[parts.size()];

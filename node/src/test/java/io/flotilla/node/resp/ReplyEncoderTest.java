@@ -103,25 +103,27 @@ class ReplyEncoderTest {
     return text.replace("/", "\r\n");
   }
 
+  private static byte[] encodeInPieces(Reply reply, Protocol protocol, int pieceBytes) {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    ReplyEncoder encoder = new ReplyEncoder(new BufferPool(), out::write);
+    ReplyCursor cursor = new ReplyCursor(reply, protocol);
+    for (boolean complete = false; !complete; ) {
+      int before = out.size();
+      complete = cursor.advance(encoder, pieceBytes);
+      encoder.finish();
+      assertThat(out.size() - before).isLessThan(pieceBytes + 40);
+    }
+    return out.toByteArray();
+  }
+
   private static String encode(Reply reply, Protocol protocol) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    ReplyEncoder encoder =
-        new ReplyEncoder(
-            new BufferPool(),
-            new ReplyEncoder.Sink() {
-              @Override
-              public void bytes(byte[] array, int length) {
-                out.write(array, 0, length);
-              }
-
-              @Override
-              public void whole(byte[] array) {
-                out.writeBytes(array);
-              }
-            });
+    ReplyEncoder encoder = new ReplyEncoder(new BufferPool(), out::write);
     encoder.write(reply, protocol);
     encoder.finish();
-    assertThat(encoder.isEmpty()).isTrue();
+    for (int pieceBytes : new int[] {1, 7, 20_000}) {
+      assertThat(encodeInPieces(reply, protocol, pieceBytes)).isEqualTo(out.toByteArray());
+    }
     return out.toString(StandardCharsets.ISO_8859_1);
   }
 }

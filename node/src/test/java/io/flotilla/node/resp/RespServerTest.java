@@ -355,7 +355,8 @@ class RespServerTest {
   }
 
   private RespServer.Options options(InetSocketAddress address, Intake intake) {
-    return new RespServer.Options(address, 1, RequestLimits.DEFAULTS, intake, true, 300, tls);
+    return new RespServer.Options(
+        address, 1, RequestLimits.DEFAULTS, intake, new ReplyMemory(1L << 30), true, 300, tls);
   }
 
   private static void send(Socket client, String bytes) {

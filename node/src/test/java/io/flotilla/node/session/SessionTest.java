@@ -729,7 +729,7 @@ class SessionTest {
   void aClientThatDoesNotReadIsClosedBeyondTheHardLimitAndTheOthersGoOn() throws IOException {
     try (Socket deaf = deaf();
         RespClient other = node.connect()) {
-      await().until(() -> node.front.output().get() > 8 << 20);
+      await().until(() -> node.front.replyMemory().bytes() > 8 << 20);
       other.expect("PING", "PONG");
       assertThat(node.front.counters().outputLimitDisconnections.sum()).isZero();
 
@@ -745,7 +745,7 @@ class SessionTest {
       await().until(() -> node.front.clients().count() == 1);
       assertThat(rest(deaf)).as("of the reply").isLessThan(LARGE_BYTES);
       other.expect("PING", "PONG");
-      await("what it held is free").until(() -> node.front.output().get() == 0);
+      await("what it held is free").until(() -> node.front.replyMemory().bytes() == 0);
     }
   }
 
@@ -754,7 +754,7 @@ class SessionTest {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withOutputLimit(0, 1 << 20, 60)));
     try (Socket deaf = deaf();
         RespClient other = node.connect()) {
-      await().until(() -> node.front.output().get() > 8 << 20);
+      await().until(() -> node.front.replyMemory().bytes() > 8 << 20);
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
       other.expect("PING", "PONG");
       assertThat(node.front.counters().outputLimitDisconnections.sum()).isZero();

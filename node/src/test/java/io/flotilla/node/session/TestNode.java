@@ -253,6 +253,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
                   2,
                   RequestLimits.DEFAULTS,
                   intake,
+                  front.replyMemory(),
                   true,
                   300,
                   PortTls.PLAIN),

@@ -439,6 +439,11 @@ public final class ShardMachine {
     return execution.lastRead().replyBytes;
   }
 
+  /** The limit on the work of one command, script or transaction, in steps. */
+  public long maxSteps() {
+    return state.settings.maxSteps();
+  }
+
   /** The work of the last read, in steps of about 10 ns. */
   public long lastReadSteps() {
     return execution.lastRead().steps;

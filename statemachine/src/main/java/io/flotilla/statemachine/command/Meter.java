@@ -322,18 +322,28 @@ public final class Meter {
 
   /** The error for passing the limit on reply bytes. */
   public Reply.Error replyTooLarge() {
+    return replyTooLarge(limits.replyBytes);
+  }
+
+  /** The error for passing this limit on reply bytes. */
+  public static Reply.Error replyTooLarge(long limitBytes) {
     return new Reply.Error(
         "OOM command not allowed: the replies and temporary results of one command, script or"
             + " transaction may take "
-            + limits.replyBytes
+            + limitBytes
             + " bytes with the memory that is free now (-Xmx)");
   }
 
   /** The error for passing the limit on work. */
   public Reply.Error tooMuchWork() {
+    return tooMuchWork(limits.steps);
+  }
+
+  /** The error for passing this limit on work. */
+  public static Reply.Error tooMuchWork(long limitSteps) {
     return new Reply.Error(
         "ERR one command, script or transaction may run for "
-            + limits.steps
+            + limitSteps
             + " steps ("
             + MAX_STEPS_SETTING
             + ")");

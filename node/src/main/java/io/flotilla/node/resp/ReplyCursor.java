@@ -1,0 +1,68 @@
+package io.flotilla.node.resp;
+
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
+import java.util.Iterator;
+import java.util.List;
+
+/** A position in a large reply, which is encoded a piece at a time. One thread. */
+final class ReplyCursor {
+  private final Protocol protocol;
+
+  /** The remaining elements of each open aggregate, the innermost last. */
+  private final ArrayDeque<Iterator<? extends Reply>> open = new ArrayDeque<>(4);
+
+  /** The string that is being written, up to {@link #offset} so far. */
+  private byte[] string = BufferPool.NONE;
+
+  private int offset;
+
+  ReplyCursor(Reply reply, Protocol protocol) {
+    this.protocol = protocol;
+    open.add(List.of(reply).iterator());
+  }
+
+  /**
+   * Encodes about this many more bytes.
+   *
+   * @return whether the reply is complete
+   */
+  boolean advance(ReplyEncoder encoder, long bytes) {
+    long end = encoder.position() + bytes;
+    while (!open.isEmpty()) {
+      long room = end - encoder.position();
+      if (offset == string.length && !open.getLast().hasNext()) {
+        open.removeLast();
+      } else if (room <= 0) {
+        return false;
+      } else if (offset < string.length) {
+        continueString(encoder, (int) Math.min(room, string.length - offset));
+      } else {
+        begin(encoder, open.getLast().next(), room);
+      }
+    }
+    return true;
+  }
+
+  private void begin(ReplyEncoder encoder, Reply reply, long room) {
+    byte[] bytes = ReplyParts.string(reply);
+    if (bytes != null && bytes.length > room) {
+      encoder.beginString(reply, bytes.length, protocol);
+      string = bytes;
+      offset = 0;
+      return;
+    }
+    List<? extends Reply> elements = encoder.begin(reply, protocol);
+    if (!elements.isEmpty()) {
+      open.add(elements.iterator());
+    }
+  }
+
+  private void continueString(ReplyEncoder encoder, int length) {
+    encoder.raw(string, offset, length);
+    offset += length;
+    if (offset == string.length) {
+      encoder.endString();
+    }
+  }
+}

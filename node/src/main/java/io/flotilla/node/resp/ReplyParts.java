@@ -1,0 +1,64 @@
+package io.flotilla.node.resp;
+
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** What a reply consists of, and about how long it is on the wire in either protocol. */
+final class ReplyParts {
+  /** A type byte, a short length and two line ends. */
+  private static final int FRAMING_BYTES = 8;
+
+  private ReplyParts() {}
+
+  /** The elements of an aggregate; empty for any other reply. */
+  static List<? extends Reply> elements(Reply reply) {
+    return switch (reply) {
+      case Reply.Bulk bulk -> List.of();
+      case Reply.Simple simple -> List.of();
+      case Reply.Int number -> List.of();
+      case Reply.Array array -> array.elements();
+      case Reply.Map map -> map.keysAndValues();
+      case Reply.Set set -> set.elements();
+      case Reply.Pairs pairs -> pairs.firstsAndSeconds();
+      case Reply.MapOfPairs map -> map.keysAndValues();
+      case Reply.Push push -> push.elements();
+      default -> List.of();
+    };
+  }
+
+  /** The bytes of a bulk or verbatim string; null for any other reply. */
+  static byte @Nullable [] string(Reply reply) {
+    if (reply instanceof Reply.Bulk bulk) {
+      return bulk.bytes();
+    }
+    return reply instanceof Reply.Verbatim verbatim ? verbatim.bytes() : null;
+  }
+
+  /** The length of a reply without its elements. */
+  static long ownLength(Reply reply) {
+    return FRAMING_BYTES
+        + switch (reply) {
+          case Reply.Bulk bulk -> (long) bulk.bytes().length;
+          case Reply.Simple simple -> simple.text().length();
+          case Reply.Error error -> error.text().length();
+          case Reply.Verbatim verbatim -> verbatim.bytes().length;
+          case Reply.BigNumber number -> number.digits().length();
+          default -> 0;
+        };
+  }
+
+  /** Whether a reply is longer than this; looks at no more elements than it takes to tell. */
+  static boolean isLongerThan(Reply reply, int bytes) {
+    return subtract(bytes, reply) < 0;
+  }
+
+  private static long subtract(long bytes, Reply reply) {
+    long left = bytes - ownLength(reply);
+    List<? extends Reply> elements = elements(reply);
+    for (int i = 0, n = elements.size(); i < n && left >= 0; i++) {
+      left = subtract(left, elements.get(i));
+    }
+    return left;
+  }
+}
