@@ -69,20 +69,20 @@ public final class Sample {
   }
 
   /**
-   * Draws the reply of SRANDMEMBER or HRANDFIELD and reserves it. An element that is drawn again
-   * and again is copied once.
+   * Draws the reply of SRANDMEMBER, HRANDFIELD or ZRANDMEMBER and reserves it. An element that is
+   * drawn again and again is copied once.
    *
    * @param count below {@code size}; negative for elements that may repeat
-   * @param width the bulk strings that one element yields
-   * @param elementAt the bulk strings of the element of a rank
-   * @return the bulk strings; none if nobody reads the reply
+   * @param width the replies that one element yields
+   * @param elementAt the replies for the element of a rank
+   * @return the replies; none if nobody reads the reply
    */
   public static List<Reply> draw(
       ReadContext context,
       long size,
       long count,
       int width,
-      LongFunction<List<Reply.Bulk>> elementAt) {
+      LongFunction<List<? extends Reply>> elementAt) {
     checkRepeated(-count);
     Meter meter = context.meter();
     long draws = Math.abs(count);
@@ -91,11 +91,11 @@ public final class Sample {
     long[] ranks =
         count < 0 ? repeated(size, draws, context.dice()) : distinct(size, draws, context.dice());
     boolean caching = draws > size;
-    List<@Nullable List<Reply.Bulk>> cache =
+    List<@Nullable List<? extends Reply>> cache =
         new ArrayList<>(Collections.nCopies(caching ? (int) size : 0, null));
     List<Reply> replies = new ArrayList<>();
     for (long rank : ranks) {
-      List<Reply.Bulk> element = caching ? cache.get((int) rank) : null;
+      List<? extends Reply> element = caching ? cache.get((int) rank) : null;
       if (element != null) {
         meter.sharedReply(bytes(element));
       } else {
@@ -112,10 +112,10 @@ public final class Sample {
     return replies;
   }
 
-  private static long bytes(List<Reply.Bulk> element) {
+  private static long bytes(List<? extends Reply> element) {
     long bytes = 0;
-    for (Reply.Bulk bulk : element) {
-      bytes += bulk.bytes().length;
+    for (Reply part : element) {
+      bytes += part instanceof Reply.Bulk bulk ? bulk.bytes().length : 0;
     }
     return bytes;
   }

@@ -121,6 +121,11 @@ public final class PackedElement {
     if (tag >= 0x80 && tag < 0xc0) {
       return Arrays.compareUnsigned(array, at + 1, at + 1 + (tag & 0x3f), other, 0, other.length);
     }
+    if (tag >= 0xe0 && tag <= LONG_STRING_TAG) {
+      int end = at + length(array, at);
+      return Arrays.compareUnsigned(
+          array, end - unpackedLength(array, at), end, other, 0, other.length);
+    }
     return Arrays.compareUnsigned(bytes(array, at), other);
   }
 

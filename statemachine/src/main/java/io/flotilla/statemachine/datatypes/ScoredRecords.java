@@ -107,6 +107,16 @@ final class ScoredRecords {
       return;
     }
     int place = floor(key, member);
+    if (isOversized(place)) { // it stays alone, so that it is not copied for each new neighbor
+      Leaf alone = leaves.leaf(place);
+      boolean after = compare(alone.array, alone.start, key, member) < 0;
+      int next = after ? leaves.next(place) : LeafSequence.NONE;
+      if (next == LeafSequence.NONE || isOversized(next)) {
+        leaves.insertAfter(after ? place : LeafSequence.NONE, Leaf.of(record), key);
+        return;
+      }
+      place = next;
+    }
     Leaf leaf = leaves.writable(place);
     int at = leaf.start;
     while (at < leaf.end && compare(leaf.array, at, key, member) < 0) {
@@ -116,6 +126,11 @@ final class ScoredRecords {
     leaf.insert(at, record);
     leaves.changed(place, keyOf(leaf));
     maybeSplit(place, atTheEnd);
+  }
+
+  /** Whether the leaf is one record that is larger than a leaf should be. */
+  private boolean isOversized(int place) {
+    return leaves.leaf(place).count == 1 && leaves.leaf(place).length() > LEAF_BYTES;
   }
 
   /**

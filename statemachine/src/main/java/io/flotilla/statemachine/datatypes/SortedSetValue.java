@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.SipHash;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -144,7 +143,7 @@ public final class SortedSetValue implements Value {
 
   private double scoreAt(long rank) {
     double[] found = new double[1];
-    visitRange(rank, 1, false, (member, score) -> found[0] = score);
+    order().ascend(rank, 1, (score, array, member) -> found[0] = score);
     return found[0];
   }
 
@@ -156,10 +155,11 @@ public final class SortedSetValue implements Value {
     long to = size();
     while (from < to) {
       long middle = (from + to) >>> 1;
-      int[] order = new int[1];
-      visitRange(
-          middle, 1, false, (member, score) -> order[0] = Arrays.compareUnsigned(member, bound));
-      if (order[0] < 0 || (order[0] == 0 && inclusive)) {
+      int[] sign = new int[1];
+      order()
+          .ascend(
+              middle, 1, (score, array, at) -> sign[0] = PackedElement.compare(array, at, bound));
+      if (sign[0] < 0 || (sign[0] == 0 && inclusive)) {
         from = middle + 1;
       } else {
         to = middle;
@@ -178,6 +178,22 @@ public final class SortedSetValue implements Value {
       at = next(small, at);
     }
     return rank;
+  }
+
+  /** The packed size of {@code count} members from a rank on, found without copying them. */
+  public long memberBytes(long from, long count) {
+    long[] bytes = {0};
+    if (small == null) {
+      order()
+          .ascend(from, count, (score, array, at) -> bytes[0] += PackedElement.length(array, at));
+      return bytes[0];
+    }
+    int at = small.start;
+    for (long rank = 0; rank < from + count; rank++) {
+      bytes[0] += rank < from ? 0 : PackedElement.length(small.array, at);
+      at = next(small, at);
+    }
+    return bytes[0];
   }
 
   /** Shows all members in their order. */

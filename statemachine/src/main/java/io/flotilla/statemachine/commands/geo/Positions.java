@@ -8,8 +8,10 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.LongDouble;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -28,6 +30,15 @@ final class Positions {
 
   /** The characters that 52 bits fill; one more, always 0, is shown for the sake of old clients. */
   private static final int CHARACTERS = 10;
+
+  /** The steps for parsing, encoding or decoding a position, or for measuring a distance. */
+  static final int POSITION_STEPS = 20;
+
+  /** The steps for formatting two coordinates to seventeen decimals. */
+  private static final int COORDINATES_STEPS = 300;
+
+  /** The size of two coordinates as strings. */
+  private static final int COORDINATES_BYTES = 128;
 
   static List<Row> rows() {
     return List.of(
@@ -80,16 +91,10 @@ final class Positions {
       scores[i] = cell(arguments, first + 3 * i).firstScore();
     }
     byte[] key = arguments.at(1);
-    SortedSetValue set = context.modify(key, DataType.SORTED_SET);
+    context.meter().worked((long) members * POSITION_STEPS);
+    SortedSetValue set = SortedSetCosts.prepareToAdd(context, arguments, first + 2, 3, !xx);
     if (set == null) {
-      if (xx) {
-        return Reply.ZERO;
-      }
-      set =
-          SortedSetValue.beginning(
-              context.hash(), members, arguments.at(first + 2).length, context.limits());
-    } else {
-      set.expect(members, context.limits());
+      return Reply.ZERO;
     }
     int added = 0;
     int moved = 0;
@@ -140,7 +145,8 @@ final class Positions {
     return negative ? "-" + digits : digits;
   }
 
-  private static @Nullable GeoCell cell(@Nullable SortedSetValue set, byte[] member) {
+  private static @Nullable GeoCell cell(Meter meter, @Nullable SortedSetValue set, byte[] member) {
+    meter.worked(SortedSetCosts.lookupSteps(set) + POSITION_STEPS);
     double score = set == null ? Double.NaN : set.score(member);
     return Double.isNaN(score) ? null : GeoCell.ofScore(score);
   }
@@ -149,14 +155,20 @@ final class Positions {
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
     List<Reply> shown = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
-      GeoCell cell = cell(set, arguments.at(i));
-      shown.add(cell == null ? Reply.NIL_ARRAY : coordinates(cell));
+      GeoCell cell = cell(context.meter(), set, arguments.at(i));
+      context.meter().reply(1, 0);
+      shown.add(cell == null ? Reply.NIL_ARRAY : coordinates(context.meter(), cell));
     }
     return Reply.array(shown);
   }
 
   /** Longitude and latitude, each with all the digits that it has of seventeen decimals. */
-  static Reply coordinates(GeoCell cell) {
+  static Reply coordinates(Meter meter, GeoCell cell) {
+    meter.reply(2, COORDINATES_BYTES);
+    meter.worked(COORDINATES_STEPS);
+    if (!meter.isReplyNeeded()) {
+      return Reply.NIL;
+    }
     return Reply.array(coordinate(cell.longitude()), coordinate(cell.latitude()));
   }
 
@@ -168,7 +180,7 @@ final class Positions {
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
     List<Reply> shown = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
-      GeoCell cell = cell(set, arguments.at(i));
+      GeoCell cell = cell(context.meter(), set, arguments.at(i));
       shown.add(
           cell == null
               ? Reply.NIL
@@ -192,8 +204,8 @@ final class Positions {
     }
     Unit unit = arguments.count() == 5 ? Unit.at(arguments, 4) : Unit.M;
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
-    GeoCell one = cell(set, arguments.at(2));
-    GeoCell other = cell(set, arguments.at(3));
+    GeoCell one = cell(context.meter(), set, arguments.at(2));
+    GeoCell other = cell(context.meter(), set, arguments.at(3));
     if (one == null || other == null) {
       return Reply.NIL;
     }

@@ -12,15 +12,18 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.commands.geo.Matches.Found;
+import io.flotilla.statemachine.commands.geo.Matches.Order;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +61,12 @@ final class Searches {
   private static final Reply.Error COUNT = new Reply.Error("ERR COUNT must be > 0");
   private static final Reply.Error ANY_WITHOUT_COUNT =
       new Reply.Error("ERR the ANY argument requires COUNT argument");
+
+  /** The steps for finding the cells that cover a shape. */
+  private static final int COVER_STEPS = 200;
+
+  /** The size of a distance as text. */
+  private static final int DISTANCE_BYTES = 16;
 
   /** Members that are measured at a time where any will do. */
   private static final int AT_A_TIME = 128;
@@ -162,16 +171,6 @@ final class Searches {
       return this == RADIUS || this == BY_MEMBER;
     }
   }
-
-  private enum Order {
-    NONE,
-    ASC,
-    DESC
-  }
-
-  /** A member that was found, its distance in meters. */
-  @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Found(byte[] member, double score, double meters) {}
 
   /** What is asked, gathered argument by argument, and checked in Redis's order. */
   private static final class Wanted {
@@ -359,72 +358,73 @@ final class Searches {
     }
 
     /** The members that are asked for, in the order that is asked for. */
-    List<Found> found() {
-      List<Found> found = new ArrayList<>();
+    List<Found> found(Meter meter) {
+      Matches matches = new Matches(meter, order, count == 0 ? Long.MAX_VALUE : count, any);
       if (set != null) {
+        meter.worked(COVER_STEPS);
         GeoShape shape = shape();
-        long limit = any ? count : Long.MAX_VALUE;
         for (GeoCell cell : shape.cover()) {
-          gather(set, cell, shape, limit, found);
+          gather(meter, set, cell, shape, matches);
         }
       }
-      Comparator<Found> nearestFirst = Comparator.comparingDouble(Found::meters);
-      switch (order) {
-        case NONE -> {}
-        case ASC -> found.sort(nearestFirst);
-        case DESC -> found.sort(nearestFirst.reversed());
-      }
-      return count > 0 && count < found.size() ? found.subList(0, (int) count) : found;
+      return matches.best();
     }
-  }
 
-  /** Adds the members of a cell that are within the shape, until there are so many. */
-  private static void gather(
-      SortedSetValue set, GeoCell cell, GeoShape shape, long limit, List<Found> found) {
-    long rank = set.membersBelow(cell.firstScore(), false);
-    long end = set.membersBelow(cell.endScore(), false);
-    while (rank < end && found.size() < limit) {
-      long some = limit == Long.MAX_VALUE ? end - rank : StrictMath.min(AT_A_TIME, end - rank);
-      set.visitRange(
-          rank,
-          some,
-          false,
-          (member, score) -> {
-            GeoCell finest = GeoCell.ofScore(score);
-            double meters = shape.distance(finest.longitude(), finest.latitude());
-            if (!Double.isNaN(meters) && found.size() < limit) {
-              found.add(new Found(member, score, meters));
-            }
-          });
-      rank += some;
+    /** Adds the members of a cell that are within the shape, until there are enough. */
+    private void gather(
+        Meter meter, SortedSetValue members, GeoCell cell, GeoShape shape, Matches matches) {
+      meter.worked(2 * SortedSetCosts.lookupSteps(members));
+      long rank = members.membersBelow(cell.firstScore(), false);
+      long end = members.membersBelow(cell.endScore(), false);
+      while (rank < end && !matches.isFull()) {
+        long some = any ? StrictMath.min(AT_A_TIME, end - rank) : end - rank;
+        members.visitRange(
+            rank,
+            some,
+            false,
+            (member, score) -> {
+              meter.worked(Positions.POSITION_STEPS + member.length / Meter.BYTES_PER_STEP);
+              GeoCell finest = GeoCell.ofScore(score);
+              double meters = shape.distance(finest.longitude(), finest.latitude());
+              if (!Double.isNaN(meters) && !matches.isFull()) {
+                matches.add(new Found(member, score, meters));
+              }
+            });
+        rank += some;
+      }
     }
   }
 
   private static Reply search(ReadContext context, Arguments arguments, Form form) {
     SortedSetValue set = context.read(arguments.at(form.source), DataType.SORTED_SET);
     Wanted wanted = new Wanted(arguments, form, set);
-    List<Found> found = wanted.found();
+    List<Found> found = wanted.found(context.meter());
     if (wanted.storePlace == NO_PLACE) {
       List<Reply> shown = new ArrayList<>();
       for (Found each : found) {
-        shown.add(show(each, wanted));
+        shown.add(show(context.meter(), each, wanted));
       }
       return Reply.array(shown);
     }
     return store((WriteContext) context, arguments.at(wanted.storePlace), found, wanted);
   }
 
-  private static Reply show(Found found, Wanted wanted) {
+  private static Reply show(Meter meter, Found found, Wanted wanted) {
+    int options =
+        (wanted.withDistance ? 1 : 0) + (wanted.withHash ? 1 : 0) + (wanted.withPlace ? 1 : 0);
+    meter.reply(
+        options == 0 ? 1 : 2 + options,
+        (long) found.member().length + (wanted.withDistance ? DISTANCE_BYTES : 0));
     List<Reply> parts = new ArrayList<>();
-    parts.add(Reply.bulk(found.member));
+    parts.add(Reply.bulk(found.member()));
     if (wanted.withDistance) {
-      parts.add(wanted.unit.shown(found.meters));
+      parts.add(wanted.unit.shown(found.meters()));
     }
     if (wanted.withHash) {
-      parts.add(Reply.integer((long) found.score));
+      parts.add(Reply.integer((long) found.score()));
     }
     if (wanted.withPlace) {
-      parts.add(Positions.coordinates(GeoCell.ofScore(found.score)));
+      parts.add(Positions.coordinates(meter, GeoCell.ofScore(found.score())));
     }
     return parts.size() == 1 ? parts.get(0) : Reply.array(parts);
   }
@@ -434,10 +434,13 @@ final class Searches {
       context.remove(key);
       return Reply.ZERO;
     }
+    long bytes = found.stream().mapToLong(each -> each.member().length).sum();
+    context.meter().store(SortedSetCosts.storedBytes(found.size(), bytes));
+    context.meter().worked(SortedSetCosts.buildSteps(found.size(), bytes));
     SortedSetValue stored = SortedSetValue.empty(context.hash(), true);
     for (Found each : found) {
-      double score = wanted.storeDistance ? each.meters / wanted.unit.meters : each.score;
-      stored.putExactly(each.member, score);
+      double score = wanted.storeDistance ? each.meters() / wanted.unit.meters : each.score();
+      stored.putExactly(each.member(), score);
     }
     stored.settle(context.limits());
     String event = wanted.form.isSearch() ? "geosearchstore" : "georadiusstore";

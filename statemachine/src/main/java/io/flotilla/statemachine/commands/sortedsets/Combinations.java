@@ -11,8 +11,10 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -23,6 +25,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +42,12 @@ final class Combinations {
   private static final Reply.Error WEIGHT_NOT_A_FLOAT =
       new Reply.Error("ERR weight value is not a float");
   private static final Reply.Error NEGATIVE_LIMIT = new Reply.Error("ERR LIMIT can't be negative");
+
+  /** What a member takes in a temporary tree beside its bytes. */
+  private static final int TREE_NODE_BYTES = 64;
+
+  /** The fewest members that ZINTERCARD visits before it looks at its limit again. */
+  private static final int MIN_SCAN_COUNT = 16;
 
   static List<Row> rows() {
     return List.of(
@@ -122,35 +133,6 @@ final class Combinations {
     }
   }
 
-  /** A sorted set, a set, or nothing, with the weight of its scores. */
-  private record Source(@Nullable Value value, double weight) {
-    long size() {
-      return value == null ? 0 : value.weight();
-    }
-
-    /** The member's score as it stands there, NaN where it does not. */
-    double score(byte[] member) {
-      return switch (value) {
-        case SortedSetValue set -> set.score(member);
-        case SetValue set -> set.contains(member) ? 1 : Double.NaN;
-        case null, default -> Double.NaN;
-      };
-    }
-
-    void forEach(SortedSetValue.Visitor visitor) {
-      if (value instanceof SortedSetValue set) {
-        set.forEach(visitor);
-      } else if (value instanceof SetValue set) {
-        set.forEach(member -> visitor.visit(member, 1));
-      }
-    }
-
-    double weighted(double score) {
-      double weighted = weight * score;
-      return Double.isNaN(weighted) ? 0 : weighted; // of zero and infinity
-    }
-  }
-
   /** What is asked, checked in Redis's order: the number of keys, their types, the options. */
   private record Wanted(List<Source> sources, Aggregate aggregate, boolean withScores, long limit) {
     /** The options that a command may have. */
@@ -202,8 +184,10 @@ final class Combinations {
         }
       }
       List<Source> sources = new ArrayList<>();
+      Set<byte[]> named = new TreeSet<>(Arrays::compareUnsigned);
+      context.meter().worked((long) count * SortedSetCosts.LOOKUP_STEPS);
       for (int j = 0; j < count; j++) {
-        sources.add(new Source(values.get(j), weights[j]));
+        sources.add(new Source(values.get(j), weights[j], !named.add(arguments.at(place + 1 + j))));
       }
       return new Wanted(sources, aggregate, withScores, limit == 0 ? Long.MAX_VALUE : limit);
     }
@@ -232,14 +216,10 @@ final class Combinations {
             1,
             operation.command,
             new Wanted.Allowed(operation != Operation.DIFFERENCE, true, false));
-    List<Reply> shown = new ArrayList<>();
-    combined(context, wanted, operation)
-        .forEach((member, score) -> {
-          shown.add(Reply.bulk(member));
-          if (wanted.withScores) {
-            shown.add(new Reply.Double(score));
-          }
-        });
+    Meter meter = context.meter();
+    SortedSetValue result = combined(context, wanted, operation, meter::scratch);
+    List<Reply> shown =
+        new RankRange(0, result.size()).replies(meter, result, false, wanted.withScores);
     return wanted.withScores ? new Reply.Pairs(shown) : Reply.array(shown);
   }
 
@@ -252,7 +232,7 @@ final class Combinations {
             2,
             command,
             new Wanted.Allowed(operation != Operation.DIFFERENCE, false, false));
-    SortedSetValue result = combined(context, wanted, operation);
+    SortedSetValue result = combined(context, wanted, operation, context.meter()::store);
     byte[] key = arguments.at(1);
     if (result.isEmpty()) {
       context.remove(key);
@@ -267,48 +247,125 @@ final class Combinations {
     Wanted wanted =
         Wanted.of(context, arguments, 1, "zintercard", new Wanted.Allowed(false, false, true));
     long[] count = {0};
-    intersect(
-        wanted,
-        (member, score) -> {
-          if (count[0] < wanted.limit) {
-            count[0]++;
-          }
-        });
-    return Reply.integer(count[0]);
+    SortedSetValue.Visitor counter =
+        intersecting(context.meter(), wanted, (member, score) -> count[0]++);
+    Source smallest = wanted.smallestFirst().getFirst();
+    long cursor = 0;
+    do {
+      context.meter().worked(SortedSetCosts.LOOKUP_STEPS);
+      cursor = smallest.scan(cursor, Math.max(MIN_SCAN_COUNT, wanted.limit - count[0]), counter);
+    } while (cursor != 0 && count[0] < wanted.limit);
+    return Reply.integer(Math.min(count[0], wanted.limit));
   }
 
   /**
    * The result, in the large form: it keeps the sign of a zero, which a reply shows, and which the
    * compact form drops. What is stored settles afterwards. As in Redis.
+   *
+   * @param reserve reserves the memory for a member before it is added
    */
-  private static SortedSetValue combined(ReadContext context, Wanted wanted, Operation operation) {
+  private static SortedSetValue combined(
+      ReadContext context, Wanted wanted, Operation operation, LongConsumer reserve) {
+    Meter meter = context.meter();
     SortedSetValue result = SortedSetValue.empty(context.hash(), true);
-    SortedSetValue.Visitor put = result::putExactly;
+    SortedSetValue.Visitor add =
+        (member, score) -> {
+          reserve.accept(SortedSetCosts.storedBytes(1, member.length));
+          meter.worked(SortedSetCosts.buildSteps(1, member.length));
+          result.putExactly(member, score);
+        };
     switch (operation) {
-      case UNION -> {
-        for (Source source : wanted.smallestFirst()) {
-          source.forEach((member, score) -> {
-            double weighted = source.weighted(score);
-            double known = result.score(member);
-            put.visit(
-                member, Double.isNaN(known) ? weighted : wanted.aggregate.of(known, weighted));
-          });
-        }
-      }
-      case INTERSECTION -> intersect(wanted, put);
-      case DIFFERENCE -> {
-        List<Source> others = wanted.sources.subList(1, wanted.sources.size());
-        wanted
-            .sources
-            .get(0)
-            .forEach((member, score) -> {
-              if (isInNone(others, member)) {
-                put.visit(member, score);
-              }
-            });
-      }
+      case UNION -> unite(meter, wanted, result, add);
+      case INTERSECTION ->
+          wanted.smallestFirst().getFirst().forEach(intersecting(meter, wanted, add));
+      case DIFFERENCE -> subtract(meter, wanted.sources, add);
     }
     return result;
+  }
+
+  private static void unite(
+      Meter meter, Wanted wanted, SortedSetValue result, SortedSetValue.Visitor add) {
+    for (Source source : wanted.sources) {
+      if (source.repeated()) {
+        meter.work(SortedSetCosts.buildSteps(source.size(), 0) + 3 * source.hashSteps());
+      }
+    }
+    for (Source source : wanted.smallestFirst()) {
+      source.forEach((member, score) -> {
+        double weighted = source.weighted(score);
+        double known = result.score(member);
+        if (Double.isNaN(known)) {
+          add.visit(member, weighted);
+        } else {
+          meter.worked(source.repeated() ? 0 : SortedSetCosts.buildSteps(1, member.length));
+          result.putExactly(member, wanted.aggregate.of(known, weighted));
+        }
+      });
+    }
+  }
+
+  /** A visitor of the smallest source, which passes on the members that all others have too. */
+  private static SortedSetValue.Visitor intersecting(
+      Meter meter, Wanted wanted, SortedSetValue.Visitor visitor) {
+    List<Source> sources = wanted.smallestFirst();
+    Source smallest = sources.getFirst();
+    for (Source source : sources) {
+      if (source.repeated()) {
+        meter.work(smallest.size() * source.lookupSteps() + smallest.hashSteps());
+      }
+    }
+    return (member, score) -> {
+      long hashSteps = member.length / SortedSetCosts.HASHED_BYTES_PER_STEP;
+      meter.worked(Meter.ELEMENT_STEPS / 2 + member.length / Meter.BYTES_PER_STEP);
+      double sum = smallest.weighted(score);
+      for (int i = 1; i < sources.size(); i++) {
+        Source source = sources.get(i);
+        meter.worked(source.repeated() ? 0 : source.lookupSteps() + hashSteps);
+        double there = source.score(member);
+        if (Double.isNaN(there)) {
+          return;
+        }
+        sum = wanted.aggregate.of(sum, there * source.weight());
+      }
+      visitor.visit(member, sum);
+    };
+  }
+
+  /**
+   * Visits the members of the first source that no other has. Each other source is either probed
+   * for every member of the first, or read once, whichever is less work; so the total is linear.
+   */
+  private static void subtract(Meter meter, List<Source> sources, SortedSetValue.Visitor visitor) {
+    Source first = sources.getFirst();
+    List<Source> probed = new ArrayList<>();
+    Set<byte[]> excluded = new TreeSet<>(Arrays::compareUnsigned);
+    for (Source other : sources.subList(1, sources.size())) {
+      if (other.repeated()) {
+        if (other.value() != null && other.value().equals(first.value())) {
+          return;
+        }
+        continue;
+      }
+      long probeSteps = first.size() * other.lookupSteps() + first.hashSteps();
+      long readSteps = SortedSetCosts.buildSteps(other.size(), 0) + other.hashSteps();
+      meter.worked(Math.min(probeSteps, readSteps));
+      if (probeSteps <= readSteps) {
+        probed.add(other);
+        continue;
+      }
+      other.forEach((member, score) -> {
+        if (!Double.isNaN(first.score(member)) && !excluded.contains(member)) {
+          meter.scratch(TREE_NODE_BYTES + (long) member.length);
+          excluded.add(member);
+        }
+      });
+    }
+    meter.worked(first.size() * Meter.ELEMENT_STEPS + first.hashSteps());
+    first.forEach((member, score) -> {
+      if (!excluded.contains(member) && isInNone(probed, member)) {
+        visitor.visit(member, score);
+      }
+    });
   }
 
   private static boolean isInNone(List<Source> sources, byte[] member) {
@@ -318,22 +375,5 @@ final class Combinations {
       }
     }
     return true;
-  }
-
-  private static void intersect(Wanted wanted, SortedSetValue.Visitor visitor) {
-    List<Source> sources = wanted.smallestFirst();
-    sources
-        .get(0)
-        .forEach((member, score) -> {
-          double sum = sources.get(0).weighted(score);
-          for (int i = 1; i < sources.size(); i++) {
-            double there = sources.get(i).score(member);
-            if (Double.isNaN(there)) {
-              return;
-            }
-            sum = wanted.aggregate.of(sum, there * sources.get(i).weight());
-          }
-          visitor.visit(member, sum);
-        });
   }
 }

@@ -11,9 +11,11 @@ import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.ScanOptions;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
@@ -25,6 +27,9 @@ import org.jspecify.annotations.Nullable;
 
 /** ZSCORE, ZRANK and their kin: what is known of members by their names. */
 final class Members {
+  /** The size of a usual score as text, and the steps for formatting it. */
+  private static final int SCORE_BYTES = 16;
+
   static List<Row> rows() {
     return List.of(
         read("ZCARD key", Members::zcard)
@@ -78,11 +83,14 @@ final class Members {
   }
 
   private static Reply zscore(ReadContext context, Arguments arguments) {
-    return score(context.read(arguments.at(1), DataType.SORTED_SET), arguments.at(2));
+    SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
+    context.meter().worked(SortedSetCosts.lookupSteps(set));
+    return score(set, arguments.at(2));
   }
 
   private static Reply zmscore(ReadContext context, Arguments arguments) {
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
+    context.meter().worked((arguments.count() - 2) * SortedSetCosts.lookupSteps(set));
     List<Reply> scores = new ArrayList<>();
     for (int i = 2; i < arguments.count(); i++) {
       scores.add(score(set, arguments.at(i)));
@@ -104,6 +112,7 @@ final class Members {
       throw arguments.syntaxError();
     }
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
+    context.meter().worked(2 * SortedSetCosts.lookupSteps(set));
     long rank = set == null ? -1 : set.rank(arguments.at(2));
     if (set == null || rank < 0) {
       return withScore ? Reply.NIL_ARRAY : Reply.NIL;
@@ -118,10 +127,13 @@ final class Members {
     if (set == null) {
       return Reply.ZERO;
     }
+    final long lookupSteps = SortedSetCosts.lookupSteps(set);
     int removed = 0;
     for (int i = 2; i < arguments.count(); i++) {
       removed += set.remove(arguments.at(i)) ? 1 : 0;
     }
+    long lookups = arguments.count() - 2 + (SortedSetCosts.LOOKUPS_PER_UPDATE - 1L) * removed;
+    context.meter().worked(lookups * lookupSteps);
     if (removed > 0) {
       context.changed(key, set, EventClass.SORTED_SET, "zrem");
     }
@@ -135,13 +147,17 @@ final class Members {
       return ScanOptions.reply(0, List.of());
     }
     ScanOptions options = ScanOptions.of(arguments, 3);
+    Meter meter = context.meter();
+    meter.worked(SortedSetCosts.LOOKUP_STEPS);
     List<Reply> found = new ArrayList<>();
     long next =
         set.scan(
             cursor,
             options.count(),
             (member, score) -> {
-              if (options.matches(member)) {
+              if (options.matches(member, meter)) {
+                meter.reply(2, (long) member.length + SCORE_BYTES);
+                meter.worked(SCORE_BYTES);
                 found.add(Reply.bulk(member));
                 found.add(Reply.bulk(Doubles.format(score)));
               }

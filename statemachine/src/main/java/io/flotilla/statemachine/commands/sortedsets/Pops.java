@@ -92,31 +92,20 @@ final class Pops {
     if (set == null || count == 0) {
       return Reply.EMPTY_ARRAY;
     }
-    List<Reply> popped = new ArrayList<>();
-    take(
-        context,
-        key,
-        set,
-        highest,
-        count,
-        (member, score) -> {
-          popped.add(Reply.bulk(member));
-          popped.add(new Reply.Double(score));
-        });
+    List<Reply> popped = take(context, key, set, highest, count);
     return counted ? new Reply.Pairs(popped) : Reply.array(popped);
   }
 
-  private static void take(
-      WriteContext context,
-      byte[] key,
-      SortedSetValue set,
-      boolean highest,
-      long most,
-      SortedSetValue.Visitor visitor) {
+  /** Removes members and returns each with its score. The caller reserves the rest of its reply. */
+  private static List<Reply> take(
+      WriteContext context, byte[] key, SortedSetValue set, boolean highest, long most) {
     long count = Math.min(most, set.size());
-    set.visitRange(highest ? set.size() - 1 : 0, count, highest, visitor);
-    set.removeRange(highest ? set.size() - count : 0, count);
+    RankRange range =
+        highest ? new RankRange(set.size() - count, set.size()) : new RankRange(0, count);
+    List<Reply> popped = range.replies(context.meter(), set, highest, true);
+    range.remove(context.meter(), set);
     context.changed(key, set, EventClass.SORTED_SET, highest ? "zpopmax" : "zpopmin");
+    return popped;
   }
 
   private static Reply blockingPop(WriteContext context, Arguments arguments, boolean highest) {
@@ -125,18 +114,10 @@ final class Pops {
     for (int i = 1; i < timeoutPlace; i++) {
       SortedSetValue set = context.modify(arguments.at(i), DataType.SORTED_SET);
       if (set != null) {
+        context.meter().reply(1, arguments.at(i).length);
         List<Reply> popped = new ArrayList<>();
         popped.add(Reply.bulk(arguments.at(i)));
-        take(
-            context,
-            arguments.at(i),
-            set,
-            highest,
-            1,
-            (member, score) -> {
-              popped.add(Reply.bulk(member));
-              popped.add(new Reply.Double(score));
-            });
+        popped.addAll(take(context, arguments.at(i), set, highest, 1));
         return Reply.array(popped);
       }
     }
@@ -185,15 +166,13 @@ final class Pops {
     for (int i = countPlace + 1; i < wherePlace; i++) {
       SortedSetValue set = context.modify(arguments.at(i), DataType.SORTED_SET);
       if (set != null) {
+        long pairs = Math.clamp(count, 1, set.size());
+        context.meter().reply(2 + pairs, arguments.at(i).length);
+        List<Reply> flat = take(context, arguments.at(i), set, highest, pairs);
         List<Reply> popped = new ArrayList<>();
-        take(
-            context,
-            arguments.at(i),
-            set,
-            highest,
-            Math.max(1, count),
-            (member, score) ->
-                popped.add(Reply.array(Reply.bulk(member), new Reply.Double(score))));
+        for (int at = 0; at < flat.size(); at += 2) {
+          popped.add(Reply.array(flat.get(at), flat.get(at + 1)));
+        }
         return Reply.array(Reply.bulk(arguments.at(i)), Reply.array(popped));
       }
     }

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.Sample;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.reply.Reply;
@@ -31,8 +32,12 @@ final class RandomMembers {
   private static Reply zrandmember(ReadContext context, Arguments arguments) {
     if (arguments.count() == 2) {
       SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
-      List<Reply> one = draw(set, -1, false, context);
-      return one.isEmpty() ? Reply.NIL : one.get(0);
+      if (set == null) {
+        return Reply.NIL;
+      }
+      long rank = context.dice().below(set.size());
+      List<Reply> one = new RankRange(rank, rank + 1).replies(context.meter(), set, false, false);
+      return one.isEmpty() ? Reply.NIL : one.getFirst();
     }
     long count = Sample.count(arguments, 2);
     boolean withScores = arguments.is(3, "WITHSCORES");
@@ -49,28 +54,31 @@ final class RandomMembers {
 
   private static List<Reply> draw(
       @Nullable SortedSetValue set, long count, boolean withScores, ReadContext context) {
-    List<Reply> drawn = new ArrayList<>();
     if (set == null || count == 0) {
-      return drawn;
+      return List.of();
     }
-    SortedSetValue.Visitor answer =
-        (member, score) -> {
-          drawn.add(Reply.bulk(member));
-          if (withScores) {
-            drawn.add(new Reply.Double(score));
-          }
-        };
     if (count >= set.size()) {
-      set.forEach(answer);
-      return drawn;
+      return new RankRange(0, set.size()).replies(context.meter(), set, false, withScores);
     }
-    long[] ranks =
-        count < 0
-            ? Sample.repeated(set.size(), -count, context.dice())
-            : Sample.distinct(set.size(), count, context.dice());
-    for (long rank : ranks) {
-      set.visitRange(rank, 1, false, answer);
-    }
-    return drawn;
+    return Sample.draw(
+        context,
+        set.size(),
+        count,
+        withScores ? 2 : 1,
+        rank -> {
+          context.meter().worked(set.isLarge() ? 0 : SortedSetCosts.lookupSteps(set));
+          List<Reply> element = new ArrayList<>(2);
+          set.visitRange(
+              rank,
+              1,
+              false,
+              (member, score) -> {
+                element.add(Reply.bulk(member));
+                if (withScores) {
+                  element.add(new Reply.Double(score));
+                }
+              });
+          return element;
+        });
   }
 }

@@ -72,7 +72,7 @@ final class RangeCounts {
 
   private static Reply count(ReadContext context, Arguments arguments, RankRange.Bounds bounds) {
     SortedSetValue set = context.read(arguments.at(1), DataType.SORTED_SET);
-    return Reply.integer(set == null ? 0 : bounds.in(set).count());
+    return Reply.integer(set == null ? 0 : bounds.in(set, context.meter()).count());
   }
 
   private static Reply remove(
@@ -82,9 +82,9 @@ final class RangeCounts {
     if (set == null) {
       return Reply.ZERO;
     }
-    RankRange range = bounds.in(set);
+    RankRange range = bounds.in(set, context.meter());
     if (range.count() > 0) {
-      set.removeRange(range.from(), range.count());
+      range.remove(context.meter(), set);
       context.changed(key, set, EventClass.SORTED_SET, event);
     }
     return Reply.integer(range.count());

@@ -11,14 +11,15 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 
 /** ZRANGE, what was before it, and ZRANGESTORE: members by rank, score or name, up or down. */
@@ -142,8 +143,8 @@ final class Ranges {
       return new Wanted(by, bounds, down, offset, limit, withScores);
     }
 
-    RankRange in(SortedSetValue set) {
-      RankRange range = bounds.in(set);
+    RankRange in(SortedSetValue set, Meter meter) {
+      RankRange range = bounds.in(set, meter);
       return by == By.RANK ? range : range.limited(offset, limit, down);
     }
   }
@@ -154,18 +155,8 @@ final class Ranges {
     if (set == null) {
       return Reply.EMPTY_ARRAY;
     }
-    List<Reply> shown = new ArrayList<>();
-    wanted
-        .in(set)
-        .forEach(
-            set,
-            wanted.down,
-            (member, score) -> {
-              shown.add(Reply.bulk(member));
-              if (wanted.withScores) {
-                shown.add(new Reply.Double(score));
-              }
-            });
+    Meter meter = context.meter();
+    List<Reply> shown = wanted.in(set, meter).replies(meter, set, wanted.down, wanted.withScores);
     return wanted.withScores ? new Reply.Pairs(shown) : Reply.array(shown);
   }
 
@@ -173,11 +164,16 @@ final class Ranges {
     Wanted wanted = Wanted.of(arguments, 2, By.ANY, Direction.ANY, true);
     byte[] target = arguments.at(1);
     SortedSetValue set = context.read(arguments.at(2), DataType.SORTED_SET);
-    RankRange range = set == null ? new RankRange(0, 0) : wanted.in(set);
+    RankRange range = set == null ? new RankRange(0, 0) : wanted.in(set, context.meter());
     if (set == null || range.count() == 0) {
       context.remove(target);
       return Reply.ZERO;
     }
+    context.meter().store(SortedSetCosts.storedBytes(range.count(), 0));
+    context.meter().worked(range.count());
+    long bytes = range.bytes(set);
+    context.meter().store(SortedSetCosts.storedBytes(0, bytes));
+    context.meter().worked(SortedSetCosts.buildSteps(range.count(), bytes));
     // Redis knows the size beforehand only of a range by rank, and else begins large
     SortedSetValue stored =
         wanted.by == By.RANK

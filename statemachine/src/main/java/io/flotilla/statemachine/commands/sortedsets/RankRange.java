@@ -3,9 +3,14 @@ package io.flotilla.statemachine.commands.sortedsets;
 import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * A run of ranks of a sorted set, from the lowest score on: what every range, by rank, by score or
@@ -23,7 +28,7 @@ record RankRange(long from, long to) {
   @FunctionalInterface
   interface Bounds {
     /** The ranks of this set's members that are within the bounds. */
-    RankRange in(SortedSetValue set);
+    RankRange in(SortedSetValue set, Meter meter);
   }
 
   long count() {
@@ -34,7 +39,7 @@ record RankRange(long from, long to) {
   static Bounds byRank(Arguments arguments, int first, int last, boolean downwards) {
     long start = arguments.integer(first);
     long stop = arguments.integer(last);
-    return set -> {
+    return (set, meter) -> {
       long size = set.size();
       long from = Math.max(0, start < 0 ? start + size : start);
       long to = Math.min(size - 1, stop < 0 ? stop + size : stop) + 1;
@@ -51,9 +56,11 @@ record RankRange(long from, long to) {
     byte[] max = arguments.at(most);
     double lowest = score(min);
     double highest = score(max);
-    return set ->
-        new RankRange(
-            set.membersBelow(lowest, isOpen(min)), set.membersBelow(highest, !isOpen(max)));
+    return (set, meter) -> {
+      meter.worked(2 * SortedSetCosts.lookupSteps(set));
+      return new RankRange(
+          set.membersBelow(lowest, isOpen(min)), set.membersBelow(highest, !isOpen(max)));
+    };
   }
 
   private static boolean isOpen(byte[] bound) {
@@ -73,7 +80,10 @@ record RankRange(long from, long to) {
   static Bounds byMember(Arguments arguments, int least, int most) {
     byte[] min = member(arguments.at(least));
     byte[] max = member(arguments.at(most));
-    return set -> new RankRange(membersBefore(set, min, '('), membersBefore(set, max, '['));
+    return (set, meter) -> {
+      meter.worked((set.isLarge() ? 8 : 2) * SortedSetCosts.lookupSteps(set));
+      return new RankRange(membersBefore(set, min, '('), membersBefore(set, max, '['));
+    };
   }
 
   private static byte[] member(byte[] bound) {
@@ -113,6 +123,48 @@ record RankRange(long from, long to) {
     return downwards
         ? new RankRange(to - skipped - kept, to - skipped)
         : new RankRange(from + skipped, from + skipped + kept);
+  }
+
+  /** The size of the range's members, which are not copied for it. */
+  long bytes(SortedSetValue set) {
+    return count() == 0 ? 0 : set.memberBytes(from, count());
+  }
+
+  /**
+   * Reserves and builds the replies for the range's members, each followed by its score if that is
+   * wanted. Returns none if nobody reads the reply. A single member is never refused.
+   */
+  List<Reply> replies(Meter meter, SortedSetValue set, boolean downwards, boolean withScores) {
+    meter.worked(SortedSetCosts.lookupSteps(set));
+    if (count() == 1) {
+      meter.valueReply(2L * ReplySize.ELEMENT_BYTES + bytes(set));
+    } else {
+      meter.reply(1 + count() * (withScores ? 2 : 1), 0);
+      meter.reply(0, bytes(set));
+    }
+    List<Reply> shown = new ArrayList<>();
+    if (meter.isReplyNeeded()) {
+      forEach(
+          set,
+          downwards,
+          (member, score) -> {
+            shown.add(Reply.bulk(member));
+            if (withScores) {
+              shown.add(new Reply.Double(score));
+            }
+          });
+    }
+    return shown;
+  }
+
+  /** Removes the range's members, and charges the work. */
+  void remove(Meter meter, SortedSetValue set) {
+    long steps = SortedSetCosts.lookupSteps(set);
+    if (set.isLarge() && count() < set.size()) { // else they go all at once
+      steps += count() * steps + bytes(set) / SortedSetCosts.HASHED_BYTES_PER_STEP;
+    }
+    meter.worked(steps);
+    set.removeRange(from, count());
   }
 
   /** Shows the members of the range, from the end at which it begins. */

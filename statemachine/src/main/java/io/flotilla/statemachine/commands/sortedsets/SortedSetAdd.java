@@ -10,8 +10,8 @@ import static io.flotilla.statemachine.command.Row.write;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
-import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
@@ -121,16 +121,10 @@ final class SortedSetAdd {
       scores[i] = arguments.floating(wanted.first + 2 * i);
     }
     byte[] key = arguments.at(1);
-    SortedSetValue set = context.modify(key, DataType.SORTED_SET);
+    SortedSetValue set =
+        SortedSetCosts.prepareToAdd(context, arguments, wanted.first + 1, 2, !wanted.xx);
     if (set == null) {
-      if (wanted.xx) {
-        return wanted.incr ? Reply.NIL : Reply.ZERO;
-      }
-      set =
-          SortedSetValue.beginning(
-              context.hash(), pairs, arguments.at(wanted.first + 1).length, context.limits());
-    } else {
-      set.expect(pairs, context.limits());
+      return wanted.incr ? Reply.NIL : Reply.ZERO;
     }
     int added = 0;
     int moved = 0;
