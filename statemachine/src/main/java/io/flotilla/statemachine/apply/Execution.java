@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.FanOut;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Flag;
@@ -154,6 +155,11 @@ final class Execution {
   void endWaiter() {
     end();
     waitersAccount.charge(context.meter());
+  }
+
+  /** A pass over the blocked clients begins, or with null ends. */
+  void fanOut(@Nullable FanOut pass) {
+    context.fanOut(pass);
   }
 
   /** Says whether a client of this replica may read the replies to logged commands. */

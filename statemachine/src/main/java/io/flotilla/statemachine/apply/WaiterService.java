@@ -7,8 +7,9 @@ import io.flotilla.statemachine.blocking.Waiters;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Dice;
+import io.flotilla.statemachine.command.FanOut;
 import io.flotilla.statemachine.command.Wait;
-import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.Touches;
@@ -94,41 +95,47 @@ final class WaiterService {
     if (!waiters.hasReady()) {
       return;
     }
+    FanOut fanOut = new FanOut();
+    execution.fanOut(fanOut);
     for (byte[] key = waiters.nextReady(); key != null; key = waiters.nextReady()) {
-      serve(key);
+      serve(key, fanOut);
     }
+    execution.fanOut(null);
     if (waiters.isEmpty()) {
       listen();
     }
   }
 
   /** One element for a thousand idle workers costs one look: the key has gone after the first. */
-  private void serve(byte[] key) {
+  private void serve(byte[] key, FanOut fanOut) {
     Name last = null;
     while (true) {
-      Value value = keyspace().inspect(key);
-      Waiter waiter = waiters().next(key, last, value == null);
+      Waiter waiter = waiters().next(key, last, keyspace().inspect(key));
       if (waiter == null) {
         return;
       }
-      if (value == null || waiter.awaited().evenGone() || waiter.awaited().type().holds(value)) {
-        look(waiter);
-      }
+      look(waiter, fanOut);
       last = waiter.name();
     }
   }
 
-  private void look(Waiter waiter) {
+  private void look(Waiter waiter, FanOut fanOut) {
     Name name = waiter.name();
-    if (execution.areWaitersExhausted()) {
+    boolean overBudget = execution.areWaitersExhausted();
+    Reply reply = FanOut.DEFER;
+    if (!overBudget || mayShare(waiter.awaited())) {
+      fanOut.beginReader(overBudget);
+      execution.begin(false, Dice.seed(seed, name.index(), name.place()));
+      byte[][] again = waiter.awaited().again();
+      reply = execution.call(execution.find(again), again);
+      execution.endWaiter();
+      fanOut.endReader(reply);
+    }
+    if (FanOut.DEFER.equals(reply)) {
       waiters().remove(name);
       effects.add(new Effect.Deferred(waiter));
       return;
     }
-    execution.begin(false, Dice.seed(seed, name.index(), name.place()));
-    byte[][] again = waiter.awaited().again();
-    Reply reply = execution.call(execution.find(again), again);
-    execution.endWaiter();
     execution.observer().waiterEnded(name, reply);
     if (reply instanceof Reply.Waits) {
       execution.awaited(); // the same as before: it keeps its place
@@ -136,6 +143,11 @@ final class WaiterService {
       waiters().remove(name);
       effects.add(new Effect.Served(name, reply));
     }
+  }
+
+  /** Whether serving a waiter may cost as little as deferring it: see {@link FanOut}. */
+  private static boolean mayShare(Wait wait) {
+    return wait.type().equals(DataType.STREAM) && wait.keys().size() <= FanOut.MAX_CHEAP_COUNT;
   }
 
   /** A client does not wait any more, if it still does. */

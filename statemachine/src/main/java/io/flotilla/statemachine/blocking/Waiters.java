@@ -2,12 +2,16 @@ package io.flotilla.statemachine.blocking;
 
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Wait;
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.List;
 import java.util.NavigableSet;
-import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -29,14 +33,24 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Waiters {
   private final TreeMap<Name, Waiter> all = new TreeMap<>();
-  private final TreeMap<byte[], NavigableSet<Name>> atKeys = new TreeMap<>(Arrays::compareUnsigned);
+  private final TreeMap<byte[], List<Queue>> atKeys = new TreeMap<>(Arrays::compareUnsigned);
 
-  /** Those of them who are looked at even when the key has gone. */
-  private final TreeMap<byte[], NavigableSet<Name>> atGoneKeys =
-      new TreeMap<>(Arrays::compareUnsigned);
+  /** The keys of {@link #atKeys} by their slots. */
+  private final TreeMap<Integer, NavigableSet<byte[]>> inSlots = new TreeMap<>();
 
   private final ArrayDeque<byte[]> ready = new ArrayDeque<>();
   private final TreeSet<byte[]> isReady = new TreeSet<>(Arrays::compareUnsigned);
+
+  /** The waiters at one key that the same values wake, so that a write passes over the others. */
+  private record Queue(DataType<?> type, boolean evenGone, NavigableSet<Name> names) {
+    boolean isFor(Wait wait) {
+      return type.equals(wait.type()) && evenGone == wait.evenGone();
+    }
+
+    boolean isWokenBy(@Nullable Value value) {
+      return evenGone || (value != null && type.holds(value));
+    }
+  }
 
   /** Whether nobody waits. */
   public boolean isEmpty() {
@@ -57,11 +71,22 @@ public final class Waiters {
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
     for (byte[] key : waiter.awaited().keys()) {
-      atKeys.computeIfAbsent(key, k -> new TreeSet<>()).add(waiter.name());
-      if (waiter.awaited().evenGone()) {
-        atGoneKeys.computeIfAbsent(key, k -> new TreeSet<>()).add(waiter.name());
+      queue(key, waiter.awaited()).names.add(waiter.name());
+    }
+  }
+
+  private Queue queue(byte[] key, Wait wait) {
+    List<Queue> queues = atKeys.computeIfAbsent(key, k -> new ArrayList<>(1));
+    for (Queue queue : queues) {
+      if (queue.isFor(wait)) {
+        return queue;
       }
     }
+    inSlots
+        .computeIfAbsent(HashSlot.of(key), slot -> new TreeSet<>(Arrays::compareUnsigned))
+        .add(key);
+    queues.add(new Queue(wait.type(), wait.evenGone(), new TreeSet<>()));
+    return queues.getLast();
   }
 
   /** Someone does not wait any more: the waiter, or null if there was none. */
@@ -69,17 +94,23 @@ public final class Waiters {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
       for (byte[] key : waiter.awaited().keys()) {
-        leave(atKeys, key, name);
-        leave(atGoneKeys, key, name);
+        leave(key, name);
       }
     }
     return waiter;
   }
 
-  private static void leave(SortedMap<byte[], NavigableSet<Name>> table, byte[] key, Name name) {
-    NavigableSet<Name> names = table.get(key);
-    if (names != null && names.remove(name) && names.isEmpty()) {
-      table.remove(key);
+  private void leave(byte[] key, Name name) {
+    List<Queue> queues = atKeys.get(key);
+    if (queues == null) {
+      return; // the waiter has named this key twice
+    }
+    queues.forEach(queue -> queue.names.remove(name));
+    queues.removeIf(queue -> queue.names.isEmpty());
+    if (queues.isEmpty()) {
+      atKeys.remove(key);
+      inSlots.computeIfPresent(
+          HashSlot.of(key), (slot, keys) -> keys.remove(key) && keys.isEmpty() ? null : keys);
     }
   }
 
@@ -92,11 +123,7 @@ public final class Waiters {
 
   /** All keys of a slot have gone. */
   public void cleared(int slot) {
-    for (byte[] key : atKeys.keySet()) {
-      if (HashSlot.of(key) == slot) {
-        touched(key);
-      }
-    }
+    inSlots.getOrDefault(slot, Collections.emptyNavigableSet()).forEach(this::touched);
   }
 
   /** Whether a key that somebody waits for has changed since it was last looked at. */
@@ -119,17 +146,21 @@ public final class Waiters {
   }
 
   /**
-   * The next who waits for a key, in the order of arrival; null if there is none.
+   * The next waiter at a key that its value wakes, in the order of arrival; null if there is none.
    *
    * @param after null for the first
-   * @param isGone whether the key has gone: then those are passed over who need a value
+   * @param value null if the key has gone
    */
-  public @Nullable Waiter next(byte[] key, @Nullable Name after, boolean isGone) {
-    NavigableSet<Name> names = (isGone ? atGoneKeys : atKeys).get(key);
-    if (names == null) {
-      return null;
+  public @Nullable Waiter next(byte[] key, @Nullable Name after, @Nullable Value value) {
+    Name oldest = null;
+    for (Queue queue : atKeys.getOrDefault(key, List.of())) {
+      if (queue.isWokenBy(value)) {
+        Name next = after == null ? queue.names.first() : queue.names.higher(after);
+        if (next != null && (oldest == null || next.compareTo(oldest) < 0)) {
+          oldest = next;
+        }
+      }
     }
-    Name next = after == null ? names.first() : names.higher(after);
-    return next == null ? null : all.get(next);
+    return oldest == null ? null : all.get(oldest);
   }
 }

@@ -23,6 +23,7 @@ public sealed class ReadContext permits WriteContext {
   private final Scripts scripts;
   private final Meter meter = new Meter();
   private boolean inScript;
+  private @Nullable FanOut fanOut;
 
   /** A context for one command on a keyspace that was told the time. */
   public ReadContext(
@@ -96,6 +97,16 @@ public sealed class ReadContext permits WriteContext {
   /** Where a command reserves memory and work before it uses them. */
   public final Meter meter() {
     return meter;
+  }
+
+  /** What blocked clients share while they are being served; null at any other time. */
+  public final @Nullable FanOut fanOut() {
+    return fanOut;
+  }
+
+  /** A pass over the blocked clients begins, or with null ends. */
+  public final void fanOut(@Nullable FanOut pass) {
+    fanOut = pass;
   }
 
   /** What runs scripts. */

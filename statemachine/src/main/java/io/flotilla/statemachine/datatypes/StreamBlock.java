@@ -109,7 +109,7 @@ final class StreamBlock {
 
   /** A block of one entry, its fields and values packed. */
   static Leaf begin(StreamId id, byte[][] packed) {
-    ByteSink sink = new ByteSink(HEAD_BYTES + 8 + length(packed, 0, 1));
+    ByteSink sink = new ByteSink(HEAD_BYTES + 8 + length(packed, 0, 2));
     sink.u64(0).u64(0).u64(0).u64(0).u32(0).u32(0).varint(packed.length / 2);
     int weight = LISTPACK_FRAME + integerWeight(packed.length / 2) + integerWeight(0);
     for (int i = 0; i < packed.length; i += 2) {
@@ -131,7 +131,7 @@ final class StreamBlock {
     long later = id.ms() - first.ms();
     long seq = later == 0 ? id.seq() - first.seq() : id.seq();
     int pairs = packed.length / 2;
-    ByteSink entry = new ByteSink(32 + length(packed, same ? 1 : 0, same ? 2 : 1));
+    ByteSink entry = new ByteSink(32);
     // 62 bits of milliseconds would not hold every id: those far behind begin a block (isFull)
     entry.varint(later << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (seq == 0 ? 0 : HAS_SEQ));
     if (seq != 0) {
@@ -144,12 +144,14 @@ final class StreamBlock {
     int weight = 2 + integerWeight(later) + integerWeight(id.seq() - first.seq());
     weight += integerWeight(pairs + 3L + (same ? 0 : pairs + 1));
     weight += same ? 0 : integerWeight(pairs);
+    int at = block.gap(block.end, 0, entry.size() + length(packed, same ? 1 : 0, same ? 2 : 1));
+    System.arraycopy(entry.array(), 0, block.array, at, entry.size());
+    at += entry.size();
     for (int i = same ? 1 : 0; i < packed.length; i += same ? 2 : 1) {
-      entry.raw(packed[i], 0, packed[i].length);
+      System.arraycopy(packed[i], 0, block.array, at, packed[i].length);
+      at += packed[i].length;
       weight += weight(packed[i].length);
     }
-    int gap = block.gap(block.end, 0, entry.size());
-    System.arraycopy(entry.array(), 0, block.array, gap, entry.size());
     block.count++;
     INT.set(block.array, block.start + WEIGHT_AT, weight(block) + weight);
     idAt(block, NEWEST_AT, id);
@@ -220,8 +222,13 @@ final class StreamBlock {
 
   // ---------------------------------------------------------------- reading
 
-  /** Goes over the entries of a block; valid until the block changes. */
-  static final class Cursor {
+  /**
+   * Goes over the entries of a block; valid until the block changes. An entry's elements are not
+   * walked until its end is needed: the last entry of a block may have millions.
+   */
+  static final class Cursor implements StreamEntry {
+    private static final int UNKNOWN = -1;
+
     final byte[] array;
 
     /** Where the first entry begins. */
@@ -237,8 +244,8 @@ final class StreamBlock {
     /** Where this entry begins. */
     int at;
 
-    /** Where it ends. */
-    int end;
+    /** Where it ends, or {@link #UNKNOWN}. */
+    private int end;
 
     long ms;
     long seq;
@@ -280,7 +287,7 @@ final class StreamBlock {
 
     /** Goes to the next entry; false behind the last. */
     boolean next() {
-      return end < block.end && seek(end);
+      return end() < block.end && seek(end);
     }
 
     /** Goes to the entry that begins here. */
@@ -294,8 +301,16 @@ final class StreamBlock {
       seq = ((bits & HAS_SEQ) != 0 ? varint() : 0) + (later == 0 ? blockSeq : 0);
       pairs = ownFields ? (int) varint() : blockPairs;
       elementsAt = place;
-      end = skip(place, ownFields ? 2 * pairs : pairs);
+      end = UNKNOWN;
       return true;
+    }
+
+    /** Where this entry ends. */
+    int end() {
+      if (end == UNKNOWN) {
+        end = skip(elementsAt, ownFields ? 2 * pairs : pairs);
+      }
+      return end;
     }
 
     /** How this entry's id compares. */
@@ -303,12 +318,23 @@ final class StreamBlock {
       return StreamId.compare(ms, seq, other.ms(), other.seq());
     }
 
-    StreamId id() {
+    @Override
+    public StreamId id() {
       return new StreamId(ms, seq);
     }
 
-    /** Fields and values in turn, in new arrays. */
-    byte[][] fieldsAndValues() {
+    @Override
+    public int elements() {
+      return 2 * pairs;
+    }
+
+    @Override
+    public long bytes() {
+      return (long) end() - elementsAt + (ownFields ? 0 : entriesAt - fieldsAt);
+    }
+
+    @Override
+    public byte[][] fieldsAndValues() {
       byte[][] all = new byte[2 * pairs][];
       int fieldAt = fieldsAt;
       int elementAt = elementsAt;
@@ -330,7 +356,7 @@ final class StreamBlock {
     static int[] places(Leaf block) {
       int[] places = new int[block.count];
       Cursor cursor = new Cursor(block);
-      for (int i = 0; cursor.next(); i++) {
+      for (int i = 0; i < places.length && cursor.next(); i++) {
         places[i] = cursor.at;
       }
       return places;
@@ -354,7 +380,7 @@ final class StreamBlock {
         last = cursor.id();
         block.count++;
       }
-      return cursor.end == block.end && block.count > 0 && !last.isAfter(newest(block))
+      return cursor.end() == block.end && block.count > 0 && !last.isAfter(newest(block))
           ? block
           : null;
     } catch (IndexOutOfBoundsException | NegativeArraySizeException cut) {

@@ -33,12 +33,18 @@ public final class StreamGroup {
   /** How many entries the group has read is not known. */
   public static final long UNKNOWN = -1;
 
+  /** What a consumer takes beside its name and its pending entries. */
+  public static final long CONSUMER_BYTES = 320;
+
+  /** What a pending entry takes in the lists of its group and its consumer. */
+  public static final long PENDING_BYTES = 60;
+
   static final int PAYLOAD_BYTES = 20;
 
   private static final byte[] NO_PAYLOAD = {};
 
-  /** What a consumer with a usual name takes beside its pending entries. */
-  private static final long CONSUMER_BYTES = 320;
+  /** What a group without consumers takes beside its name. */
+  private static final long GROUP_BYTES = 384;
 
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
@@ -47,6 +53,7 @@ public final class StreamGroup {
 
   private final byte[] name;
   private final IdRecords pending;
+  private final GroupTotals totals;
   private final TreeMap<byte[], StreamConsumer> consumers = new TreeMap<>(Arrays::compareUnsigned);
 
   /** By number; null where a consumer is gone. */
@@ -57,16 +64,30 @@ public final class StreamGroup {
 
   private StreamId lastId;
   private long entriesRead;
+  private long consumerNameBytes;
 
-  StreamGroup(byte[] name, StreamId lastId, long entriesRead) {
-    this(name, lastId, entriesRead, new IdRecords(PAYLOAD_BYTES));
+  StreamGroup(byte[] name, StreamId lastId, long entriesRead, GroupTotals totals) {
+    this(name, lastId, entriesRead, new IdRecords(PAYLOAD_BYTES), totals);
+    count(1);
   }
 
-  private StreamGroup(byte[] name, StreamId lastId, long entriesRead, IdRecords pending) {
+  private StreamGroup(
+      byte[] name, StreamId lastId, long entriesRead, IdRecords pending, GroupTotals totals) {
     this.name = name;
     this.lastId = lastId;
     this.entriesRead = entriesRead;
     this.pending = pending;
+    this.totals = totals;
+  }
+
+  /** Adds this group to its stream's totals (1), or takes it out (-1) before it changes or goes. */
+  void count(int sign) {
+    long consumerBytes = CONSUMER_BYTES * consumers.size() + consumerNameBytes;
+    long recordBytes = 2 * IdRecords.ID_BYTES + PAYLOAD_BYTES;
+    totals.footprint +=
+        sign * (GROUP_BYTES + name.length + consumerBytes + PENDING_BYTES * pending.size());
+    totals.bytes += sign * (consumerNameBytes + recordBytes * pending.size());
+    totals.weight += sign * (1 + consumers.size() + pending.size());
   }
 
   /** The name, never to be changed. */
@@ -97,11 +118,6 @@ public final class StreamGroup {
     return consumers.values();
   }
 
-  /** See {@link Value#footprint}. A pending entry's id stands once more with its consumer. */
-  long footprint() {
-    return pending.leaves().footprint() * 3 / 2 + CONSUMER_BYTES * consumers.size();
-  }
-
   /** The consumer of this name, or null. */
   public @Nullable StreamConsumer consumer(byte[] ofName) {
     return consumers.get(ofName);
@@ -117,12 +133,16 @@ public final class StreamGroup {
     StreamConsumer consumer = new StreamConsumer(ofName, number, new IdRecords(0));
     consumer.seen(nowMillis);
     byNumber.set(number, consumer);
+    count(-1);
     consumers.put(ofName, consumer);
+    consumerNameBytes += ofName.length;
+    count(1);
     return consumer;
   }
 
   /** Removes a consumer with its pending entries. */
   public void remove(StreamConsumer consumer) {
+    count(-1);
     IdRecords ids = consumer.pending;
     for (long at = ids.first(); at != IdRecords.NOWHERE; at = ids.next(at)) {
       pending.remove(ids.id(at));
@@ -130,6 +150,8 @@ public final class StreamGroup {
     consumers.remove(consumer.name);
     byNumber.set(consumer.number, null);
     free.add(consumer.number);
+    consumerNameBytes -= consumer.name.length;
+    count(1);
   }
 
   private StreamConsumer numbered(int number) {
@@ -188,7 +210,9 @@ public final class StreamGroup {
     LONG.set(payload, 0, deliveredMillis);
     LONG.set(payload, 8, deliveries);
     INT.set(payload, 16, consumer.number);
+    count(-1);
     pending.put(id, payload);
+    count(1);
   }
 
   /** An entry is not pending any more; whether it was. */
@@ -198,7 +222,10 @@ public final class StreamGroup {
       return false;
     }
     before.consumer().pending.remove(id);
-    return pending.remove(id);
+    count(-1);
+    pending.remove(id);
+    count(1);
+    return true;
   }
 
   // ---------------------------------------------------------------- as part of a stream
@@ -223,8 +250,8 @@ public final class StreamGroup {
     return (int) INT.get(array, payloadAt + 16);
   }
 
-  StreamGroup copy() {
-    StreamGroup copy = new StreamGroup(name, lastId, entriesRead, pending.copy());
+  StreamGroup copy(GroupTotals ofCopy) {
+    StreamGroup copy = new StreamGroup(name, lastId, entriesRead, pending.copy(), ofCopy);
     for (StreamConsumer consumer : byNumber) {
       StreamConsumer copied = consumer == null ? null : consumer.copy();
       copy.byNumber.add(copied);
@@ -233,6 +260,8 @@ public final class StreamGroup {
       }
     }
     copy.free.addAll(free);
+    copy.consumerNameBytes = consumerNameBytes;
+    copy.count(1);
     return copy;
   }
 

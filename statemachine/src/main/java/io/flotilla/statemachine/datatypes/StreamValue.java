@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,7 @@ public final class StreamValue implements Value {
 
   final LeafSequence blocks;
   final TreeMap<byte[], StreamGroup> groups = new TreeMap<>(Arrays::compareUnsigned);
+  private final GroupTotals groupTotals = new GroupTotals();
   private StreamId lastId = StreamId.MIN;
   private StreamId maxDeletedId = StreamId.MIN;
   private long entriesAdded;
@@ -106,80 +108,110 @@ public final class StreamValue implements Value {
 
   /** The id of the first entry; 0-0 if there is none. */
   public StreamId firstEntryId() {
-    if (blocks.isEmpty()) {
-      return StreamId.MIN;
+    return idFrom(StreamId.MIN);
+  }
+
+  /** The id of the first entry that is not before this one; 0-0 if there is none. */
+  public StreamId idFrom(StreamId from) {
+    int start = blocks.isEmpty() ? LeafSequence.NONE : floor(from);
+    for (int place = start; place != LeafSequence.NONE; place = blocks.next(place)) {
+      Leaf block = blocks.leaf(place);
+      if (StreamBlock.gone(block) == 0 && !from.isAfter(StreamBlock.id(block))) {
+        return StreamBlock.id(block);
+      }
+      StreamBlock.Cursor cursor = seek(block, from);
+      if (cursor != null) {
+        return cursor.id();
+      }
     }
-    StreamBlock.Cursor cursor = new StreamBlock.Cursor(blocks.leaf(blocks.first()));
-    cursor.next();
-    return cursor.id();
+    return StreamId.MIN;
   }
 
   /** The id of the last entry; 0-0 if there is none. */
   public StreamId lastEntryId() {
     StreamId known = newest;
     if (known == null) {
-      known = StreamId.MIN;
-      if (!blocks.isEmpty()) {
-        StreamBlock.Cursor cursor = new StreamBlock.Cursor(blocks.leaf(blocks.last()));
-        while (cursor.next()) {
-          known = cursor.id();
-        }
-      }
+      known = blocks.isEmpty() ? StreamId.MIN : lastEntryId(blocks.leaf(blocks.last()));
       newest = known;
     }
     return known;
   }
 
-  /** Whether an entry has this id. */
-  public boolean contains(StreamId id) {
-    if (blocks.isEmpty()) {
-      return false;
+  private static StreamId lastEntryId(Leaf block) {
+    if (StreamBlock.gone(block) == 0) {
+      return StreamBlock.newest(block);
     }
-    return find(blocks.leaf(floor(id)), id) != null;
+    StreamBlock.Cursor cursor = new StreamBlock.Cursor(block);
+    for (int i = 0; i < block.count; i++) {
+      cursor.next();
+    }
+    return cursor.id();
   }
 
-  private static StreamBlock.@Nullable Cursor find(Leaf block, StreamId id) {
+  /** Whether an entry has this id. */
+  public boolean contains(StreamId id) {
+    return !blocks.isEmpty() && !id.isAfter(lastEntryId()) && idFrom(id).equals(id);
+  }
+
+  /** A cursor at the block's first entry that is not before this id; null if there is none. */
+  private static StreamBlock.@Nullable Cursor seek(Leaf block, StreamId from) {
+    if (from.isAfter(StreamBlock.newest(block))) {
+      return null;
+    }
     StreamBlock.Cursor cursor = new StreamBlock.Cursor(block);
     while (cursor.next()) {
-      int order = cursor.compareTo(id);
-      if (order >= 0) {
-        return order == 0 ? cursor : null;
+      if (cursor.compareTo(from) >= 0) {
+        return cursor;
       }
     }
     return null;
   }
 
-  /** Shows the entries from one id to another, both included, until the visitor has enough. */
+  /** Shows copies of the entries from one id to another, until the visitor has enough. */
   public void range(StreamId from, StreamId to, Visitor visitor) {
-    if (blocks.isEmpty()) {
+    visit(from, to, false, entry -> visitor.visit(entry.id(), entry.fieldsAndValues()));
+  }
+
+  /** Shows the entries from one id to another, both included, until the visitor returns false. */
+  public void visit(StreamId from, StreamId to, boolean backwards, Predicate<StreamEntry> visitor) {
+    if (blocks.isEmpty() || from.isAfter(to)) {
       return;
     }
+    if (backwards) {
+      descend(from, to, visitor);
+    } else {
+      ascend(from, to, visitor);
+    }
+  }
+
+  private void ascend(StreamId from, StreamId to, Predicate<StreamEntry> visitor) {
     for (int place = floor(from); place != LeafSequence.NONE; place = blocks.next(place)) {
-      StreamBlock.Cursor cursor = new StreamBlock.Cursor(blocks.leaf(place));
-      while (cursor.next()) {
-        if (cursor.compareTo(from) >= 0
-            && (cursor.compareTo(to) > 0
-                || !visitor.visit(cursor.id(), cursor.fieldsAndValues()))) {
-          return;
-        }
+      Leaf block = blocks.leaf(place);
+      if (StreamBlock.id(block).isAfter(to)) {
+        return;
+      }
+      StreamBlock.Cursor cursor = seek(block, from);
+      if (cursor != null) {
+        do {
+          if (cursor.compareTo(to) > 0 || !visitor.test(cursor)) {
+            return;
+          }
+        } while (cursor.next());
       }
     }
   }
 
-  /** The same backwards, from the last one on. */
-  public void rangeBackwards(StreamId from, StreamId to, Visitor visitor) {
-    if (blocks.isEmpty()) {
-      return;
-    }
+  private void descend(StreamId from, StreamId to, Predicate<StreamEntry> visitor) {
     for (int place = floor(to); place != LeafSequence.NONE; place = blocks.previous(place)) {
       Leaf block = blocks.leaf(place);
+      if (StreamBlock.id(block).isAfter(to) || from.isAfter(StreamBlock.newest(block))) {
+        return;
+      }
       int[] places = StreamBlock.Cursor.places(block);
       StreamBlock.Cursor cursor = new StreamBlock.Cursor(block);
       for (int i = places.length - 1; i >= 0; i--) {
         cursor.seek(places[i]);
-        if (cursor.compareTo(to) <= 0
-            && (cursor.compareTo(from) < 0
-                || !visitor.visit(cursor.id(), cursor.fieldsAndValues()))) {
+        if (cursor.compareTo(to) <= 0 && (cursor.compareTo(from) < 0 || !visitor.test(cursor))) {
           return;
         }
       }
@@ -233,11 +265,11 @@ public final class StreamValue implements Value {
     }
     int place = floor(id);
     Leaf leaf = blocks.leaf(place);
-    StreamBlock.Cursor found = find(leaf, id);
-    if (found == null) {
+    StreamBlock.Cursor found = StreamBlock.id(leaf).isAfter(id) ? null : seek(leaf, id);
+    if (found == null || found.compareTo(id) != 0) {
       return false;
     }
-    remove(place, found.at - leaf.start, found.end - found.at, 1);
+    remove(place, found.at - leaf.start, found.end() - found.at, 1);
     if (id.isAfter(maxDeletedId)) {
       maxDeletedId = id;
     }
@@ -293,7 +325,7 @@ public final class StreamValue implements Value {
         removeFirstBlock();
         continue;
       }
-      if (!whole) {
+      if (!whole && id.isAfter(StreamBlock.id(block))) {
         trimFirstBlock(Integer.MAX_VALUE, id);
       }
       break;
@@ -314,7 +346,7 @@ public final class StreamValue implements Value {
     int end = cursor.entriesAt;
     int count = 0;
     while (count < most && cursor.next() && cursor.compareTo(before) < 0) {
-      end = cursor.end;
+      end = cursor.end();
       count++;
     }
     if (count > 0) {
@@ -348,7 +380,7 @@ public final class StreamValue implements Value {
 
   /** A new group, whose name is not taken, that has read so far. */
   public StreamGroup addGroup(byte[] name, StreamId last, long entriesRead) {
-    StreamGroup group = new StreamGroup(name, last, entriesRead);
+    StreamGroup group = new StreamGroup(name, last, entriesRead, groupTotals);
     groups.put(name, group);
     return group;
   }
@@ -356,6 +388,7 @@ public final class StreamValue implements Value {
   /** Removes a group with all that it knows. */
   public void remove(StreamGroup group) {
     groups.remove(group.name());
+    group.count(-1);
   }
 
   /** A group reads the entry of this id: where that is news, it notes how far it is. */
@@ -433,26 +466,12 @@ public final class StreamValue implements Value {
 
   @Override
   public long footprint() {
-    long bytes = blocks.footprint();
-    for (StreamGroup group : groups.values()) {
-      bytes += group.footprint();
-    }
-    return bytes;
+    return blocks.footprint() + groupTotals.footprint;
   }
 
   @Override
   public long bytesUpTo(long limit) {
-    long bytes = blocks.bytesUpTo(limit);
-    for (StreamGroup group : groups.values()) {
-      bytes += group.records().leaves().bytesUpTo(limit);
-      for (StreamConsumer consumer : group.consumers()) {
-        bytes += consumer.name.length + consumer.pending.leaves().bytesUpTo(limit);
-        if (bytes > limit) {
-          return bytes;
-        }
-      }
-    }
-    return bytes;
+    return blocks.bytesUpTo(limit) + groupTotals.bytes;
   }
 
   @Override
@@ -469,7 +488,7 @@ public final class StreamValue implements Value {
   public StreamValue copy() {
     StreamValue copy = new StreamValue(blocks.copy());
     copy.remember(lastId, entriesAdded, maxDeletedId);
-    groups.forEach((name, group) -> copy.groups.put(name, group.copy()));
+    groups.forEach((name, group) -> copy.groups.put(name, group.copy(copy.groupTotals)));
     return copy;
   }
 
@@ -480,11 +499,7 @@ public final class StreamValue implements Value {
 
   @Override
   public long weight() {
-    long weight = size();
-    for (StreamGroup group : groups.values()) {
-      weight += 1 + group.pendingCount() + group.consumers().size();
-    }
-    return weight;
+    return size() + groupTotals.weight;
   }
 
   /** Bytes of the blocks' arrays. */

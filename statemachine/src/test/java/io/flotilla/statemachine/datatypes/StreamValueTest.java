@@ -137,7 +137,11 @@ class StreamValueTest {
           stream.range(from, to, (id, entry) -> forwards.add(id + "" + texts(entry)));
           assertThat(forwards).isEqualTo(expected);
           List<String> backwards = new ArrayList<>();
-          stream.rangeBackwards(from, to, (id, entry) -> backwards.add(id + "" + texts(entry)));
+          stream.visit(
+              from,
+              to,
+              true,
+              entry -> backwards.add(entry.id() + "" + texts(entry.fieldsAndValues())));
           assertThat(backwards.reversed()).isEqualTo(expected);
         }
         default -> {

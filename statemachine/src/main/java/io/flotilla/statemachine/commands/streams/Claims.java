@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -18,7 +19,7 @@ import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 
 /** XACK, XCLAIM and XAUTOCLAIM: pending entries are settled, or change hands. */
 final class Claims {
@@ -73,19 +74,6 @@ final class Claims {
 
   private Claims() {}
 
-  /** The entry of this id as a reply; null if it is gone. */
-  static @Nullable Reply entry(StreamValue stream, StreamId id) {
-    Reply[] found = new Reply[1];
-    stream.range(
-        id,
-        id,
-        (here, fieldsAndValues) -> {
-          found[0] = StreamIds.entry(here, fieldsAndValues);
-          return false;
-        });
-    return found[0];
-  }
-
   private static Reply xack(WriteContext context, Arguments arguments) {
     byte[] key = arguments.at(1);
     StreamValue stream = context.modify(key, DataType.STREAM);
@@ -93,6 +81,7 @@ final class Claims {
     if (stream == null || group == null) {
       return Reply.ZERO;
     }
+    context.meter().worked((arguments.count() - 3L) * StreamCosts.PENDING_STEPS);
     int settled = 0;
     for (StreamId id : StreamIds.from(arguments, 3)) {
       settled += group.settle(id) ? 1 : 0;
@@ -164,35 +153,55 @@ final class Claims {
     final long now = context.nowMillis();
     final long minIdle = Math.max(0, arguments.integer(4, XCLAIM_IDLE));
     Options options = Options.of(arguments, now);
+    // An id that cannot be claimed now cannot be claimed where it is repeated, either.
+    Meter meter = context.meter();
+    meter.reply(1, 0);
+    List<Claim> claims = new ArrayList<>();
+    List<StreamId> gone = new ArrayList<>();
+    for (StreamId id : options.ids) {
+      meter.worked(StreamCosts.SEEK_STEPS + StreamCosts.PENDING_STEPS);
+      PendingEntry pending = group.pending(id);
+      if (!stream.contains(id)) {
+        gone.add(id);
+      } else if (pending == null ? options.forces : isIdle(pending, now, minIdle)) {
+        meter.store(pending == null ? StreamGroup.PENDING_BYTES : 0);
+        claims.add(new Claim(id, shown(meter, stream, id, options.justIds)));
+      }
+    }
+    Groups.reserveConsumer(context, group, arguments.at(3));
+
+    gone.forEach(group::settle);
     if (options.lastId.isAfter(group.lastId())) {
       group.hasRead(options.lastId, group.entriesRead());
     }
     StreamConsumer consumer = Groups.consumerSeen(context, key, group, arguments.at(3));
     List<Reply> claimed = new ArrayList<>();
-    for (StreamId id : options.ids) {
-      Reply entry = options.justIds ? idOf(stream, id) : entry(stream, id);
-      PendingEntry pending = group.pending(id);
-      if (entry == null) {
-        group.settle(id); // its entry is gone
-      } else if (pending == null ? options.forces : isIdle(pending, now, minIdle)) {
+    for (Claim claim : claims) {
+      PendingEntry pending = group.pending(claim.id);
+      if (pending == null || isIdle(pending, now, minIdle)) {
         long deliveries = pending == null ? 1 : pending.deliveries();
         if (options.retryCount >= 0) {
           deliveries = options.retryCount;
         } else if (!options.justIds) {
           deliveries++;
         }
-        group.pend(id, options.deliveredMillis, deliveries, consumer);
+        group.pend(claim.id, options.deliveredMillis, deliveries, consumer);
         consumer.active(now);
-        claimed.add(entry);
+        claimed.add(claim.reply);
       }
     }
     context.changedUnheard(key, stream);
     return Reply.array(claimed);
   }
 
-  /** The id as a reply; null if its entry is gone. */
-  private static @Nullable Reply idOf(StreamValue stream, StreamId id) {
-    return stream.contains(id) ? StreamIds.reply(id) : null;
+  /** An entry that is about to be claimed, and what the reply shows of it. */
+  private record Claim(StreamId id, Reply reply) {}
+
+  /** An entry that exists, or only its id. */
+  private static Reply shown(Meter meter, StreamValue stream, StreamId id, boolean justId) {
+    return justId
+        ? EntryReplies.id(meter, id)
+        : Objects.requireNonNull(EntryReplies.at(meter, stream, id));
   }
 
   private static boolean isIdle(PendingEntry pending, long nowMillis, long minIdleMillis) {
@@ -222,7 +231,10 @@ final class Claims {
       throw Groups.noKeyOrGroup(arguments);
     }
     final long now = context.nowMillis();
-    StreamConsumer consumer = Groups.consumerSeen(context, key, group, arguments.at(3));
+    Meter meter = context.meter();
+    meter.reply(4, EntryReplies.ID_BYTES);
+    List<PendingEntry> claims = new ArrayList<>();
+    List<StreamId> goneIds = new ArrayList<>();
     List<Reply> claimed = new ArrayList<>();
     List<Reply> gone = new ArrayList<>();
     PendingEntry pending = group.pendingFrom(from);
@@ -230,17 +242,26 @@ final class Claims {
         pending != null && left > 0 && claimed.size() + gone.size() < count;
         left--) {
       StreamId id = pending.id();
-      Reply entry = justIds ? idOf(stream, id) : entry(stream, id);
-      if (entry == null) {
-        group.settle(id);
-        gone.add(StreamIds.reply(id));
+      meter.worked(StreamCosts.SEEK_STEPS + StreamCosts.LOOKUP_STEPS);
+      if (!stream.contains(id)) {
+        gone.add(EntryReplies.id(meter, id));
+        goneIds.add(id);
       } else if (isIdle(pending, now, minIdle)) {
-        group.pend(id, now, pending.deliveries() + (justIds ? 0 : 1), consumer);
-        consumer.active(now);
-        claimed.add(entry);
+        meter.scratch(StreamGroup.PENDING_BYTES);
+        claimed.add(shown(meter, stream, id, justIds));
+        claims.add(pending);
       }
       StreamId next = id.next();
       pending = next == null ? null : group.pendingFrom(next);
+    }
+    Groups.reserveConsumer(context, group, arguments.at(3));
+    meter.worked(((long) claims.size() + goneIds.size()) * StreamCosts.PENDING_STEPS);
+
+    StreamConsumer consumer = Groups.consumerSeen(context, key, group, arguments.at(3));
+    goneIds.forEach(group::settle);
+    for (PendingEntry claim : claims) {
+      group.pend(claim.id(), now, claim.deliveries() + (justIds ? 0 : 1), consumer);
+      consumer.active(now);
     }
     context.changedUnheard(key, stream);
     return Reply.array(

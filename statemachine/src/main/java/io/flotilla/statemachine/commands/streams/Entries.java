@@ -103,10 +103,11 @@ final class Entries {
     if (id == null || !id.isAfter(stream.lastId())) {
       throw new CommandException(NOT_BEHIND);
     }
+    context.meter().worked(StreamCosts.APPEND_STEPS);
     byte[][] all = arguments.all();
     stream.add(id, Arrays.copyOfRange(all, trim.idPlace() + 1, all.length), context.limits());
     context.changed(key, stream, EventClass.STREAM, "xadd");
-    if (trim.apply(stream) > 0) {
+    if (trim.apply(stream, context.meter()) > 0) {
       context.changed(key, stream, EventClass.STREAM, "xtrim");
     }
     return StreamIds.reply(id);
@@ -132,6 +133,7 @@ final class Entries {
     if (stream == null) {
       return Reply.ZERO;
     }
+    context.meter().worked((arguments.count() - 2L) * StreamCosts.SEEK_STEPS);
     int deleted = 0;
     for (StreamId id : StreamIds.from(arguments, 2)) {
       deleted += stream.delete(id) ? 1 : 0;
@@ -149,7 +151,7 @@ final class Entries {
     if (stream == null) {
       return Reply.ZERO;
     }
-    long trimmed = trim.apply(stream);
+    long trimmed = trim.apply(stream, context.meter());
     if (trimmed > 0) {
       context.changed(key, stream, EventClass.STREAM, "xtrim");
     }

@@ -136,6 +136,14 @@ final class Groups {
             + " HELP.");
   }
 
+  /** Reserves room for the consumer that {@link #consumerSeen} would create. */
+  static void reserveConsumer(WriteContext context, StreamGroup group, byte[] name) {
+    context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
+    if (group.consumer(name) == null) {
+      context.meter().store(StreamGroup.CONSUMER_BYTES + name.length);
+    }
+  }
+
   /** The consumer of this name, which asks for entries now; made where there is none. */
   static StreamConsumer consumerSeen(
       WriteContext context, byte[] key, StreamGroup group, byte[] name) {
@@ -205,6 +213,7 @@ final class Groups {
     if (stream.group(arguments.at(3)) != null) {
       throw new CommandException(BUSY);
     }
+    context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
     stream.addGroup(arguments.at(3), last, options.entriesRead);
     context.changed(key, stream, EventClass.STREAM, "xgroup-create");
     return Reply.OK;
@@ -245,6 +254,7 @@ final class Groups {
     if (group.consumer(arguments.at(4)) != null) {
       return Reply.ZERO;
     }
+    reserveConsumer(context, group, arguments.at(4));
     group.addConsumer(arguments.at(4), context.nowMillis());
     context.changed(arguments.at(2), stream, EventClass.STREAM, "xgroup-createconsumer");
     return Reply.ONE;
@@ -258,6 +268,7 @@ final class Groups {
       return Reply.ZERO;
     }
     final long pending = consumer.pendingCount();
+    context.meter().worked((1 + pending) * StreamCosts.LOOKUP_STEPS);
     group.remove(consumer);
     context.changed(arguments.at(2), stream, EventClass.STREAM, "xgroup-delconsumer");
     return Reply.integer(pending);

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Help;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -28,6 +29,9 @@ import org.jspecify.annotations.Nullable;
 final class Inspection {
   /** How many entries XINFO STREAM FULL tells of each list where no COUNT is said. */
   private static final long DEFAULT_COUNT = 10;
+
+  /** The size of a usual field name of XINFO with its value. */
+  private static final int FIELD_BYTES = 24;
 
   static List<Row> rows() {
     return List.of(
@@ -81,7 +85,7 @@ final class Inspection {
       throw arguments.syntaxError();
     }
     if (count == 3) {
-      return summary(group(context, arguments));
+      return summary(context.meter(), group(context, arguments));
     }
     int start = 3;
     long minIdle = 0;
@@ -101,15 +105,17 @@ final class Inspection {
     if (consumerName != null && consumer == null) {
       return Reply.EMPTY_ARRAY;
     }
+    Meter meter = context.meter();
     List<Reply> told = new ArrayList<>();
     StreamId next = from;
     while (next != null && told.size() < most) {
-      PendingEntry pending = pendingFrom(group, consumer, next);
+      PendingEntry pending = pendingFrom(meter, group, consumer, next);
       if (pending == null || pending.id().isAfter(to)) {
         break;
       }
       long idle = context.nowMillis() - pending.deliveredMillis();
       if (minIdle == 0 || idle >= minIdle) {
+        meter.reply(5, EntryReplies.ID_BYTES + (long) pending.consumer().name().length);
         told.add(
             Reply.array(
                 StreamIds.reply(pending.id()),
@@ -133,7 +139,8 @@ final class Inspection {
 
   /** The next pending entry, of this consumer if there is one. */
   private static @Nullable PendingEntry pendingFrom(
-      StreamGroup group, @Nullable StreamConsumer consumer, StreamId from) {
+      Meter meter, StreamGroup group, @Nullable StreamConsumer consumer, StreamId from) {
+    meter.worked(StreamCosts.LOOKUP_STEPS);
     if (consumer == null) {
       return group.pendingFrom(from);
     }
@@ -141,15 +148,18 @@ final class Inspection {
     return id == null ? null : group.pending(id);
   }
 
-  private static Reply summary(StreamGroup group) {
+  private static Reply summary(Meter meter, StreamGroup group) {
     PendingEntry first = group.pendingFrom(StreamId.MIN);
     PendingEntry last = group.lastPending();
     if (first == null || last == null) {
       return Reply.array(Reply.ZERO, Reply.NIL, Reply.NIL, Reply.NIL_ARRAY);
     }
+    meter.worked(2L * group.consumers().size());
+    meter.reply(5, 2 * EntryReplies.ID_BYTES);
     List<Reply> consumers = new ArrayList<>();
     for (StreamConsumer consumer : group.consumers()) {
       if (consumer.pendingCount() > 0) {
+        meter.reply(3, consumer.name().length);
         consumers.add(
             Reply.array(
                 Reply.bulk(consumer.name()), Reply.bulk(Long.toString(consumer.pendingCount()))));
@@ -164,11 +174,23 @@ final class Inspection {
 
   // ---------------------------------------------------------------- XINFO
 
-  /** A map in the making. */
+  /** A map that is reserved field by field; a nested reply reserves its own elements. */
   private static final class Fields {
     private final List<Reply> all = new ArrayList<>();
+    private final Meter meter;
+
+    Fields(Meter meter) {
+      this.meter = meter;
+      meter.reply(1, 0);
+    }
+
+    Fields name(byte[] name) {
+      meter.reply(0, name.length);
+      return add("name", Reply.bulk(name));
+    }
 
     Fields add(String name, Reply value) {
+      meter.reply(2, FIELD_BYTES);
       all.add(Reply.bulk(name));
       all.add(value);
       return this;
@@ -214,8 +236,8 @@ final class Inspection {
     for (StreamConsumer consumer : group.consumers()) {
       long active = consumer.activeMillis();
       told.add(
-          new Fields()
-              .add("name", Reply.bulk(consumer.name()))
+          new Fields(context.meter())
+              .name(consumer.name())
               .add("pending", consumer.pendingCount())
               .add("idle", Math.max(0, now - consumer.seenMillis()))
               .add("inactive", active == StreamConsumer.NEVER ? active : now - active)
@@ -229,8 +251,8 @@ final class Inspection {
     List<Reply> told = new ArrayList<>();
     for (StreamGroup group : stream.groups()) {
       told.add(
-          new Fields()
-              .add("name", Reply.bulk(group.name()))
+          new Fields(context.meter())
+              .name(group.name())
               .add("consumers", group.consumers().size())
               .add("pending", group.pendingCount())
               .add("last-delivered-id", group.lastId())
@@ -255,8 +277,9 @@ final class Inspection {
       long said = counted ? arguments.integer(5) : DEFAULT_COUNT;
       count = said < 0 ? DEFAULT_COUNT : said == 0 ? Long.MAX_VALUE : said;
     }
+    Meter meter = context.meter();
     Fields fields =
-        new Fields()
+        new Fields(meter)
             .add("length", stream.size())
             .add("radix-tree-keys", stream.blockCount())
             .add("radix-tree-nodes", stream.nodeCount())
@@ -265,17 +288,18 @@ final class Inspection {
             .add("entries-added", stream.entriesAdded())
             .add("recorded-first-entry-id", stream.firstEntryId());
     if (full) {
-      fields.add("entries", Ranges.entries(stream, StreamId.MIN, StreamId.MAX, count, false));
+      fields.add(
+          "entries", EntryReplies.range(meter, stream, StreamId.MIN, StreamId.MAX, count, false));
       List<Reply> told = new ArrayList<>();
       for (StreamGroup group : stream.groups()) {
-        told.add(full(stream, group, count));
+        told.add(full(meter, stream, group, count));
       }
       return fields.add("groups", Reply.array(told)).reply();
     }
     return fields
         .add("groups", stream.groups().size())
-        .add("first-entry", orNil(Claims.entry(stream, stream.firstEntryId())))
-        .add("last-entry", orNil(Claims.entry(stream, stream.lastEntryId())))
+        .add("first-entry", orNil(EntryReplies.at(meter, stream, stream.firstEntryId())))
+        .add("last-entry", orNil(EntryReplies.at(meter, stream, stream.lastEntryId())))
         .reply();
   }
 
@@ -283,38 +307,41 @@ final class Inspection {
     return reply == null ? Reply.NIL : reply;
   }
 
-  private static Reply full(StreamValue stream, StreamGroup group, long count) {
+  private static Reply full(Meter meter, StreamValue stream, StreamGroup group, long count) {
     List<Reply> consumers = new ArrayList<>();
     for (StreamConsumer consumer : group.consumers()) {
       consumers.add(
-          new Fields()
-              .add("name", Reply.bulk(consumer.name()))
+          new Fields(meter)
+              .name(consumer.name())
               .add("seen-time", consumer.seenMillis())
               .add("active-time", consumer.activeMillis())
               .add("pel-count", consumer.pendingCount())
-              .add("pending", pending(group, consumer, count))
+              .add("pending", pending(meter, group, consumer, count))
               .reply());
     }
-    return new Fields()
-        .add("name", Reply.bulk(group.name()))
+    return new Fields(meter)
+        .name(group.name())
         .add("last-delivered-id", group.lastId())
         .add("entries-read", known(group.entriesRead()))
         .add("lag", lag(stream, group))
         .add("pel-count", group.pendingCount())
-        .add("pending", pending(group, null, count))
+        .add("pending", pending(meter, group, null, count))
         .add("consumers", Reply.array(consumers))
         .reply();
   }
 
   /** The first pending entries, of a consumer or of all with their names. */
-  private static Reply pending(StreamGroup group, @Nullable StreamConsumer consumer, long count) {
+  private static Reply pending(
+      Meter meter, StreamGroup group, @Nullable StreamConsumer consumer, long count) {
     List<Reply> told = new ArrayList<>();
     StreamId next = StreamId.MIN;
     while (next != null && told.size() < count) {
-      PendingEntry pending = pendingFrom(group, consumer, next);
+      PendingEntry pending = pendingFrom(meter, group, consumer, next);
       if (pending == null) {
         break;
       }
+      long nameBytes = consumer == null ? pending.consumer().name().length : 0;
+      meter.reply(5, EntryReplies.ID_BYTES + nameBytes);
       List<Reply> about = new ArrayList<>();
       about.add(StreamIds.reply(pending.id()));
       if (consumer == null) {

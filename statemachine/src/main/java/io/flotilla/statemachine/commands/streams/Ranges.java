@@ -11,7 +11,6 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
 import java.util.List;
 
 /** XLEN, XRANGE and XREVRANGE: what a stream holds. */
@@ -59,23 +58,8 @@ final class Ranges {
     if (stream == null) {
       return Reply.EMPTY_ARRAY;
     }
-    return count == 0 ? Reply.NIL_ARRAY : entries(stream, from, to, count, backwards);
-  }
-
-  /** So many entries at most from one id to another. */
-  static Reply entries(
-      StreamValue stream, StreamId from, StreamId to, long count, boolean backwards) {
-    List<Reply> entries = new ArrayList<>();
-    StreamValue.Visitor visitor =
-        (id, fieldsAndValues) -> {
-          entries.add(StreamIds.entry(id, fieldsAndValues));
-          return entries.size() < count;
-        };
-    if (backwards) {
-      stream.rangeBackwards(from, to, visitor);
-    } else {
-      stream.range(from, to, visitor);
-    }
-    return Reply.array(entries);
+    return count == 0
+        ? Reply.NIL_ARRAY
+        : EntryReplies.range(context.meter(), stream, from, to, count, backwards);
   }
 }

@@ -10,13 +10,12 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.Wait;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
-import io.flotilla.statemachine.datatypes.PendingEntry;
-import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -169,6 +168,7 @@ final class Reads {
 
   private static Reply xread(ReadContext context, Arguments arguments) {
     Asked asked = asked(context, arguments, false);
+    context.meter().worked(2L * asked.streams * StreamCosts.LOOKUP_STEPS);
     List<StreamId> behind = new ArrayList<>();
     for (int i = 0; i < asked.streams; i++) {
       StreamValue stream = context.read(asked.key(arguments, i), DataType.STREAM);
@@ -185,10 +185,14 @@ final class Reads {
     for (int i = 0; i < asked.streams; i++) {
       byte[] key = asked.key(arguments, i);
       StreamValue stream = context.read(key, DataType.STREAM);
-      StreamId from = behind.get(i).next();
-      if (stream != null && from != null && !from.isAfter(stream.lastEntryId())) {
+      EntryReplies.Page page =
+          stream == null
+              ? null
+              : EntryReplies.after(context, key, stream, behind.get(i), asked.count);
+      if (page != null) {
+        context.meter().reply(2, key.length);
         found.add(Reply.bulk(key));
-        found.add(Ranges.entries(stream, from, StreamId.MAX, asked.count, false));
+        found.add(page.reply());
       }
     }
     if (found.isEmpty()) {
@@ -206,7 +210,10 @@ final class Reads {
   private static Reply xreadgroup(WriteContext context, Arguments arguments) {
     Asked asked = asked(context, arguments, true);
     byte[] groupName = arguments.at(asked.groupPlace);
-    List<StreamId> history = new ArrayList<>(); // null where new entries are wanted
+    byte[] consumerName = arguments.at(asked.groupPlace + 1);
+    long nameBytes = (long) groupName.length + consumerName.length;
+    context.meter().work((asked.streams - 1) * (nameBytes / Meter.BYTES_PER_STEP));
+    List<GroupRead> reads = new ArrayList<>();
     boolean served = false;
     for (int i = 0; i < asked.streams; i++) {
       byte[] key = asked.key(arguments, i);
@@ -218,32 +225,13 @@ final class Reads {
                 + " in XREADGROUP with GROUP option");
       }
       StreamId behind = historyBehind(arguments, asked.idPlace(i));
-      history.add(behind);
+      reads.add(new GroupRead(key, stream, group, consumerName, behind, !asked.noack));
       served |= behind != null || stream.lastEntryId().isAfter(group.lastId());
     }
     if (!served && asked.blocks && context.featureLevel() < BLOCKING_LEVEL) {
       return nothing(context, arguments, asked, true, arguments.all()); // before anything changes
     }
-    List<Reply> found = new ArrayList<>();
-    for (int i = 0; i < asked.streams; i++) {
-      byte[] key = asked.key(arguments, i);
-      StreamValue stream = context.modify(key, DataType.STREAM);
-      StreamGroup group = stream == null ? null : stream.group(groupName);
-      if (stream == null || group == null) {
-        throw new AssertionError("a group is gone that was there");
-      }
-      StreamConsumer consumer =
-          Groups.consumerSeen(context, key, group, arguments.at(asked.groupPlace + 1));
-      StreamId behind = history.get(i);
-      if (behind != null || stream.lastEntryId().isAfter(group.lastId())) {
-        found.add(Reply.bulk(key));
-        found.add(
-            behind == null
-                ? delivered(context, stream, group, consumer, asked)
-                : pending(context, stream, group, consumer, behind, asked.count));
-      }
-      context.changedUnheard(key, stream);
-    }
+    List<Reply> found = GroupRead.run(context, reads, asked.count);
     return found.isEmpty()
         ? nothing(context, arguments, asked, true, arguments.all())
         : new Reply.MapOfPairs(found);
@@ -260,61 +248,5 @@ final class Reads {
     }
     StreamId behind = StreamIds.at(arguments, place);
     return behind.equals(StreamId.MAX) ? null : behind; // as in Redis, which writes > so
-  }
-
-  /** New entries, which are pending with the consumer from now on. */
-  private static Reply delivered(
-      WriteContext context,
-      StreamValue stream,
-      StreamGroup group,
-      StreamConsumer consumer,
-      Asked asked) {
-    long now = context.nowMillis();
-    StreamId from = group.lastId().next();
-    if (from == null) {
-      throw new AssertionError("an entry is behind the last id that there is");
-    }
-    List<Reply> entries = new ArrayList<>();
-    stream.range(
-        from,
-        StreamId.MAX,
-        (id, fieldsAndValues) -> {
-          stream.readBy(group, id);
-          if (!asked.noack) {
-            group.pend(id, now, 1, consumer);
-            consumer.active(now);
-          }
-          entries.add(StreamIds.entry(id, fieldsAndValues));
-          return entries.size() < asked.count;
-        });
-    return Reply.array(entries);
-  }
-
-  /** What the consumer has pending, delivered once more. */
-  private static Reply pending(
-      WriteContext context,
-      StreamValue stream,
-      StreamGroup group,
-      StreamConsumer consumer,
-      StreamId behind,
-      long count) {
-    List<Reply> entries = new ArrayList<>();
-    StreamId from = behind.next();
-    while (from != null && entries.size() < count) {
-      StreamId id = consumer.pendingFrom(from);
-      PendingEntry entry = id == null ? null : group.pending(id);
-      if (id == null || entry == null) {
-        break;
-      }
-      Reply told = Claims.entry(stream, id);
-      if (told == null) {
-        entries.add(Reply.array(StreamIds.reply(id), Reply.NIL_ARRAY));
-      } else {
-        group.pend(id, context.nowMillis(), entry.deliveries() + 1, consumer);
-        entries.add(told);
-      }
-      from = id.next();
-    }
-    return Reply.array(entries);
   }
 }

@@ -91,15 +91,6 @@ final class StreamIds {
     return Reply.bulk(id.toString());
   }
 
-  /** An entry as a reply: its id, and its fields and values in a row. */
-  static Reply entry(StreamId id, byte[][] fieldsAndValues) {
-    List<Reply> elements = new ArrayList<>(fieldsAndValues.length);
-    for (byte[] element : fieldsAndValues) {
-      elements.add(Reply.bulk(element));
-    }
-    return Reply.array(reply(id), Reply.array(elements));
-  }
-
   private static boolean isExclusive(String text) {
     return text.length() > 1 && text.charAt(0) == '(';
   }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.commands.streams;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -131,11 +132,14 @@ record Trim(
   }
 
   /** Trims the stream; how many entries went. */
-  long apply(StreamValue stream) {
-    return switch (strategy) {
-      case NONE -> 0;
-      case MAXLEN -> stream.trimToLength(length, whole, limit);
-      case MINID -> stream.trimBefore(minId, whole, limit);
-    };
+  long apply(StreamValue stream, Meter meter) {
+    long trimmed =
+        switch (strategy) {
+          case NONE -> 0;
+          case MAXLEN -> stream.trimToLength(length, whole, limit);
+          case MINID -> stream.trimBefore(minId, whole, limit);
+        };
+    meter.worked(trimmed == 0 ? 0 : StreamCosts.LOOKUP_STEPS + trimmed);
+    return trimmed;
   }
 }

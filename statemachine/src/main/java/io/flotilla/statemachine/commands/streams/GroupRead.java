@@ -1,0 +1,151 @@
+package io.flotilla.statemachine.commands.streams;
+
+import io.flotilla.statemachine.command.FanOut;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.PendingEntry;
+import io.flotilla.statemachine.datatypes.StreamConsumer;
+import io.flotilla.statemachine.datatypes.StreamGroup;
+import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What XREADGROUP does to one of its streams. All streams are planned, which builds the reply and
+ * may be refused, before any of them is changed.
+ */
+final class GroupRead {
+  private final byte[] key;
+  private final StreamValue stream;
+  private final StreamGroup group;
+  private final byte[] consumerName;
+
+  /** After which id the consumer's pending entries are wanted; null for new entries. */
+  private final @Nullable StreamId historyAfter;
+
+  /** Whether delivered entries become pending, as they do without NOACK. */
+  private final boolean pends;
+
+  private final List<StreamId> redelivered = new ArrayList<>();
+  private EntryReplies.@Nullable Page delivered;
+
+  GroupRead(
+      byte[] key,
+      StreamValue stream,
+      StreamGroup group,
+      byte[] consumerName,
+      @Nullable StreamId historyAfter,
+      boolean pends) {
+    this.key = key;
+    this.stream = stream;
+    this.group = group;
+    this.consumerName = consumerName;
+    this.historyAfter = historyAfter;
+    this.pends = pends;
+  }
+
+  /** Reads at most {@code count} entries from each stream; returns keys and entries in turn. */
+  static List<Reply> run(WriteContext context, List<GroupRead> reads, long count) {
+    List<Reply> found = new ArrayList<>();
+    // A stream that is named again continues after what is planned for it so far.
+    Map<byte[], StreamId> lastIds = new TreeMap<>(Arrays::compareUnsigned);
+    for (GroupRead read : reads) {
+      StreamId lastId = lastIds.get(read.key);
+      if (lastId == null) {
+        Groups.reserveConsumer(context, read.group, read.consumerName);
+        lastId = read.group.lastId();
+      }
+      Reply entries =
+          read.historyAfter == null
+              ? read.planNew(context, lastId, count)
+              : read.planHistory(context.meter(), read.historyAfter, lastId, count);
+      lastIds.put(read.key, read.delivered == null ? lastId : read.delivered.lastId());
+      context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
+      if (entries != null) {
+        context.meter().reply(2, read.key.length);
+        found.add(Reply.bulk(read.key));
+        found.add(entries);
+      }
+    }
+    reads.forEach(read -> read.apply(context));
+    return found;
+  }
+
+  private @Nullable Reply planNew(WriteContext context, StreamId lastId, long count) {
+    EntryReplies.Page page = EntryReplies.after(context, key, stream, lastId, count);
+    if (page == null) {
+      return null;
+    }
+    FanOut fanOut = context.fanOut();
+    if (fanOut != null) {
+      fanOut.deliver(page.count());
+    }
+    context.meter().store(pends ? page.count() * StreamGroup.PENDING_BYTES : 0);
+    long steps = pends ? StreamCosts.PENDING_STEPS : Meter.ELEMENT_STEPS;
+    context.meter().worked(page.count() * steps);
+    delivered = page;
+    return page.reply();
+  }
+
+  private Reply planHistory(Meter meter, StreamId after, StreamId plannedLastId, long count) {
+    StreamConsumer consumer = group.consumer(consumerName);
+    List<Reply> entries = new ArrayList<>();
+    StreamId id = after;
+    while (entries.size() < count) {
+      id = nextPending(consumer, id, plannedLastId);
+      if (id == null) {
+        break;
+      }
+      meter.worked(StreamCosts.LOOKUP_STEPS + StreamCosts.PENDING_STEPS);
+      Reply entry = EntryReplies.at(meter, stream, id);
+      if (entry == null) {
+        meter.reply(2, 0);
+        entries.add(Reply.array(EntryReplies.id(meter, id), Reply.NIL_ARRAY));
+      } else {
+        redelivered.add(id);
+        entries.add(entry);
+      }
+    }
+    return Reply.array(entries);
+  }
+
+  /** The consumer's next pending id, counting the entries that this command is about to deliver. */
+  private @Nullable StreamId nextPending(
+      @Nullable StreamConsumer consumer, StreamId after, StreamId plannedLastId) {
+    StreamId from = after.next();
+    StreamId pending = consumer == null || from == null ? null : consumer.pendingFrom(from);
+    StreamId plannedFrom = (after.isAfter(group.lastId()) ? after : group.lastId()).next();
+    if (!pends || plannedFrom == null || plannedFrom.isAfter(plannedLastId)) {
+      return pending;
+    }
+    StreamId planned = stream.idFrom(plannedFrom);
+    return pending == null || pending.isAfter(planned) ? planned : pending;
+  }
+
+  private void apply(WriteContext context) {
+    long now = context.nowMillis();
+    StreamConsumer consumer = Groups.consumerSeen(context, key, group, consumerName);
+    for (int i = 0; delivered != null && i < delivered.count(); i++) {
+      StreamId id = delivered.run().id(i);
+      stream.readBy(group, id);
+      if (pends) {
+        group.pend(id, now, 1, consumer);
+        consumer.active(now);
+      }
+    }
+    for (StreamId id : redelivered) {
+      PendingEntry before = group.pending(id);
+      if (before == null) {
+        throw new AssertionError("entry " + id + " was planned as pending, but is not");
+      }
+      group.pend(id, now, before.deliveries() + 1, consumer);
+    }
+    context.changedUnheard(key, stream);
+  }
+}
