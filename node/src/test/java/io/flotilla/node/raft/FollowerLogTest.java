@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A follower's log and configuration when entries are replaced or repeated, or a snapshot arrives.
@@ -108,10 +109,11 @@ final class FollowerLogTest {
     assertThat(cluster.log(follower, GROUP).voters().current()).contains(added);
   }
 
-  @Test
-  void supersededConfigurationOfASnapshotDoesNotReturnAtStartup() throws Exception {
+  @ParameterizedTest(name = "configuration at index {0}")
+  @ValueSource(ints = {7, 8}) // at the log's next index, and beyond it
+  void supersededConfigurationOfASnapshotDoesNotReturnAtStartup(int index) throws Exception {
     NodeId added = cluster.addNode();
-    first.install(follower, snapshotOf(first.noOps(7).voters(cluster.nodes())), SNAPSHOT);
+    first.install(follower, snapshotOf(first.noOps(index - 1).voters(cluster.nodes())), SNAPSHOT);
     first.successor(SNAPSHOT).voters(voters).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 1);
 
     cluster.stop(follower);
