@@ -176,6 +176,11 @@ final class Parking {
       Long first = firstRefused.get(request);
       boolean ofReplica = awaitsReplica(request, each.why);
       Reply known = ofReplica ? null : knownAnswer(request, routes);
+      // A retry could take an element for a client that is gone.
+      boolean abandoned = request.blocking && session.hasInputEnded();
+      if (known == null && abandoned && isFirstInLine(request)) {
+        known = Reply.NIL_ARRAY;
+      }
       if (known == null
           && (first == null
               || now - first >= front.settings().parkNanos()
@@ -194,6 +199,7 @@ final class Parking {
       boolean serves = local != null && (ofReplica || local.isLeading());
       if (local != null
           && serves
+          && !abandoned
           && isDue(each, local.slots(), now)
           && !waitedFor.contains(request.shard.group())
           && (before == null || shards.isIdle(before))) {
@@ -212,6 +218,11 @@ final class Parking {
     } else {
       await(routes, soon);
     }
+  }
+
+  /** Whether all earlier requests are answered, so that a reply to this one overtakes none. */
+  private boolean isFirstInLine(ShardRequest request) {
+    return session.line().requests().iterator().next().equals(request.place());
   }
 
   /**

@@ -30,6 +30,9 @@ abstract class ShardRequest extends Request {
   /** The slot of its keys, or {@link #NO_SLOT}. */
   final int slot;
 
+  /** Whether it is a blocking command. */
+  boolean blocking;
+
   private final boolean usesKeys;
 
   /** What its scripts were denied; handed over with the reply. */

@@ -71,6 +71,7 @@ final class ShardRequests {
   Runnable submitToWait(ClientRequest request, UnaryOperator<Reply> told) {
     Shard shard = shardOf(request);
     PlacedRequest placed = new PlacedRequest(session, shard, Kind.WRITE, request, told);
+    placed.blocking = true;
     submit(placed);
     return () -> {
       LocalShard local = front.shards().local(placed.shard.group());

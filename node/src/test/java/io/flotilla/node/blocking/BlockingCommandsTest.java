@@ -3,6 +3,7 @@ package io.flotilla.node.blocking;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.proposal.Failure;
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
@@ -141,6 +142,28 @@ final class BlockingCommandsTest {
       worker.expectNext("[\"jobs\", \"a\"]").expectNext("[\"jobs\", \"b\"]").expectNext("OK");
       assertThat(worker.readToEnd()).isEmpty();
       producer.expect("RPUSH jobs c", "1").expect("LLEN jobs", "1").expect("GET behind", "nil");
+    }
+  }
+
+  @Test
+  void parkedCommandTakesNoElementAfterTheInputHasEnded() {
+    node.freezeClock();
+    try (RespClient producer = node.connect();
+        RespClient worker = node.connect()) {
+      node.shards.get(0).failWith(new Failure.NotReady("just elected"));
+      worker.pipeline("SET before v", "BLPOP jobs 0", "SET behind v");
+      await().until(() -> node.front.parkedNow() > 0);
+      worker.endSending();
+      // The end of the input reaches the node before the retry.
+      await().during(Duration.ofMillis(200)).until(() -> node.front.parkedNow() > 0);
+      node.shards.get(0).failWith(null);
+      producer.expect("RPUSH jobs a", "1");
+
+      node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(50));
+
+      worker.expectNext("OK");
+      assertThat(worker.readToEnd()).isEmpty();
+      producer.expect("LLEN jobs", "1").expect("GET behind", "nil");
     }
   }
 
