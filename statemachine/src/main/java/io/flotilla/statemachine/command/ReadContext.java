@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
  * command changes in place.
  */
 public sealed class ReadContext permits WriteContext {
+  private static final int EXPIRED_FIELD_STEPS = 64;
+
   final Keyspace keyspace;
   private final EncodingLimits limits;
   private final Dice dice;
@@ -40,17 +42,36 @@ public sealed class ReadContext permits WriteContext {
    * another type.
    */
   public final <T extends Value> @Nullable T read(byte[] key, DataType<T> type) {
-    return keyspace.read(key, type);
+    long skippedBefore = keyspace.expiredSkipped();
+    try {
+      return keyspace.read(key, type);
+    } finally {
+      chargeExpiredFields(skippedBefore);
+    }
   }
 
   /** The value of a key whatever its type, not to be changed, or null where there is none. */
   public final @Nullable Value readAny(byte[] key) {
-    return keyspace.readAny(key);
+    long skippedBefore = keyspace.expiredSkipped();
+    Value value = keyspace.readAny(key);
+    chargeExpiredFields(skippedBefore);
+    return value;
   }
 
   /** The same for a look that does not count as a use of the key. */
   public final @Nullable Value inspect(byte[] key) {
-    return keyspace.inspect(key);
+    long skippedBefore = keyspace.expiredSkipped();
+    Value value = keyspace.inspect(key);
+    chargeExpiredFields(skippedBefore);
+    return value;
+  }
+
+  /** A read outside the log gets a copy of a hash from which its expired fields were removed. */
+  private void chargeExpiredFields(long skippedBefore) {
+    long fields = keyspace.expiredSkipped() - skippedBefore;
+    if (fields > 0) {
+      meter.worked(fields * EXPIRED_FIELD_STEPS);
+    }
   }
 
   /** Whether the key exists. */

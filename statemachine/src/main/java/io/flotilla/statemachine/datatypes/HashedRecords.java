@@ -43,6 +43,9 @@ final class HashedRecords {
   /** Keeps the skipping short where records are tiny. */
   static final int LEAF_RECORDS = 64;
 
+  /** A longer record never enters a leaf with others: splitting that again would copy it twice. */
+  private static final int HUGE_BYTES = 4 * LEAF_BYTES;
+
   private static final int HASH_BYTES = 4;
   private static final VarHandle INT =
       MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
@@ -149,6 +152,11 @@ final class HashedRecords {
 
   private boolean put(int hashOfMember, byte[] packed, byte[] payload) {
     long found = find(hashOfMember, packed);
+    if (found >= 0 && payload.length > HUGE_BYTES) {
+      removeAt(found);
+      put(hashOfMember, packed, payload);
+      return false;
+    }
     if (found >= 0) {
       replace((int) (found >>> 32), (int) found + HASH_BYTES + packed.length, payload);
       return false;
@@ -163,11 +171,9 @@ final class HashedRecords {
       return true;
     }
     int place = (int) (~found >>> 32);
-    long key = Integer.toUnsignedLong(hashOfMember);
     Leaf neighbour = leaves.leaf(place);
-    if (neighbour.count == 1 && neighbour.length() > LEAF_BYTES && keyOf(neighbour) != key) {
-      // To insert beside a record that stands alone, and to split again, would copy it twice.
-      leaves.insertAfter(key > keyOf(neighbour) ? place : LeafSequence.NONE, Leaf.of(record), key);
+    if (Math.max(record.length, neighbour.length()) > HUGE_BYTES && !has(neighbour, hashOfMember)) {
+      insertAlone(place, (int) ~found, Leaf.of(record));
       return true;
     }
     Leaf leaf = leaves.writable(place);
@@ -177,6 +183,35 @@ final class HashedRecords {
     leaves.changed(place, keyOf(leaf));
     maybeSplit(place, atTheEnd ? record.length : 0);
     return true;
+  }
+
+  private boolean has(Leaf leaf, int hashOfMember) {
+    for (int at = leaf.start; at < leaf.end; at = next(leaf.array, at)) {
+      if ((int) INT.get(leaf.array, at) == hashOfMember) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Puts the leaf of a single record at an offset of another leaf, which is split there. */
+  private void insertAlone(int place, int offset, Leaf single) {
+    long key = keyOf(single);
+    if (offset == 0) {
+      leaves.insertAfter(leaves.previous(place), single, key);
+      return;
+    }
+    if (offset < leaves.leaf(place).length()) {
+      Leaf left = leaves.writable(place);
+      int behind = 0;
+      for (int at = left.start + offset; at < left.end; at = next(left.array, at)) {
+        behind++;
+      }
+      Leaf right = left.split(left.start + offset, behind);
+      leaves.changed(place, keyOf(left));
+      leaves.insertAfter(place, right, keyOf(right));
+    }
+    leaves.insertAfter(leaves.floor(key, first -> 0), single, key);
   }
 
   private void replace(int place, int offset, byte[] payload) {
@@ -239,20 +274,23 @@ final class HashedRecords {
   /** Removes a member; whether it was here. */
   boolean remove(byte[] member) {
     long found = find(hashOf(member), PackedElement.of(member));
-    if (found < 0) {
-      return false;
+    if (found >= 0) {
+      removeAt(found);
     }
+    return found >= 0;
+  }
+
+  private void removeAt(long found) {
     int place = (int) (found >>> 32);
+    if (leaves.leaf(place).count == 1) {
+      leaves.remove(place);
+      return;
+    }
     Leaf leaf = leaves.writable(place);
     int at = leaf.start + (int) found;
     leaf.remove(at, next(leaf.array, at) - at);
-    if (leaf.count == 0) {
-      leaves.remove(place);
-    } else {
-      leaves.changed(place, keyOf(leaf));
-      maybeJoin(place, leaf);
-    }
-    return true;
+    leaves.changed(place, keyOf(leaf));
+    maybeJoin(place, leaf);
   }
 
   /** Lets the visitor see the record of this rank, from 0 to {@link #size} − 1. */

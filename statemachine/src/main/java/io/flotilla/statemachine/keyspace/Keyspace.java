@@ -390,8 +390,8 @@ public final class Keyspace {
   }
 
   /**
-   * How many expired keys {@link #visitSlot} has skipped on this replica. The difference across one
-   * command is the same on all replicas.
+   * How many expired keys {@link #visitSlot} has skipped on this replica, and how many expired
+   * fields were hidden from reads. The difference across a logged command is alike on all replicas.
    */
   public long expiredSkipped() {
     return expiredSkipped;
@@ -798,6 +798,8 @@ public final class Keyspace {
     if (!writing && isDue(entry) && value instanceof HashValue hash) {
       HashValue left = hash.copy();
       left.removeDue(now, Long.MAX_VALUE);
+      // Each field that is removed, and the leaves that the copy shares.
+      expiredSkipped += hash.size() - left.size() + hash.size() / 1024;
       return left;
     }
     return value;

@@ -7,12 +7,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.rdb.CompressedPayloads;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -235,6 +239,18 @@ class CommandBudgetTest {
     assertThat(shard.run("GETRANGE bitmap 0 0"))
         .isInstanceOfSatisfying(
             Reply.Bulk.class, bulk -> assertThat(Ascii.text(bulk.bytes())).isEqualTo("z"));
+  }
+
+  @Test
+  void aReadPaysForTheExpiredFieldsThatAreHiddenFromIt() {
+    BudgetedShard shard = BudgetedShard.of(AT_LEVEL_3);
+    shard.run("HEXPIRE hash 1 FIELDS 1000 " + words(1000, i -> PADDING + i));
+    long later = shard.machine.machineTimeMillis() + 2000;
+    shard.machine.apply(1, shard.machine.appliedIndex() + 1, new Entry.Advance(later));
+    byte[][] hlen = argv("HLEN hash");
+    Command command = Objects.requireNonNull(new CommandTable(Families.ALL).find(hlen));
+    assertThat(shard.machine.read(command, hlen, later, 1)).isEqualTo(Reply.integer(1000));
+    assertThat(shard.machine.lastReadSteps()).isGreaterThan(10_000);
   }
 
   @Test

@@ -22,6 +22,9 @@ import java.util.List;
 
 /** LPOS, LINSERT, LREM: elements by what they are. */
 final class ByElement {
+  /** The steps for moving the bytes of a leaf, and for splitting or joining it. */
+  private static final int LEAF_CHANGE_STEPS = 128;
+
   private static final Reply.Error RANK_IS_ZERO =
       new Reply.Error(
           "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use"
@@ -126,6 +129,7 @@ final class ByElement {
     long[] matches = {0};
     long compared = list.find(element, fromTail, Long.MAX_VALUE, index -> ++matches[0] < most);
     Lists.compared(meter, list, matches[0] > 0 ? 2 * compared : compared, element.length);
+    meter.worked(matches[0] > 0 ? LEAF_CHANGE_STEPS : 0);
     return matches[0];
   }
 
