@@ -19,6 +19,10 @@ jvm_flags() {
       # that, and more, fill with garbage before it first collects. Measured in one idle cluster on a machine of 24 GB, some minutes
       # after the start: 640 MB resident by default, 250 MB with this; the collector itself (Serial: 220 MB) matters less.
       echo '-Xms64m'
+      # Pauses must stay well below the election timeout of 500 ms. While data is loaded, the whole young generation survives and is
+      # copied, and G1 keeps it at 5 % of the heap or more unless it is given another minimum.
+      echo '-XX:NewSize=16m'
+      echo '-XX:MaxGCPauseMillis=100'
       # Netty follows one buffer in 4096 to find leaks, not one in 128: each one followed costs two traces of the stack, together
       # 2 to 3 % of the thread that serves the sockets at GET with a pipeline of 16.
       echo '-Dio.netty.leakDetection.samplingInterval=4096'
