@@ -32,10 +32,10 @@ public final class StringValue implements Value {
   public static final int MAX_LENGTH = 128 * 1024 * 1024;
 
   /**
-   * The room beyond which growing by APPEND and its kin no longer doubles a string; a very long one
-   * grows by an eighth, so that it is not copied for each megabyte that comes.
+   * Below this length a growing string doubles; from here on it grows by an eighth. G1 rounds large
+   * arrays up to whole regions, so a doubled one could take four times the bytes that are counted.
    */
-  private static final long MIN_ROOM = 1024 * 1024;
+  private static final long DOUBLING_LENGTH = 128 * 1024;
 
   /** From this length on, replies share the array of a string that changes in place. */
   private static final int SHARED_LENGTH = 4096;
@@ -172,7 +172,7 @@ public final class StringValue implements Value {
   /** The size of the array for a string that has grown to this length. */
   private static long capacityFor(long length) {
     long power = Math.max(1, Long.highestOneBit(length));
-    long unit = Math.min(power, Math.max(MIN_ROOM, power / 8));
+    long unit = power < DOUBLING_LENGTH ? power : power / 8;
     return Math.ceilDiv(length, unit) * unit;
   }
 
