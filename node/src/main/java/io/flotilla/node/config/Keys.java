@@ -456,8 +456,9 @@ public final class Keys {
               80,
               10,
               95,
-              "How much of the heap (-Xmx) may be live after a collection before commands that may add data are refused with -OOM."
-                  + " The cluster's maxmemory counts if it is lower and no policy evicts. The same heap and value on all nodes.",
+              "How much of the heap (-Xmx) the data, the logs' caches and the node itself may take before"
+                  + " commands that may add data are refused with -OOM."
+                  + " A shard is limited by its replica with the least free memory.",
               "What is left must bear what collections find late, requests and entries under way, snapshots and replays;"
                   + " a heap that is full ends the process, on every replica at once."));
 

@@ -21,7 +21,7 @@ final class CollectionTurns {
 
   private final NodeId self;
   private final Consumer<LongConsumer> collector;
-  private @Nullable LongConsumer requester;
+  private volatile @Nullable LongConsumer requester;
   private boolean claiming;
   private boolean collecting;
   private long claimedNanos;
@@ -36,8 +36,8 @@ final class CollectionTurns {
     this.collector = collector;
   }
 
-  /** Requests a collection; {@code atEnd} gets its length. One request at a time. */
-  synchronized void request(LongConsumer atEnd) {
+  /** Requests a collection; {@code atEnd} gets its length. One at a time; takes no lock. */
+  void request(LongConsumer atEnd) {
     requester = atEnd;
   }
 

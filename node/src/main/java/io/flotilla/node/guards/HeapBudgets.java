@@ -83,7 +83,8 @@ final class HeapBudgets implements EntryBudgets {
 
   @Override
   public EntryBudget forBatch(GroupId shard) {
-    Room least = withOtherReplicas(roomOf(self), shard);
+    long unmeasured = unmeasuredBytes();
+    Room least = withOtherReplicas(roomOf(self, unmeasured), shard, unmeasured);
     if (least.admissionBytes() < 0) {
       wasFull = true;
     }
@@ -105,10 +106,10 @@ final class HeapBudgets implements EntryBudgets {
 
   /** How much data the fullest of those nodes can take before writes are refused. */
   long admissionBytes() {
-    Room least = roomOf(self);
+    Room least = roomOf(self, 0);
     for (GroupId shard : limit.shardsOn(self)) {
       if (leads.test(shard)) {
-        least = withOtherReplicas(least, shard);
+        least = withOtherReplicas(least, shard, 0);
       }
     }
     return least.admissionBytes();
@@ -116,21 +117,31 @@ final class HeapBudgets implements EntryBudgets {
 
   /** Recomputes the values that are cached for reads and writes. */
   void refresh() {
-    readBytes = roomOf(self).replyBytes();
+    readBytes = roomOf(self, 0).replyBytes();
     wasFull = admissionBytes() < 0;
   }
 
-  private Room withOtherReplicas(Room room, GroupId shard) {
+  private Room withOtherReplicas(Room room, GroupId shard, long unmeasuredBytes) {
     Room least = room;
     for (NodeId node : limit.replicasOf(shard)) {
       if (!node.equals(self)) {
-        least = least.min(roomOf(node));
+        least = least.min(roomOf(node, unmeasuredBytes));
       }
     }
     return least;
   }
 
-  private Room roomOf(NodeId node) {
+  /** The most heap that this much new data takes beyond its counted size. */
+  static long maxOverheadBytes(long grownBytes) {
+    return Math.max(0, grownBytes + grownBytes / 4);
+  }
+
+  /** The possible overhead of the data that was added since this node's last report. */
+  private long unmeasuredBytes() {
+    return maxOverheadBytes(limit.usedBytes() - reports.of(self).countedBytes());
+  }
+
+  private Room roomOf(NodeId node, long unmeasuredBytes) {
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
@@ -143,7 +154,7 @@ final class HeapBudgets implements EntryBudgets {
     }
     long belowMark = limit.heapForKeys(report.markBytes(), held.size()) - used;
     long aboveMark = report.heapBytes() - report.markBytes();
-    long measured = report.ceilingBytes() - report.uncountedBytes() - used;
+    long measured = report.ceilingBytes() - report.uncountedBytes() - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
     long share = Math.min(belowMark + aboveMark / 4 * 3, measured) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);

@@ -102,6 +102,16 @@ final class MemoryGuard {
     look();
   }
 
+  /** Data was deleted, so that at most this much is live now. */
+  synchronized void shrank(long bytes) {
+    liveBytes = Math.min(liveBytes, bytes);
+  }
+
+  /** Whether a collection that was requested is still of use. */
+  boolean needsCollection() {
+    return refusing || liveBytes >= markBytes();
+  }
+
   /** Judges what is known, now; at least every second. */
   synchronized void look() {
     long mark = markBytes();

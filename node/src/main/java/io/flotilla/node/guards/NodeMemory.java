@@ -75,7 +75,10 @@ public final class NodeMemory {
   private final MemoryGuard guard;
   private final HeapBudgets budgets;
   private volatile Consumer<MemoryReport> peers = report -> {};
-  private long uncountedBytes;
+
+  // Guarded by this. What the last collection left beyond the data, and the least data since then.
+  private long overheadBytes;
+  private long leastCountedBytes;
 
   // Touched by tick only.
   private MemoryReport sent;
@@ -110,7 +113,7 @@ public final class NodeMemory {
     MemoryReports known = new MemoryReports(self, sent);
     reports = known;
     limit = new DataLimit(self, views, sizes, node -> known.of(node).markBytes(), logBytes);
-    turns = new CollectionTurns(self, heap.collector());
+    turns = new CollectionTurns(self, this::collectIfNeeded);
     guard =
         new MemoryGuard(
             heap.maxBytes(), markPercent, limit::isBoundedCache, turns::request, nanoTime);
@@ -130,9 +133,19 @@ public final class NodeMemory {
 
   /** A garbage collection has left this much of the heap in use. */
   public synchronized void collected(long liveBytes) {
-    uncountedBytes = Math.max(0, liveBytes - limit.usedBytes());
+    // The news comes late: data that was added since the last tick may not be in the measurement.
+    leastCountedBytes = Math.min(limit.usedBytes(), reports.of(self).countedBytes());
+    overheadBytes = Math.max(0, liveBytes - limit.usedBytes());
     guard.left(liveBytes);
     updateOwnReport();
+  }
+
+  private void collectIfNeeded(LongConsumer atEnd) {
+    if (guard.needsCollection()) {
+      heap.collector().accept(atEnd);
+    } else {
+      atEnd.accept(0);
+    }
   }
 
   /** Updates the guards and reports to the other nodes; many times a second. */
@@ -164,7 +177,14 @@ public final class NodeMemory {
       counted += bytes;
     }
     // A collection in the middle of an entry finds data that is counted only at the entry's end.
-    uncountedBytes = Math.clamp(heap.usedBytes().getAsLong() - counted, 0, uncountedBytes);
+    long mostUncounted = Math.max(0, heap.usedBytes().getAsLong() - counted);
+    overheadBytes = Math.min(overheadBytes, mostUncounted);
+    leastCountedBytes = Math.min(leastCountedBytes, counted);
+    long uncountedBytes =
+        Math.min(
+            overheadBytes + HeapBudgets.maxOverheadBytes(counted - leastCountedBytes),
+            mostUncounted);
+    guard.shrank(counted + uncountedBytes);
     MemoryReport report =
         new MemoryReport(
             heap.maxBytes(),
@@ -186,8 +206,7 @@ public final class NodeMemory {
   }
 
   private static long liveBytes(MemoryReport report) {
-    return report.uncountedBytes()
-        + report.shardBytes().values().stream().mapToLong(Long::longValue).sum();
+    return report.uncountedBytes() + report.countedBytes();
   }
 
   private void logState() {

@@ -22,6 +22,15 @@ public record MemoryReport(
     boolean claimsCollection,
     Map<GroupId, Long> shardBytes) {
 
+  /** The counted size of all its replicas. */
+  public long countedBytes() {
+    long sum = 0;
+    for (long bytes : shardBytes.values()) {
+      sum += bytes;
+    }
+    return sum;
+  }
+
   /** This report without the parts that change while a node runs. */
   public MemoryReport capacityOnly() {
     return new MemoryReport(heapBytes, markBytes, ceilingBytes, 0, false, false, Map.of());

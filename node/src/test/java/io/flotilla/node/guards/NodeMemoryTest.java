@@ -111,6 +111,7 @@ final class NodeMemoryTest {
     Node a = new Node('a', 512);
     pass(TICK);
     store(0, 340);
+    pass(TICK);
     assertThat(a.budget().freeBytes()).isBetween(10 * MIB, 30 * MIB);
     assertThat(a.memory.isFull()).isTrue();
 
@@ -173,6 +174,33 @@ final class NodeMemoryTest {
     store(0, 230);
     pass(TICK);
     assertThat(a.budget().freeBytes()).isGreaterThan(100 * MIB);
+  }
+
+  @Test
+  void growthCountsTwiceUntilItIsMeasured() {
+    Node a = new Node('a', 512);
+    a.collectionLeaves(20);
+    store(0, 230);
+    a.usedBytes = 480 * MIB;
+    assertThat(a.budget().freeBytes()).as("before the next tick").isZero();
+    pass(TICK);
+    assertThat(a.budget().freeBytes()).as("before the next collection").isZero();
+    a.collectionLeaves(250);
+    assertThat(a.budget().freeBytes()).isGreaterThan(100 * MIB);
+  }
+
+  @Test
+  void deletingDataEndsTheRefusalWithoutACollection() {
+    Node a = new Node('a', 512);
+    store(0, 220);
+    pass(TICK);
+    a.collectionLeaves(460);
+    assertThat(a.memory.isFull()).isTrue();
+    store(0, 0);
+    pass(TICK.multipliedBy(2));
+    assertThat(a.memory.isFull()).isFalse();
+    pass(Duration.ofSeconds(5));
+    assertThat(collections).isEmpty();
   }
 
   @Test
