@@ -218,6 +218,7 @@ final class ClientServer implements AutoCloseable {
     shards.tell(new ShardMessages(exchange, messages), tracked);
     shards.onSlotsChanged(front.router()::refresh);
     shards.watchScripts(new ScriptCallViews(front));
+    front.limitRepliesBy(shards::readBytes);
   }
 
   /** Whether this node refuses clients of other machines while it has no password. */

@@ -20,8 +20,10 @@ import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -83,11 +85,11 @@ final class CommandCommands {
         .atOnce(
             "command|count",
             Words.prompt((session, argv) -> Reply.integer(table.commands().size())))
-        .atOnce("command|docs", Words.prompt(this::docs))
+        .atOnce("command|docs", Words.lookup(this::docs))
         .atOnce("command|getkeys", Words.prompt((session, argv) -> keys(argv, false)))
         .atOnce("command|getkeysandflags", Words.prompt((session, argv) -> keys(argv, true)))
-        .atOnce("command|info", Words.prompt(this::info))
-        .atOnce("command|list", Words.prompt(this::list));
+        .atOnce("command|info", Words.lookup(this::info))
+        .atOnce("command|list", Words.lookup(this::list));
   }
 
   /** A command by its name, or a subcommand by {@code container|name}. */
@@ -108,9 +110,13 @@ final class CommandCommands {
       return info(table.commands());
     }
     List<Reply> infos = new ArrayList<>();
+    Map<String, Reply> made = new HashMap<>();
     for (int i = 2; i < argv.length; i++) {
       Command command = find(argv[i]);
-      infos.add(command == null ? Reply.NIL : info(command));
+      infos.add(
+          command == null
+              ? Reply.NIL
+              : made.computeIfAbsent(command.fullName(), name -> info(command)));
     }
     return Reply.array(infos);
   }
@@ -201,10 +207,12 @@ final class CommandCommands {
     if (argv.length == 2) {
       table.commands().forEach(command -> addDocs(docs, command));
     }
+    Map<String, Reply> made = new HashMap<>();
     for (int i = 2; i < argv.length; i++) {
       Command command = find(argv[i]);
       if (command != null) {
-        addDocs(docs, command);
+        docs.add(Reply.bulk(command.fullName()));
+        docs.add(made.computeIfAbsent(command.fullName(), name -> doc(command)));
       }
     }
     return new Reply.Map(docs);
@@ -212,6 +220,10 @@ final class CommandCommands {
 
   private static void addDocs(List<Reply> docs, Command command) {
     docs.add(Reply.bulk(command.fullName()));
+    docs.add(doc(command));
+  }
+
+  private static Reply doc(Command command) {
     List<Reply> doc = new ArrayList<>();
     addDoc(doc, "summary", command.summary());
     addDoc(doc, "since", command.since());
@@ -231,7 +243,7 @@ final class CommandCommands {
       doc.add(Reply.bulk("subcommands"));
       doc.add(new Reply.Map(subcommands));
     }
-    docs.add(new Reply.Map(doc));
+    return new Reply.Map(doc);
   }
 
   private static void addDoc(List<Reply> doc, String name, String value) {
@@ -256,9 +268,13 @@ final class CommandCommands {
       return Reply.error("ERR Invalid arguments specified for command");
     }
     List<Reply> keys = new ArrayList<>();
+    Map<Set<KeyFlag>, Reply> flagLists = new HashMap<>();
     for (KeyUses.Use use : uses) {
       Reply key = Reply.bulk(asked[use.place()]);
-      keys.add(withFlags ? Reply.array(key, flags(use.flags())) : key);
+      keys.add(
+          withFlags
+              ? Reply.array(key, flagLists.computeIfAbsent(use.flags(), CommandCommands::flags))
+              : key);
     }
     return keys.isEmpty() && !command.has(Flag.NO_MANDATORY_KEYS)
         ? Reply.error("ERR The command has no key arguments")

@@ -72,7 +72,7 @@ final class ConfigCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .inTurn("config|get", Words.prompt(this::get))
+        .inTurn("config|get", Words.lookup(this::get))
         .inTurn("config|set", (NodeCommand.Slow) this::set)
         .inTurn("config|resetstat", (NodeCommand.Slow) this::resetStat)
         .inTurn(

@@ -78,7 +78,7 @@ final class LatencyCommands {
             Words.prompt((session, argv) ->
                 Words.text(LatencyReports.doctor(session.front().latency(), nowSeconds(session)))))
         .inTurn("latency|graph", Words.prompt(LatencyCommands::graph))
-        .inTurn("latency|histogram", Words.prompt(LatencyCommands::histogram));
+        .inTurn("latency|histogram", Words.lookup(LatencyCommands::histogram));
   }
 
   private static long nowSeconds(Session session) {

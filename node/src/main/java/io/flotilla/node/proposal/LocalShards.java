@@ -2,6 +2,7 @@ package io.flotilla.node.proposal;
 
 import io.flotilla.statemachine.apply.Check;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.metadata.NodeId;
 import java.util.ArrayList;
@@ -128,6 +129,11 @@ public final class LocalShards implements AutoCloseable {
   /** Batches and reads are limited by these budgets from now on. */
   public void limitBy(EntryBudgets newBudgets) {
     budgets = newBudgets;
+  }
+
+  /** The memory that one read on each of the shards may take together. */
+  public long readBytes() {
+    return Meter.product(budgets.readBytes(), Math.max(1, shards.size()));
   }
 
   /** Commands up to this size are taken from now on, in pieces where no entry holds them. */

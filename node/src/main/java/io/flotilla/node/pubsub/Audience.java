@@ -112,9 +112,10 @@ final class Audience {
   }
 
   private int passOn(Message message) {
-    int told = tell(new Subject(message.topic(), message.channel()), message.told());
+    Reply channel = message.channelName();
+    int told = tell(new Subject(message.topic(), message.channel()), message.told(channel));
     for (String pattern : message.patterns()) {
-      told += tell(new Subject(Topic.PATTERN, pattern), message.told(pattern));
+      told += tell(new Subject(Topic.PATTERN, pattern), message.told(channel, pattern));
     }
     return told;
   }

@@ -26,19 +26,20 @@ record Message(Topic topic, String channel, byte[] text, List<String> patterns) 
     return OVERHEAD_BYTES + channel.length() + text.length;
   }
 
+  /** The channel's name, for all replies of one delivery to share. */
+  Reply channelName() {
+    return Reply.bulk(Ascii.bytes(channel));
+  }
+
   /** What those are told who have subscribed to the channel. */
-  Reply told() {
+  Reply told(Reply channelName) {
     Reply word = topic == Topic.SHARD_CHANNEL ? OF_SHARD_CHANNEL : OF_CHANNEL;
-    return new Reply.Push(List.of(word, Reply.bulk(Ascii.bytes(channel)), Reply.bulk(text)));
+    return new Reply.Push(List.of(word, channelName, Reply.bulk(text)));
   }
 
   /** What those are told who have subscribed to the pattern. */
-  Reply told(String pattern) {
+  Reply told(Reply channelName, String pattern) {
     return new Reply.Push(
-        List.of(
-            OF_PATTERN,
-            Reply.bulk(Ascii.bytes(pattern)),
-            Reply.bulk(Ascii.bytes(channel)),
-            Reply.bulk(text)));
+        List.of(OF_PATTERN, Reply.bulk(Ascii.bytes(pattern)), channelName, Reply.bulk(text)));
   }
 }

@@ -6,6 +6,7 @@ import io.flotilla.node.session.NodeCommand.Later;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE: the client is told once for each name. */
@@ -38,12 +39,13 @@ final class Subscribing implements CommandRunner {
    */
   @Override
   public void runInExec(Session session, ClientRequest queued, Later later) {
-    answerInExec(session, subscribe(session, queued), later);
+    answerInExec(session, subscribe(session, queued).iterator(), later);
   }
 
-  static void answerInExec(Session session, List<Reply> told, Later later) {
-    told.subList(1, told.size()).forEach(session::push);
-    later.answer(told.getFirst());
+  static void answerInExec(Session session, Iterator<Reply> told, Later later) {
+    Reply first = told.next();
+    told.forEachRemaining(session::push);
+    later.answer(first);
   }
 
   private List<Reply> subscribe(Session session, ClientRequest request) {

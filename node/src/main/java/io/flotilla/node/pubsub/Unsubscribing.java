@@ -6,7 +6,8 @@ import io.flotilla.node.session.NodeCommand.Later;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
 
 /** UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE: the client is told once for each name. */
@@ -21,7 +22,7 @@ final class Unsubscribing implements CommandRunner {
 
   @Override
   public void run(Session session, ClientRequest request) {
-    unsubscribe(session, request.arguments()).forEach(session::push);
+    unsubscribe(session, request.arguments()).forEachRemaining(session::push);
     request.answerNothing();
   }
 
@@ -30,18 +31,16 @@ final class Unsubscribing implements CommandRunner {
     Subscribing.answerInExec(session, unsubscribe(session, queued.arguments()), later);
   }
 
-  private List<Reply> unsubscribe(Session session, byte[][] argv) {
+  /** Ends one subscription at each step, so that the replies are never all in memory. */
+  private Iterator<Reply> unsubscribe(Session session, byte[][] argv) {
     Subscriber subscriber = Subscriber.of(session, exchange);
-    List<Reply> told = new ArrayList<>();
-    for (int i = 1; i < argv.length; i++) {
-      told.add(subscriber.unsubscribe(topic, argv[i]));
-    }
-    if (argv.length == 1) {
-      for (String name : subscriber.names(topic)) {
-        told.add(subscriber.unsubscribe(topic, Ascii.bytes(name)));
-      }
-    }
-    return told.isEmpty() ? List.of(subscriber.toldOfNone(topic)) : told;
+    List<byte[]> names =
+        argv.length > 1
+            ? Arrays.asList(argv).subList(1, argv.length)
+            : subscriber.names(topic).stream().map(Ascii::bytes).toList();
+    return names.isEmpty()
+        ? List.of(subscriber.toldOfNone(topic)).iterator()
+        : names.stream().map(name -> subscriber.unsubscribe(topic, name)).iterator();
   }
 
   /** Also a shard channel's: who has left a shard need not ask its leader. */

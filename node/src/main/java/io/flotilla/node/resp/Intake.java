@@ -28,6 +28,9 @@ public final class Intake {
    */
   static final long ALWAYS_WELCOME_BYTES = RequestLimits.MAX_LINE_BYTES;
 
+  /** What the objects of an unanswered or queued request take beside its arguments. */
+  public static final long REQUEST_OVERHEAD_BYTES = 160;
+
   /** What is buffered behind a blocked command: several times a socket's default receive buffer. */
   private static final long MAX_READ_AHEAD_BYTES = 1L << 20;
 

@@ -250,7 +250,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         if (request == RequestDecoder.DROPPED) {
           handler().dropped(decoder.dropReason());
         } else {
-          inFlight += decoder.cost();
+          inFlight += withOverhead(decoder.cost());
           handler().request(request, decoder.cost());
         }
       }
@@ -273,6 +273,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     } else if (inFlight == 0 && mayDecode()) { // so there is no whole request left
       closeAfterReplies();
     }
+  }
+
+  /** What was dropped or malformed has no cost, and is not in flight. */
+  private static long withOverhead(long cost) {
+    return cost == 0 ? 0 : cost + Intake.REQUEST_OVERHEAD_BYTES;
   }
 
   /** To touch hundreds of megabytes of fresh memory can take longer than an election. */
@@ -364,7 +369,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public void settled(long cost) {
-    inFlight -= cost;
+    inFlight -= withOverhead(cost);
     quietTicks = 0;
     if (!pumping && state == State.OPEN && (!socket().config().isAutoRead() || inFlight == 0)) {
       report();

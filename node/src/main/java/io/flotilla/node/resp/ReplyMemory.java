@@ -45,6 +45,7 @@ public final class ReplyMemory {
 
   private final AtomicLong buffered = new AtomicLong();
   private volatile long limitBytes;
+  private volatile long hardLimitBytes = Long.MAX_VALUE;
 
   /** By the reply or the string itself; guarded by this. */
   private final IdentityHashMap<Object, Held> held = new IdentityHashMap<>();
@@ -81,14 +82,20 @@ public final class ReplyMemory {
     return buffered.get() + heldBytes;
   }
 
-  /** What they may take. */
+  /** From this on, large reads wait. */
   public long limitBytes() {
     return limitBytes;
   }
 
-  /** Changes the limit. */
-  public void limitBytes(long bytes) {
+  /** Above this, clients are closed even if they read. */
+  public long hardLimitBytes() {
+    return hardLimitBytes;
+  }
+
+  /** Changes both limits. */
+  public void limit(long bytes, long hardBytes) {
     limitBytes = bytes;
+    hardLimitBytes = hardBytes;
   }
 
   /** Whether a connection with this many unsent bytes must send some before it gets more. */

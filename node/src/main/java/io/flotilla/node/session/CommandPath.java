@@ -28,6 +28,9 @@ import org.jspecify.annotations.Nullable;
  * here, at most one, and taken from the beginning when that has come: see {@link WaitReasons}.
  */
 final class CommandPath {
+  /** With more than this in line, the node answers its own commands only in their turn. */
+  private static final long MAX_AHEAD_BYTES = 1 << 20;
+
   private final Session session;
   private final Front front;
   private final CommandBook book;
@@ -199,7 +202,8 @@ final class CommandPath {
 
   private boolean waitsForTurn(BoundCommand entry) {
     return switch (entry.turn()) {
-      case AT_ONCE -> false;
+      case AT_ONCE ->
+          entry.target() == Target.NODE && session.flow().pendingBytes() > MAX_AHEAD_BYTES;
       case BEHIND_WATCHES -> transactions.awaitsVersions();
       case IN_TURN -> true;
     };

@@ -23,6 +23,9 @@ public final class Front implements RespServer.Sessions {
   /** What the unsent replies of all clients may take at most: a quarter of the heap. */
   private static final long MAX_OUTPUT_BYTES = Runtime.getRuntime().maxMemory() / 4;
 
+  /** What they may take however full the heap is. */
+  private static final long MIN_OUTPUT_BYTES = MAX_OUTPUT_BYTES / 4;
+
   /**
    * What is said of a command that Flotilla does not have, where there is more to say than that it
    * is unknown.
@@ -52,6 +55,7 @@ public final class Front implements RespServer.Sessions {
   private final ReplyMemory replyMemory = new ReplyMemory(MAX_OUTPUT_BYTES);
   private final PendingReplies pendingReplies = new PendingReplies(replyMemory);
   private final AtomicInteger parked = new AtomicInteger();
+  private volatile LongSupplier readBytes = () -> MAX_OUTPUT_BYTES;
   private volatile SessionSettings settings;
 
   /**
@@ -82,6 +86,7 @@ public final class Front implements RespServer.Sessions {
     this.nanoTime = nanoTime;
     this.wallMillis = wallMillis;
     this.latency = new LatencyEvents(wallMillis);
+    replyMemory.limit(MAX_OUTPUT_BYTES, 2 * MAX_OUTPUT_BYTES);
   }
 
   @Override
@@ -115,10 +120,22 @@ public final class Front implements RespServer.Sessions {
     return counters;
   }
 
-  /** Notes how many commands ran so far; to be called about once a second. */
+  /** Notes how many commands ran and how much memory is free; to be called about once a second. */
   public void tick() {
     commandRate.tell(book.calls(), nanoTime());
     counters().tick(nanoTime());
+    // The replies that are held have reduced the free memory, and must not lower their own limit.
+    long limit =
+        Math.clamp(
+            Math.min(readBytes.getAsLong(), MAX_OUTPUT_BYTES) + replyMemory.bytes() / 4,
+            MIN_OUTPUT_BYTES,
+            MAX_OUTPUT_BYTES);
+    replyMemory.limit(limit, Math.max(2 * limit, MAX_OUTPUT_BYTES));
+  }
+
+  /** Lets the limit on unsent replies follow what one read on each shard may take together. */
+  public void limitRepliesBy(LongSupplier bytes) {
+    readBytes = bytes;
   }
 
   /** What requests and unsent replies of all clients take. */

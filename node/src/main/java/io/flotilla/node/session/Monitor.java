@@ -6,6 +6,8 @@ import java.util.Locale;
 
 /** MONITOR's lines: every command as it is run, to every monitor. */
 final class Monitor {
+  /** The encoder cuts a status line before this. */
+  private static final int MAX_LINE_CHARS = 32 << 10;
 
   private Monitor() {}
 
@@ -27,9 +29,9 @@ final class Monitor {
     StringBuilder line = new StringBuilder();
     line.append(String.format(Locale.ROOT, "%d.%06d", nowMillis / 1000, nowMillis % 1000 * 1000));
     line.append(" [0 ").append(source).append(']');
-    for (byte[] argument : argv) {
+    for (int i = 0; i < argv.length && line.length() < MAX_LINE_CHARS; i++) {
       line.append(' ');
-      quote(line, argument);
+      quote(line, argv[i]);
     }
     return new Reply.Simple(line.toString());
   }
@@ -48,7 +50,8 @@ final class Monitor {
   /** Redis's notation of any bytes: printable ASCII in double quotes, the rest escaped. */
   private static void quote(StringBuilder line, byte[] bytes) {
     line.append('"');
-    for (byte b : bytes) {
+    for (int i = 0; i < bytes.length && line.length() < MAX_LINE_CHARS; i++) {
+      byte b = bytes[i];
       switch (b) {
         case '\\', '"' -> line.append('\\').append((char) b);
         case '\n' -> line.append("\\n");

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.session.NodeCommand.Later;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 
 /** Runs what the node answers by itself. */
 final class NodeCommandRunner implements CommandRunner {
@@ -33,7 +34,12 @@ final class NodeCommandRunner implements CommandRunner {
         if (request.entry().ofReplies()) {
           request.muted(session.isMuted());
         }
-        request.ran(front.nanoTime() - begun);
+        long nanos = front.nanoTime() - begun;
+        request.ran(nanos);
+        session.keptLoopBusy(nanos);
+        if (!session.line().isFirst(request)) {
+          session.flow().made(request, ReplySize.of(reply));
+        }
         request.answer(reply);
       }
       case NodeCommand.Slow slow -> slow.begin(session, request.arguments(), request);

@@ -76,13 +76,13 @@ final class OutputLimits {
 
   /**
    * At the node's limit large reads wait, so a client that keeps reading is left alone. Messages
-   * and the replies to writes cannot wait, so at twice the limit it is not.
+   * and the replies to writes cannot wait, so at the hard limit it is not.
    */
   private boolean holdsTooMuchOfTheNode() {
     int clients = Math.max(1, front.clients().count());
     ReplyMemory memory = front.replyMemory();
     long held = connection.heldOutputBytes();
-    if (memory.bytes() / 2 > memory.limitBytes() && held > memory.bytes() / clients) {
+    if (memory.bytes() > memory.hardLimitBytes() && held > memory.bytes() / clients) {
       return true;
     }
     PendingReplies pending = front.pendingReplies();

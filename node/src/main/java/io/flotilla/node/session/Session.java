@@ -31,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Threads: everything on the connection's loop, but for what says "any thread".
  */
 public final class Session implements ConnectionHandler, ConnectionListener {
+  private static final long MAX_BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
   private final Front front;
   private final Connection connection;
   private final long id;
@@ -54,6 +56,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   /** When the requests of this pass over the socket arrived; 0 until it is asked for. */
   private long passNanos;
+
+  /** How long the node's own commands have run in this pass. */
+  private long busyNanos;
 
   private long requests;
   private long reportedIn;
@@ -126,6 +131,22 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   @Override
   public void readComplete() {
     passNanos = 0;
+    busyNanos = 0;
+  }
+
+  /** A command has kept the loop busy. A long pipeline of such lets the other sockets in. */
+  void keptLoopBusy(long nanos) {
+    busyNanos += nanos;
+    if (busyNanos > MAX_BUSY_NANOS && !waits.has(Reason.YIELDING)) {
+      waits.begin(Reason.YIELDING);
+      connection.loop().schedule(this::endYield, 1);
+    }
+  }
+
+  private void endYield() {
+    busyNanos = 0;
+    waits.end(Reason.YIELDING);
+    waits.resume();
   }
 
   @Override
@@ -142,10 +163,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   private void countMemory() {
     if (!memory.holds(
-        connection.requestBytes()
-            + connection.heldOutputBytes()
-            + transactions.watchedBytes()
-            + features.heldBytes())) {
+        connection.requestBytes() + connection.heldOutputBytes() + features.heldBytes())) {
       waits.begin(Reason.LEAVING);
     }
   }

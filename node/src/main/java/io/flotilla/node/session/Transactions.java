@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
+import io.flotilla.node.resp.Intake;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandBook.Bindings;
@@ -9,12 +10,16 @@ import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.CommandRunner.Turn;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.ShardId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -26,8 +31,24 @@ import org.jspecify.annotations.Nullable;
  * request. Watched keys go with their versions, and are compared where the entry takes effect.
  */
 final class Transactions {
-  /** What a queue may hold even while the node holds too much. */
+  /** What a queue, or the watched keys, may hold even while the node holds too much. */
   private static final long MODEST_BYTES = 64 << 10;
+
+  /** What the replies of the node's own commands may take in one transaction. */
+  private static final long MAX_NODE_REPLY_BYTES = 16 << 20;
+
+  /** What such a reply counts for until it is there: about the size of INFO. */
+  private static final long AWAITED_REPLY_BYTES = 16 << 10;
+
+  private static final Reply NODE_REPLIES_TOO_LARGE =
+      Reply.error(
+          "ERR the command was not run: the replies to the server commands of one transaction may"
+              + " take "
+              + MAX_NODE_REPLY_BYTES
+              + " bytes");
+
+  /** A watched key, and who has told its version: versions are indexes of one shard's log. */
+  private record Watch(Item.Watched condition, ShardId shard) {}
 
   private final Session session;
   private final Front front;
@@ -41,11 +62,7 @@ final class Transactions {
   /** Whether EXEC refuses. */
   private boolean broken;
 
-  private final List<Item.Watched> watched = new ArrayList<>();
-
-  /** Who has told the version of each of them: versions are indexes of one shard's log. */
-  private final List<ShardId> watchedAt = new ArrayList<>();
-
+  private Map<ByteBuffer, Watch> watched = new LinkedHashMap<>();
   private long watchedBytes;
   private int watchesUnderWay;
   private boolean assembling;
@@ -160,7 +177,7 @@ final class Transactions {
     }
     open.add(request);
     queuedBytes += request.cost();
-    session.connection().retain(request.cost());
+    session.connection().retain(request.cost() + Intake.REQUEST_OVERHEAD_BYTES);
     session.client().queuedCommands(open.size());
     session.line().add(request);
     request.answerNotRun(Reply.QUEUED);
@@ -212,7 +229,8 @@ final class Transactions {
 
   /** Ends the transaction, if there is one, and forgets the watched keys. */
   void end() {
-    session.connection().retain(-queuedBytes);
+    int queued = queue == null ? 0 : queue.size();
+    session.connection().retain(-queuedBytes - queued * Intake.REQUEST_OVERHEAD_BYTES);
     queue = null;
     queuedBytes = 0;
     broken = false;
@@ -235,21 +253,31 @@ final class Transactions {
 
   /** The versions are for EXEC, the client is told OK. */
   private void watch(ClientRequest request) {
+    long more = (request.arguments().length - 1) * ClientMemory.AROUND_A_NAME_BYTES;
+    Intake intake = front.intake();
+    if (watchedBytes + more > MODEST_BYTES && intake.heldBytes() + more > intake.maxBytes()) {
+      request.answer(Refusals.OVERLOADED);
+      return;
+    }
     watchesUnderWay++;
+    session.connection().retain(more);
     session.ask(
         request,
         reply -> {
           watchesUnderWay--;
+          session.connection().retain(-more);
           if (!(reply instanceof Reply.Array versions)) {
             return reply;
           }
           byte[][] argv = request.arguments();
+          long before = watchedBytes;
           for (int i = 1; i < argv.length; i++) {
             if (versions.elements().get(i - 1) instanceof Reply.Int version) {
               remember(
                   argv[i], version.value(), Objects.requireNonNull(request.route()).shard().id());
             }
           }
+          session.connection().retain(watchedBytes - before);
           return Reply.OK;
         });
   }
@@ -259,21 +287,18 @@ final class Transactions {
    * noticed.
    */
   private void remember(byte[] key, long version, ShardId shard) {
-    if (watched.stream().noneMatch(each -> Arrays.equals(each.key(), key))) {
-      watched.add(new Item.Watched(key, version));
-      watchedAt.add(shard);
+    Watch watch = new Watch(new Item.Watched(key, version), shard);
+    if (watched.putIfAbsent(ByteBuffer.wrap(key), watch) == null) {
       watchedBytes += key.length + ClientMemory.AROUND_A_NAME_BYTES;
     }
   }
 
   private void unwatch() {
-    watched.clear();
-    watchedAt.clear();
-    watchedBytes = 0;
-  }
-
-  long watchedBytes() {
-    return watchedBytes;
+    if (!watched.isEmpty()) {
+      watched = new LinkedHashMap<>(); // clearing would keep the table of the largest WATCH
+      session.connection().retain(-watchedBytes);
+      watchedBytes = 0;
+    }
   }
 
   // ------------------------------------------------------------------ EXEC
@@ -289,7 +314,7 @@ final class Transactions {
       request.answer(commands == null ? Refusals.EXEC_WITHOUT_MULTI : Refusals.EXEC_ABORTED);
       return;
     }
-    List<Item.Watched> conditions = List.copyOf(watched);
+    List<Item.Watched> conditions = watched.values().stream().map(Watch::condition).toList();
     @Nullable Reply[] refused = new @Nullable Reply[commands.size()];
     List<byte[][]> onShard = new ArrayList<>();
     int slot = KeySlot.NO_KEYS;
@@ -345,7 +370,8 @@ final class Transactions {
       if (local == null) {
         return;
       }
-      if (!watchedAt.stream().allMatch(local.shard().id()::equals)) { // this very moment
+      ShardId now = local.shard().id();
+      if (!watched.values().stream().allMatch(each -> each.shard().equals(now))) {
         abort(request);
         return;
       }
@@ -385,9 +411,9 @@ final class Transactions {
   }
 
   private boolean hasWatchedMoved(RouteTable routes) {
-    for (int i = 0; i < watched.size(); i++) {
-      Shard owner = routes.view().shardOf(HashSlot.of(watched.get(i).key()));
-      if (owner != null && !owner.id().equals(watchedAt.get(i))) {
+    for (Watch each : watched.values()) {
+      Shard owner = routes.view().shardOf(HashSlot.of(each.condition().key()));
+      if (owner != null && !owner.id().equals(each.shard())) {
         return true;
       }
     }
@@ -428,6 +454,7 @@ final class Transactions {
     private final @Nullable Reply[] refused;
     private final Reply[] replies;
     private int missing;
+    private long nodeReplyBytes;
 
     /**
      * The reply of an EXEC.
@@ -464,13 +491,29 @@ final class Transactions {
         } else if (each.entry().isOfShard()) {
           take(i, ofShard.get(next++));
         } else {
-          int at = i;
-          assembling = true;
-          each.entry().runner().runInExec(session, each, reply -> take(at, reply));
-          assembling = false;
+          runOnNode(i, each);
         }
       }
       oneIsThere();
+    }
+
+    /** A fast command's reply is no larger than its request, so it is not limited. */
+    private void runOnNode(int at, ClientRequest command) {
+      boolean limited = !command.entry().command().has(Flag.FAST);
+      if (limited && nodeReplyBytes > MAX_NODE_REPLY_BYTES) {
+        command.entry().refused();
+        put(at, NODE_REPLIES_TOO_LARGE);
+        return;
+      }
+      nodeReplyBytes += limited ? AWAITED_REPLY_BYTES : 0;
+      NodeCommand.Later later =
+          reply -> {
+            nodeReplyBytes += limited ? ReplySize.of(reply) - AWAITED_REPLY_BYTES : 0;
+            take(at, reply);
+          };
+      assembling = true;
+      command.entry().runner().runInExec(session, command, later);
+      assembling = false;
     }
 
     private void take(int at, Reply reply) {

@@ -19,6 +19,7 @@ import java.util.Set;
  *   BLOCKED    a command has begun that lets its client wait     ── its reply is there
  *   HELD       a command is under way that nothing may overtake  ── its reply is there
  *   PRESSED    a shard has asked for a rest                      ── it is relieved
+ *   YIELDING   its commands have kept the loop busy for long     ── the loop's next pass
  *   LEAVING    the connection ends behind its replies            ── never
  * </pre>
  *
@@ -35,6 +36,7 @@ final class WaitReasons {
     BLOCKED,
     HELD,
     PRESSED,
+    YIELDING,
     LEAVING
   }
 

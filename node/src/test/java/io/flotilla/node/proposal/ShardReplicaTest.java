@@ -234,6 +234,200 @@ final class ShardReplicaTest {
     return ((Entry.Batch) entry).items();
   }
 
+  // ------------------------------------------------------------------------------ paused reads
+
+  private static final int MIB = 1 << 20;
+
+  /** A client whose room for replies the test sets. It hears the length of a long string. */
+  private final class Reader extends Client {
+    final List<Runnable> waitingForRoom = new ArrayList<>();
+    ReplyRoom room = ReplyRoom.ANY;
+    int made;
+
+    Reader read(Request.Kind kind, boolean inTransaction, int count, String... words) {
+      byte[][] argv = argv(words);
+      home.now(() -> {
+        for (int i = 0; i < count; i++) {
+          strand.submit(new Read(kind, argv, inTransaction && i > 0));
+        }
+      });
+      return this;
+    }
+
+    Reader get(int count, String key) {
+      return read(Request.Kind.READ, false, count, "GET", key);
+    }
+
+    void makeRoom(ReplyRoom newRoom) {
+      room = newRoom;
+      List<Runnable> tasks = List.copyOf(waitingForRoom);
+      waitingForRoom.clear();
+      home.now(() -> tasks.forEach(Runnable::run));
+      runLoops();
+    }
+
+    private final class Read extends Request {
+      private final boolean continues;
+
+      Read(Kind kind, byte[][] argv, boolean continues) {
+        super(kind, requireNonNull(TABLE.find(argv)), argv);
+        this.continues = continues;
+      }
+
+      @Override
+      protected ReplyRoom room() {
+        return room;
+      }
+
+      @Override
+      protected void whenRoom(Runnable task) {
+        waitingForRoom.add(task);
+      }
+
+      @Override
+      protected void made(long replyBytes) {
+        made++;
+      }
+
+      @Override
+      protected boolean continuesTransaction() {
+        return continues;
+      }
+
+      @Override
+      protected void answered(Reply reply) {
+        String shown = show(reply);
+        heard.add(shown.length() < 1000 ? shown : shown.length() + " bytes");
+      }
+
+      @Override
+      protected void failed(Failure failure) {
+        heard.add(failure.getClass().getSimpleName());
+      }
+    }
+  }
+
+  private void runLoops() {
+    for (int i = 0; i < 3; i++) {
+      home.pass();
+      loop.pass();
+    }
+  }
+
+  private void leadWithALargeValue() {
+    lead();
+    client().send(Request.Kind.WRITE, "SETRANGE", "large", "" + (MIB - 1), "x").set("small", "s");
+    home.pass();
+    apply();
+    runLoops();
+  }
+
+  @Test
+  void aTurnOfReadsEndsAtItsBytesAndTheRestFollowsInLaterTurns() {
+    leadWithALargeValue();
+    Reader reader = new Reader().get(20, "large");
+    home.pass();
+    assertThat(reader.made).isEqualTo(4);
+    List<Integer> madeBeforeOtherTask = new ArrayList<>();
+    loop.execute(() -> madeBeforeOtherTask.add(reader.made));
+    runLoops();
+    assertThat(madeBeforeOtherTask).containsExactly(8);
+    assertThat(reader.heard).hasSize(20).containsOnly(MIB + " bytes");
+  }
+
+  @Test
+  void readsWaitForTheirClientWithoutADeadlineAndHoldUpNobodyElse() {
+    leadWithALargeValue();
+    Reader deaf = new Reader();
+    deaf.room = ReplyRoom.NONE;
+    deaf.get(1, "large");
+    Reader other = new Reader().get(1, "small");
+    runLoops();
+    assertThat(other.heard).containsExactly("s");
+    pass(60_000);
+    home.now(() -> shard.tick(nanos));
+    deaf.makeRoom(ReplyRoom.NONE);
+    assertThat(deaf.heard).isEmpty();
+    deaf.makeRoom(ReplyRoom.ANY);
+    assertThat(deaf.heard).containsExactly(MIB + " bytes");
+  }
+
+  @Test
+  void laterReadsAndWritesOfAConnectionStayBehindItsPausedReads() {
+    leadWithALargeValue();
+    for (Request.Kind kind : List.of(Request.Kind.STALE_READ, Request.Kind.READ)) {
+      Reader reader = new Reader();
+      reader.room = ReplyRoom.NONE;
+      reader.read(kind, false, 1, "GET", "large");
+      runLoops();
+      reader.room = ReplyRoom.ANY;
+      reader.read(kind, false, 1, "GET", "small");
+      runLoops();
+      reader.set("small", "s");
+      runLoops();
+      assertThat(reader.heard).isEmpty();
+      assertThat(log.proposed).isEmpty();
+      reader.makeRoom(ReplyRoom.ANY);
+      apply();
+      runLoops();
+      assertThat(reader.heard).containsExactly(MIB + " bytes", "s", "SET OK");
+    }
+  }
+
+  @Test
+  void pausedReadsDoNotPressTheShard() {
+    leadWithALargeValue();
+    Reader deaf = new Reader();
+    deaf.room = ReplyRoom.NONE;
+    for (long sent = 0; sent <= settings().queuedBytesMax(); sent += MIB) {
+      deaf.get(1, "k".repeat(MIB));
+      runLoops();
+    }
+    assertThat(shard.isPressed()).isFalse();
+    assertThat(deaf.heard).isEmpty();
+  }
+
+  @Test
+  void onAFullNodeOnlyLargeRepliesWait() {
+    leadWithALargeValue();
+    Reader reader = new Reader();
+    reader.room = ReplyRoom.SMALL;
+    reader.get(1, "small").get(1, "large");
+    runLoops();
+    assertThat(reader.heard).containsExactly("s");
+    reader.makeRoom(ReplyRoom.ANY);
+    assertThat(reader.heard).containsExactly("s", MIB + " bytes");
+  }
+
+  @Test
+  void pausedReadsEndWithTheirConnectionOrTheirReplica() {
+    leadWithALargeValue();
+    Reader gone = new Reader();
+    Reader staying = new Reader();
+    gone.room = ReplyRoom.NONE;
+    staying.room = ReplyRoom.NONE;
+    gone.get(10, "large");
+    staying.get(1, "large");
+    runLoops();
+    gone.makeRoom(ReplyRoom.CLOSED);
+    assertThat(gone.strand.isIdle()).isTrue();
+    assertThat(gone.made).isZero();
+    shard.close();
+    staying.makeRoom(ReplyRoom.ANY);
+    assertThat(staying.heard).containsExactly("NotReady");
+  }
+
+  @Test
+  void aReplicasTransactionRunsInOneTurnUnderOneLimit() {
+    leadWithALargeValue();
+    shards.limitBy(EntryBudgets.fixed(new EntryBudget(0, 0, 6 * MIB, 0)));
+    Reader reader = new Reader().read(Request.Kind.STALE_READ, true, 8, "GET", "large");
+    home.pass();
+    assertThat(reader.heard).hasSize(8);
+    assertThat(reader.heard.subList(0, 6)).containsOnly(MIB + " bytes");
+    assertThat(reader.heard.subList(6, 8)).allMatch(each -> each.startsWith("OOM"));
+  }
+
   // ------------------------------------------------------------------------------ eviction
 
   /** Leads a cache with room for one value of 6000 bytes, and writes two. */

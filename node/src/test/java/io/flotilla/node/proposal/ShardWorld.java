@@ -613,6 +613,12 @@ final class ShardWorld {
       return this;
     }
 
+    /** Now and then the client has no room, until its loop gets to it. */
+    @Override
+    protected ReplyRoom room() {
+      return by.node.world.random.nextInt(8) == 7 ? ReplyRoom.NONE : ReplyRoom.ANY;
+    }
+
     @Override
     protected void answered(Reply got) {
       complete();

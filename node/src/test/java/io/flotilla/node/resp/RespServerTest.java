@@ -198,7 +198,7 @@ class RespServerTest {
   void requestsInFlightOfOneConnectionAreBounded() throws Exception {
     try (Socket client = connect(new Intake(10_000, 1L << 30))) {
       String request =
-          "HOLD " + "x".repeat(976) + "\r\n"; // costs 4 + 976 + 2 × 24, so ten reach the bound
+          "HOLD " + "x".repeat(816) + "\r\n"; // 4 + 816 + 2 × 24 + 160, so ten reach the bound
       Thread writer = Thread.ofVirtual().start(() -> send(client, request.repeat(100)));
       await().until(() -> sessions.size() == 1 && only().seen.get() == 10);
       await().during(java.time.Duration.ofMillis(200)).until(() -> only().seen.get() == 10);

@@ -4,9 +4,11 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The versions that a WATCH within an entry remembers. A version is the index of an entry, so what
@@ -21,6 +23,15 @@ final class WatchedVersions {
   private static final long NO_VERSION = -1;
 
   private final Execution execution;
+
+  /** The entry whose items were indexed last. That happens once, when a WATCH needs it. */
+  private long indexedEntry = -1;
+
+  /** For each key, the place of the last item that names it. */
+  private Map<ByteBuffer, Integer> lastNaming = Map.of();
+
+  /** The place of the last item that may change any key. */
+  private int lastTouchingAll;
 
   WatchedVersions(Execution execution) {
     this.execution = execution;
@@ -43,48 +54,53 @@ final class WatchedVersions {
     for (int i = 0; i < remembered.size(); i++) {
       boolean isOfThisEntry =
           remembered.get(i) instanceof Reply.Int version && version.value() == index;
-      if (isOfThisEntry && (mayServe || mayTouch(items, place + 1, watch.argv()[i + 1]))) {
+      if (isOfThisEntry && (mayServe || lastTouching(items, index, watch.argv()[i + 1]) > place)) {
         remembered.set(i, Reply.integer(NO_VERSION));
       }
     }
     return Reply.array(remembered);
   }
 
-  private boolean mayTouch(List<Item> items, int from, byte[] key) {
-    for (Item item : items.subList(from, items.size())) {
-      boolean touches =
-          switch (item) {
-            case Item.Single single -> mayTouch(single.argv(), key);
-            case Item.Transaction transaction ->
-                transaction.commands().stream().anyMatch(argv -> mayTouch(argv, key));
-            case Item.LocalRead read -> false;
-            case Item.Parcel parcel -> true;
-          };
-      if (touches) {
-        return true;
+  /** The place of the entry's last item that may change the key; negative if there is none. */
+  private int lastTouching(List<Item> items, long index, byte[] key) {
+    if (indexedEntry != index) {
+      indexedEntry = index;
+      lastNaming = new HashMap<>();
+      lastTouchingAll = -1;
+      for (int place = 0; place < items.size(); place++) {
+        note(items.get(place), place);
       }
     }
-    return false;
+    return Math.max(lastTouchingAll, lastNaming.getOrDefault(ByteBuffer.wrap(key), -1));
   }
 
-  /** Whether a command names the key, or names none and may change any. */
-  private boolean mayTouch(byte[][] argv, byte[] key) {
+  private void note(Item item, int place) {
+    switch (item) {
+      case Item.Single single -> note(single.argv(), place);
+      case Item.Transaction transaction ->
+          transaction.commands().forEach(argv -> note(argv, place));
+      case Item.LocalRead read -> {}
+      case Item.Parcel parcel -> lastTouchingAll = place;
+    }
+  }
+
+  /** Notes the keys that a command names, or that it names none and may change any. */
+  private void note(byte[][] argv, int place) {
     Command command = execution.find(argv);
     if (command == null || !command.acceptsCount(argv.length)) {
-      return false;
+      return;
     }
     if (command.runsScriptThatWrites()) {
-      return true;
+      lastTouchingAll = place;
+      return;
     }
-    int[] places = command.keyPlaces(argv);
-    if (places == null || places.length == 0) {
-      return command.body() instanceof Body.Write;
-    }
-    for (int place : places) {
-      if (Arrays.equals(argv[place], key)) {
-        return true;
+    int[] keys = command.keyPlaces(argv);
+    if (keys != null && keys.length > 0) {
+      for (int key : keys) {
+        lastNaming.put(ByteBuffer.wrap(argv[key]), place);
       }
+    } else if (command.body() instanceof Body.Write) {
+      lastTouchingAll = place;
     }
-    return false;
   }
 }

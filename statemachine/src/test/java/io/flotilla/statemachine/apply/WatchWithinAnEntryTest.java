@@ -15,6 +15,7 @@ import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -98,6 +99,20 @@ class WatchWithinAnEntryTest {
     batch(say("SET", "{s}a", "1"));
     Reply[] replies = batch(say("DEL", "{s}a"), watch("{s}k"), say("SET", "{s}k", "1"));
     assertThat(isDone("{s}k", replies[1])).isFalse();
+  }
+
+  /** Comparing each watched key with each later one would take many minutes. */
+  @Test
+  void manyWatchedKeysAreCheckedAgainstManyLaterOnesInOnePass() {
+    String[] watched = IntStream.range(0, 200_000).mapToObj(i -> "{s}" + i).toArray(String[]::new);
+    String[] delete =
+        IntStream.range(0, 200_000).mapToObj(i -> "{s}other" + i).toArray(String[]::new);
+    delete[0] = "DEL";
+    delete[1] = watched[7];
+    batch(say("SET", "{s}a", "1"));
+    Reply[] replies = batch(say("DEL", "{s}a"), watch(watched), say(delete));
+    assertThat(((Reply.Array) replies[1]).elements().stream().filter(Reply.integer(-1)::equals))
+        .hasSize(1);
   }
 
   @Test

@@ -1,0 +1,176 @@
+package io.flotilla.node.session;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.ReplyRoom;
+import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** What unread replies cost a node, and what waits for them. */
+final class LargeRepliesTest {
+  private static final int MIB = 1 << 20;
+
+  /** More than a socket's buffers take. */
+  private static final int LARGE_BYTES = 16 * MIB;
+
+  private final TestNode node = TestNode.leading(2);
+  private final ReplyMemory memory = node.front.replyMemory();
+  private final List<RespClient> clients = new ArrayList<>();
+
+  @AfterEach
+  void stop() {
+    clients.forEach(RespClient::close);
+    node.close();
+  }
+
+  private RespClient connect() {
+    RespClient client = node.connect();
+    clients.add(client);
+    return client;
+  }
+
+  private Session sessionOf(RespClient client) {
+    return node.front.clients().find(Long.parseLong(client.call("CLIENT ID")));
+  }
+
+  private static <T> T onLoop(Session session, Supplier<T> task) {
+    return CompletableFuture.supplyAsync(task, session.connection().loop()::execute).join();
+  }
+
+  private static void push(Session session, Reply reply) {
+    session.connection().loop().execute(() -> session.push(reply));
+  }
+
+  private static AtomicBoolean whenDrained(Session session) {
+    return onLoop(
+        session,
+        () -> {
+          AtomicBoolean ran = new AtomicBoolean();
+          session.whenDrained(() -> ran.set(true));
+          return ran;
+        });
+  }
+
+  private static ClientRequest unansweredRequest(Session session) {
+    return new ClientRequest(session, null, ClientRequest.NO_ARGUMENTS, 0, false, 0);
+  }
+
+  private long disconnections() {
+    return node.front.counters().outputLimitDisconnections.sum();
+  }
+
+  @Test
+  void aRepeatedValueIsHeldOnce() {
+    RespClient client = connect();
+    Session session = sessionOf(client);
+    push(session, Reply.array(Collections.nCopies(1000, Reply.bulk(new byte[10 * MIB]))));
+    await().until(() -> session.connection().outputBytes() > 9_000L * MIB);
+    assertThat(memory.bytes()).isBetween(10L * MIB, 11L * MIB);
+    client.close();
+    await().until(() -> memory.bytes() == 0);
+  }
+
+  @Test
+  void subscribersShareAMessageAndAreNotClosedForIt() {
+    memory.limit(2L * LARGE_BYTES, 2L * LARGE_BYTES);
+    List<RespClient> subscribers = new ArrayList<>();
+    for (int i = 0; i < 6; i++) {
+      subscribers.add(connect().expect("SUBSCRIBE c", "[\"subscribe\", \"c\", 1]"));
+    }
+    String text = "m".repeat(LARGE_BYTES);
+    assertThat(connect().call("PUBLISH c " + text)).isEqualTo("6");
+    await()
+        .until(() ->
+            node.front.clients().all().stream()
+                    .filter(each -> each.connection().outputBytes() > MIB)
+                    .count()
+                == 6);
+    assertThat(memory.bytes()).isLessThan(LARGE_BYTES + 2L * MIB);
+    for (RespClient subscriber : subscribers) {
+      assertThat(subscriber.reply().equals("[\"message\", \"c\", \"" + text + "\"]")).isTrue();
+    }
+    assertThat(disconnections()).isZero();
+    await().until(() -> memory.bytes() == 0);
+  }
+
+  @Test
+  void smallAndLargeRepliesKeepTheirOrderUpToQuit() {
+    RespClient client = connect();
+    client.expect("SETRANGE k " + (LARGE_BYTES - 1) + " x", Integer.toString(LARGE_BYTES));
+    client.pipeline("INCR n", "GET k", "INCR n", "GET k", "QUIT");
+    String value = "$" + LARGE_BYTES + "\r\n" + "\0".repeat(LARGE_BYTES - 1) + "x\r\n";
+    assertThat(client.readToEnd().equals(":1\r\n" + value + ":2\r\n" + value + "+OK\r\n")).isTrue();
+  }
+
+  @Test
+  void aTaskWaitsUntilTheClientHasRead() {
+    RespClient client = connect();
+    Session session = sessionOf(client);
+    assertThat(whenDrained(session)).isTrue();
+    Reply large = Reply.bulk(new byte[LARGE_BYTES]);
+    for (int i = 0; i < 5; i++) {
+      push(session, large);
+    }
+    AtomicBoolean ran = whenDrained(session);
+    assertThat(ran).isFalse();
+    client.reply();
+    client.reply();
+    await().untilTrue(ran);
+  }
+
+  @Test
+  void aTaskRunsWhenTheConnectionCloses() {
+    RespClient client = connect();
+    Session session = sessionOf(client);
+    push(session, Reply.array(Collections.nCopies(100, Reply.bulk(new byte[MIB]))));
+    AtomicBoolean ran = whenDrained(session);
+    assertThat(ran).isFalse();
+    client.close();
+    await().untilTrue(ran);
+  }
+
+  @Test
+  void repliesInLineHoldBackAllButTheRequestThatTheyWaitFor() {
+    Session session = sessionOf(connect());
+    ClientRequest first = unansweredRequest(session);
+    first.markFirst();
+    ClientRequest answered = unansweredRequest(session);
+    session.flow().made(answered, ReplyMemory.CONNECTION_BYTES);
+    assertThat(session.flow().room(unansweredRequest(session))).isEqualTo(ReplyRoom.NONE);
+    assertThat(session.flow().room(first)).isEqualTo(ReplyRoom.ANY);
+    await().untilTrue(whenDrained(session));
+    session.flow().written(answered);
+    assertThat(session.flow().room(unansweredRequest(session))).isEqualTo(ReplyRoom.ANY);
+  }
+
+  @Test
+  void aClientThatFillsTheNodeAndDoesNotReadGivesWay() {
+    memory.limit(MIB, Long.MAX_VALUE);
+    Session deaf = sessionOf(connect());
+    Session other = sessionOf(connect());
+    push(deaf, Reply.bulk(new byte[LARGE_BYTES]));
+    await().until(() -> other.flow().room(unansweredRequest(other)) == ReplyRoom.SMALL);
+    await().untilTrue(whenDrained(other));
+    assertThat(disconnections()).isOne();
+    assertThat(onLoop(other, other::isGone)).isFalse();
+  }
+
+  @Test
+  void aboveTheHardLimitTheLargestHolderIsClosedAtOnce() {
+    memory.limit(MIB, 2 * MIB);
+    Session deaf = sessionOf(connect());
+    RespClient other = connect().expect("PING", "PONG");
+    push(deaf, Reply.bulk(new byte[LARGE_BYTES]));
+    assertThat(onLoop(deaf, this::disconnections)).isOne();
+    other.expect("PING", "PONG");
+  }
+}

@@ -1,0 +1,110 @@
+package io.flotilla.node.session;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.Collections;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** The commands that a node answers itself cost a bounded multiple of their requests. */
+final class NodeCommandLimitsTest {
+  private final TestNode node = TestNode.leading(1);
+  private final RespClient client = node.connect();
+
+  @AfterEach
+  void stop() {
+    client.close();
+    node.close();
+  }
+
+  private static String keys(int count) {
+    return IntStream.range(0, count).mapToObj(i -> " {a}" + i).collect(Collectors.joining());
+  }
+
+  private void queue(int count, String command) {
+    client.expect("MULTI", "OK");
+    client.pipeline(Collections.nCopies(count, command).toArray(String[]::new));
+    for (int i = 0; i < count; i++) {
+      client.expectNext("QUEUED");
+    }
+  }
+
+  /** Comparing the keys in pairs would take minutes. */
+  @Test
+  void manyWatchedKeysKeepTheirFirstVersionsAndCountAsRequests() {
+    String watch = "WATCH" + keys(200_000);
+    assertThat(client.call(watch)).isEqualTo("OK");
+    client.expect("SET {a}199999 x", "OK");
+    assertThat(client.call(watch)).isEqualTo("OK");
+    assertThat(node.front.intake().heldBytes()).isGreaterThan(200_000L * 100);
+    client.expect("MULTI", "OK").expect("GET {a}0", "QUEUED").expect("EXEC", "nil array");
+    await().until(() -> node.front.intake().heldBytes() == 0);
+  }
+
+  @Test
+  void moreWatchedKeysThanTheNodeHasRoomForAreRefused() {
+    assertThat(client.call("WATCH" + " a".repeat(1_000_000))).contains("TRYAGAIN");
+  }
+
+  @Test
+  void commandsThatSearchForEachArgumentTakeALimitedNumber() {
+    for (String command :
+        new String[] {"COMMAND DOCS", "COMMAND INFO", "CONFIG GET", "LATENCY HISTOGRAM"}) {
+      assertThat(client.call(command + " get".repeat(1024))).doesNotStartWith("(error)");
+      assertThat(client.call(command + " get".repeat(1025)))
+          .isEqualTo("(error) ERR this command takes at most 1024 arguments of 65536 bytes in all");
+    }
+    assertThat(client.call("CONFIG GET " + "*".repeat(70_000))).startsWith("(error) ERR this");
+  }
+
+  @Test
+  void theNodesRepliesInATransactionAreLimited() {
+    queue(300, "COMMAND");
+    assertThat(client.call("EXEC").endsWith("may take 16777216 bytes]")).isTrue();
+  }
+
+  @Test
+  void aTransactionOfManyMessagesIsNot() {
+    queue(5000, "PUBLISH c m");
+    assertThat(client.call("EXEC")).doesNotContain("error");
+  }
+
+  @Test
+  void aQueuedCommandCountsWithItsObjects() {
+    queue(1000, "PING");
+    await().until(() -> node.front.intake().heldBytes() > 1000 * 150);
+    client.expect("DISCARD", "OK");
+    await().until(() -> node.front.intake().heldBytes() == 0);
+  }
+
+  @Test
+  void largeRepliesDoNotPileUpBehindAnUnansweredRequest() {
+    node.shards.get(0).hold();
+    client.raw("GET a\r\n" + "COMMAND\r\n".repeat(20));
+    await().until(() -> node.front.clients().count() == 1);
+    Session session = node.front.clients().all().iterator().next();
+    await()
+        .until(() ->
+            CompletableFuture.supplyAsync(
+                    session.path()::keepsRequest, session.connection().loop()::execute)
+                .join());
+    assertThat(session.flow().pendingBytes()).isLessThan(3 << 20);
+    node.shards.get(0).releaseAll();
+    client.expectNext("nil");
+    for (int i = 0; i < 20; i++) {
+      assertThat(client.reply()).startsWith("[");
+    }
+  }
+
+  @Test
+  void aMonitorLineIsNoLongerThanWhatIsSentOfIt() {
+    byte[][] argv = {Ascii.bytes("ECHO"), new byte[1 << 20]};
+    assertThat(((Reply.Simple) Monitor.line(0, "here", argv)).text().length()).isLessThan(40_000);
+  }
+}
