@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 final class CommandPrices implements ScriptAccount {
   private static final long MAX_STEPS = 20_000_000;
   private static final long MAX_HEAP_BYTES = 64L << 20;
+  private static final int CALL_STEPS = 100;
 
   /** What all scripts of one transaction may publish. */
   private static final long MAX_PUBLISHED_BYTES = 64 << 20;
@@ -84,6 +85,11 @@ final class CommandPrices implements ScriptAccount {
   @Override
   public Budget budget() {
     return budget;
+  }
+
+  @Override
+  public int callSteps() {
+    return CALL_STEPS;
   }
 
   @Override

@@ -27,6 +27,9 @@ final class MeteredScript implements ScriptAccount {
   /** The work of setting up the interpreter. */
   private static final int START_STEPS = 100;
 
+  /** The work of passing a command to the shard; the command charges its own. */
+  private static final int CALL_STEPS = 20;
+
   /** What a waiting message takes beside its bytes. */
   private static final int MESSAGE_BYTES = 128;
 
@@ -63,6 +66,11 @@ final class MeteredScript implements ScriptAccount {
   @Override
   public Budget budget() {
     return budget;
+  }
+
+  @Override
+  public int callSteps() {
+    return CALL_STEPS;
   }
 
   @Override

@@ -12,6 +12,9 @@ sealed interface ScriptAccount permits MeteredScript, CommandPrices {
   /** What the interpreter draws on. */
   Budget budget();
 
+  /** The price of calling a command, whether or not it runs. */
+  int callSteps();
+
   /**
    * Runs a command and charges it.
    *

@@ -21,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  * Once it has written it may go on, as in Redis: half of its work would be worse.
  */
 final class ScriptCalls implements Host {
-  private static final int CALL_STEPS = 100;
   private static final int RULE_BYTES_A_STEP = 16;
 
   private static final Reply.Error NOT_ALLOWED =
@@ -55,7 +54,7 @@ final class ScriptCalls implements Host {
 
   @Override
   public Reply call(byte[][] argv) {
-    budget.steps(CALL_STEPS);
+    budget.steps(account.callSteps());
     Command command = execution.find(argv);
     Denial denial =
         command != null && command.acceptsCount(argv.length) ? denial(command, argv) : null;
@@ -113,7 +112,7 @@ final class ScriptCalls implements Host {
 
   @Override
   public Reply mayCall(byte[][] argv) {
-    budget.steps(CALL_STEPS);
+    budget.steps(account.callSteps());
     Command command = execution.find(argv);
     if (command == null || (command.body() instanceof Body.Container && argv.length > 1)) {
       return new Reply.Error("ERR Invalid command passed to redis.acl_check_cmd()");

@@ -79,7 +79,7 @@ final class ScriptService implements Scripts {
     if (cached != null) {
       return cached;
     }
-    context.meter().work((long) Compiler.METERED_STEPS_A_BYTE * script.text().length);
+    context.meter().work((long) Compiler.STEPS_A_BYTE * script.text().length);
     return script.compile();
   }
 

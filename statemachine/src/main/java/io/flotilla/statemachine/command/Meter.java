@@ -37,7 +37,7 @@ public final class Meter {
   public static final String MAX_STEPS_SETTING = "command-max-steps";
 
   /** The default of {@link #MAX_STEPS_SETTING}. To change it is a new feature level. */
-  public static final long DEFAULT_MAX_STEPS = 300_000_000;
+  public static final long DEFAULT_MAX_STEPS = 250_000_000;
 
   /** The lowest value of {@link #MAX_STEPS_SETTING}: ordinary commands would fail below it. */
   public static final long LOWEST_MAX_STEPS = 1_000_000;

@@ -75,7 +75,7 @@ final class MeteredScriptsTest {
         "while true do pcall(redis.call, 'INCR', 'n') end",
         "while true do redis.pcall('INCR', 'n') end",
         "while true do redis.pcall('NOSUCHCOMMAND') end",
-        "return pcall(loadstring, ('a=1 '):rep(1e5))"
+        "return pcall(loadstring, ('a=1 '):rep(4e4))"
       })
   void runningOutOfStepsEndsTheScriptAndNamesTheSetting(String script) {
     limitSteps(STEPS);
@@ -122,6 +122,16 @@ final class MeteredScriptsTest {
     Reply reply = machine.read(Objects.requireNonNull(TABLE.find(argv)), argv, 1, 1);
 
     assertThat(String.valueOf(reply)).contains(OUT_OF_STEPS);
+  }
+
+  /** Numbers whose two halves have the same sum share a place in a table. */
+  @Test
+  void collidingKeysAreCharged() {
+    limitSteps(STEPS);
+    String fill = "local t = {} for i = 1, 5000 do t[struct.unpack('>d', struct.pack('>I4I4', %s))] = 1 end";
+
+    assertThat(eval(fill.formatted("2^30 + i, i"))).isEqualTo("nil");
+    assertThat(eval(fill.formatted("2^30 + i, 2^20 - i"))).contains(OUT_OF_STEPS);
   }
 
   /** Close to the limit, almost every allocation starts a census of the whole heap. */
@@ -229,9 +239,9 @@ final class MeteredScriptsTest {
     return List.of(ran);
   }
 
-  /** Returns the number at once, and compiles to about 2 MB. */
+  /** Returns the number at once, and compiles to about 3.6 MB. */
   private static String denseScript(int number) {
-    return "do return " + number + " end return a" + "+a".repeat(50_000);
+    return "do return " + number + " end return a" + "+a".repeat(70_000);
   }
 
   // ---------------------------------------------------------------- the machine

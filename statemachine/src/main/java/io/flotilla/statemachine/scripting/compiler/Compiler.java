@@ -4,14 +4,11 @@ import io.flotilla.statemachine.scripting.values.LuaError;
 
 /** The front door: text in, code out. */
 public final class Compiler {
-  /** What compiling costs a script that does it on its way, for each byte of text. */
+  /** What compiling costs, for each byte of text. */
   public static final int STEPS_A_BYTE = 8;
 
   /** How much memory the code needs at most, for each byte of text. */
   public static final int BYTES_A_BYTE = 48;
-
-  /** What compiling one byte of dense text costs from feature level 3 on. */
-  public static final int METERED_STEPS_A_BYTE = 24;
 
   /** The longest text that is accepted. Compiling takes up to 100 times as much memory. */
   public static final int MAX_TEXT_BYTES = 512 << 10;

@@ -143,8 +143,7 @@ final class ControlLibrary {
       call.give(LuaString.of(Compiler.TEXT_TOO_LONG));
       return;
     }
-    call.steps(
-        text.length() * (long) (metered ? Compiler.METERED_STEPS_A_BYTE : Compiler.STEPS_A_BYTE));
+    call.steps(text.length() * (long) Compiler.STEPS_A_BYTE);
     call.bytes(text.length() * (long) Compiler.BYTES_A_BYTE);
     // The code keeps its name, and no census counts that.
     int nameLength = metered ? Math.min(name.length(), MAX_NAME_BYTES) : name.length();

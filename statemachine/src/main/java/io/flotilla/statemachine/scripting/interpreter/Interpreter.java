@@ -38,7 +38,7 @@ public final class Interpreter {
   private static final int LIBRARY_CALL_STEPS = 2;
 
   /** The overhead of an error, for each nested call from Java that it leaves. */
-  private static final int UNWINDING_STEPS = 100;
+  private static final int UNWINDING_STEPS = 32;
 
   /** What a number or an address costs as text. */
   private static final int SHOWN_BYTES = LuaString.OVERHEAD_BYTES + 24;

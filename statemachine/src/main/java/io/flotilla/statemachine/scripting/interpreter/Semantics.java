@@ -46,6 +46,7 @@ final class Semantics {
     int b = frame.base + Op.b(instruction);
     int c = Op.c(instruction);
     int listEnd = on.top;
+    budget.overhead(1); // this path is slower than the loop's own
     on.top = frame.base + code.registers;
     switch (Op.operation(instruction)) {
       case Op.CELL -> {
@@ -338,6 +339,7 @@ final class Semantics {
       if (handler instanceof Closure || handler instanceof LibraryFunction) {
         return callHandler(handler, at, key);
       }
+      budget.overhead(1);
       at = handler;
     }
     throw error("loop in gettable");
@@ -370,6 +372,7 @@ final class Semantics {
         interpreter.callHandler(handler, at, key, value);
         return;
       }
+      budget.overhead(1);
       at = handler;
     }
     throw error("loop in settable");

@@ -94,6 +94,7 @@ public final class StringLibrary {
     long length = (long) count * text.length();
     Text result = call.text(length);
     call.steps(text.length() == 0 ? 0 : count / 4);
+    call.budget().overhead(text.length() == 0 ? 0 : count / 4);
     for (int i = 0; i < count && text.length() > 0; i++) {
       result.add(text);
     }

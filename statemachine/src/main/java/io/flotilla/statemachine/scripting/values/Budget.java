@@ -95,10 +95,10 @@ public final class Budget {
     }
   }
 
-  /** Pays for work that is free below feature level 3. */
+  /** Pays for work that is free below feature level 3. The next check of the steps enforces it. */
   public void overhead(long count) {
     if (metered) {
-      steps(count);
+      stepsLeft -= count;
     }
   }
 

@@ -43,6 +43,11 @@ public final class LuaTable implements Named {
   /** What a node costs. */
   private static final int NODE_BYTES = 48;
 
+  /** A table with more nodes does not fit a processor's cache. */
+  private static final int CACHED_NODES = 1 << 14;
+
+  private static final int CACHE_MISS_STEPS = 16;
+
   /** The array never has more places. */
   private static final int LARGEST_ARRAY = 1 << 26;
 
@@ -172,13 +177,13 @@ public final class LuaTable implements Named {
   /** The value of a string key, or nil. */
   public @Nullable Object get(LuaString key) {
     @Nullable Object[] all = nodes;
-    int node = key.hash() & (chains.length - 1);
+    int node = mainPlace(key);
     do {
       Object there = all[2 * node];
       if (there == key || (there instanceof LuaString text && text.sameAs(key))) {
         return all[2 * node + 1];
       }
-      node = chains[node];
+      node = following(node);
     } while (node >= 0);
     return null;
   }
@@ -209,19 +214,19 @@ public final class LuaTable implements Named {
       if (nodes[2 * node] instanceof Double number && number.doubleValue() == key) {
         return node;
       }
-      node = chains[node];
+      node = following(node);
     } while (node >= 0);
     return -1;
   }
 
   private int nodeOf(LuaString key) {
-    int node = key.hash() & (chains.length - 1);
+    int node = mainPlace(key);
     do {
       Object there = nodes[2 * node];
       if (there == key || (there instanceof LuaString text && text.sameAs(key))) {
         return node;
       }
-      node = chains[node];
+      node = following(node);
     } while (node >= 0);
     return -1;
   }
@@ -232,9 +237,15 @@ public final class LuaTable implements Named {
       if (nodes[2 * node] == key) {
         return node;
       }
-      node = chains[node];
+      node = following(node);
     } while (node >= 0);
     return -1;
+  }
+
+  /** The next node of a chain. Chosen keys can make a chain as long as the table. */
+  private int following(int node) {
+    budget.overhead(1);
+    return chains[node];
   }
 
   private int nodeOfAny(Object key) {
@@ -336,7 +347,7 @@ public final class LuaTable implements Named {
       } else {
         int before = rightful;
         while (chains[before] != main) {
-          before = chains[before];
+          before = following(before);
         }
         chains[before] = free;
         nodes[2 * free] = nodes[2 * main];
@@ -363,7 +374,7 @@ public final class LuaTable implements Named {
   private int mainPlace(@Nullable Object key) {
     int last = chains.length - 1;
     return switch (key) {
-      case LuaString text -> text.hash() & last;
+      case LuaString text -> mainPlace(text);
       case Double number -> mainPlace(number.doubleValue());
       case Boolean truth -> (truth ? 1 : 0) & last;
       case Named named -> Integer.remainderUnsigned(named.name() * 32, last | 1);
@@ -371,7 +382,19 @@ public final class LuaTable implements Named {
     };
   }
 
+  private int mainPlace(LuaString text) {
+    payForCacheMisses();
+    return text.hash() & (chains.length - 1);
+  }
+
+  private void payForCacheMisses() {
+    if (chains.length > CACHED_NODES) {
+      budget.overhead(CACHE_MISS_STEPS);
+    }
+  }
+
   private int mainPlace(double number) {
+    payForCacheMisses();
     if (number == 0) {
       return 0;
     }
@@ -533,14 +556,17 @@ public final class LuaTable implements Named {
   private int halve(int from, int to) {
     int low = from;
     int high = to;
+    int halvings = 0;
     while (high - low > 1) {
       int middle = (low + high) >>> 1;
+      halvings++;
       if (get(middle) == null) {
         high = middle;
       } else {
         low = middle;
       }
     }
+    budget.overhead(halvings / 4);
     return low;
   }
 
