@@ -16,6 +16,9 @@ enum NoListeners implements Subscribers, ClientCaches {
   public void keyEvent(KeyEventChoice choice, String event, byte[] key) {}
 
   @Override
+  public void missedEvents() {}
+
+  @Override
   public void publish(byte[] channel, byte[] text, boolean inShard) {}
 
   @Override

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +35,12 @@ final class ShardNews implements MachineObserver {
   /** Of one request: a script may catch them in a loop. As many as ACL LOG keeps by default. */
   private static final int MOST_DENIALS = 128;
 
+  /** What a script's key events may take until it ends, and likewise the keys that it uses. */
+  private static final long MAX_SCRIPT_NEWS_BYTES = 16 << 20;
+
+  /** What one event or use takes beside its key. */
+  private static final int NEWS_BYTES = 48;
+
   private final GroupId shard;
   private final ShardMachine machine;
   private final Subscribers subscribers;
@@ -54,6 +61,9 @@ final class ShardNews implements MachineObserver {
   private final List<Runnable> messages = new ArrayList<>();
   private final List<KeyUse> uses = new ArrayList<>();
   private final List<Denial> denials = new ArrayList<>();
+  private long eventBytes;
+  private long useBytes;
+  private boolean eventsLost;
   private boolean cleared;
   private boolean reading;
   private byte @Nullable [] lastMissed;
@@ -134,12 +144,18 @@ final class ShardNews implements MachineObserver {
           eventClass == EventClass.EXPIRED
               || eventClass == EventClass.EVICTED
               || event.equals("hexpired");
-      uses.add(new KeyUse(byNobody ? Use.EXPIRED : Use.WRITTEN, key));
+      use(byNobody ? Use.EXPIRED : Use.WRITTEN, key);
     }
   }
 
+  private void use(Use use, byte[] key) {
+    uses.add(new KeyUse(use, key));
+    useBytes += NEWS_BYTES + key.length;
+  }
+
   private void announce(EventClass eventClass, String event, byte[] key) {
-    if (anyEvents && machine.keyEvents().has(eventClass)) {
+    if (anyEvents && !eventsLost && machine.keyEvents().has(eventClass)) {
+      eventBytes += NEWS_BYTES + key.length;
       messages.add(() -> subscribers.keyEvent(machine.keyEvents(), event, key));
     }
   }
@@ -182,7 +198,7 @@ final class ShardNews implements MachineObserver {
     int[] places = reading && anyCache ? command.keyPlaces(argv) : null;
     if (places != null) {
       for (int place : places) {
-        uses.add(new KeyUse(Use.READ, argv[place]));
+        use(Use.READ, argv[place]);
       }
     }
   }
@@ -195,11 +211,24 @@ final class ShardNews implements MachineObserver {
 
   @Override
   public void scriptCalled(Command command, byte[][] argv, Reply reply) {
+    eventsLost |= eventBytes > MAX_SCRIPT_NEWS_BYTES;
+    if (useBytes > MAX_SCRIPT_NEWS_BYTES) {
+      invalidateAllInstead();
+    }
     if (own && scriptWatch != null) {
       settleCallError(Reply.OK);
       callError = reply instanceof Reply.Error error ? error : null;
       scriptWatch.called(command, argv, callError != null);
     }
+  }
+
+  /** One read stays, so that the author's cache is among those that hear from this shard. */
+  private void invalidateAllInstead() {
+    Optional<KeyUse> read = uses.stream().filter(each -> each.use() == Use.READ).findFirst();
+    uses.clear();
+    read.ifPresent(uses::add);
+    useBytes = 0;
+    cleared = true;
   }
 
   /** An error that ends its script is counted with the client's reply, so not here. */
@@ -270,6 +299,9 @@ final class ShardNews implements MachineObserver {
       author.denied(List.copyOf(denials));
     }
     messages.forEach(Runnable::run);
+    if (eventsLost) {
+      subscribers.missedEvents();
+    }
     if (author == null || !author.isCached()) {
       uses.removeIf(each -> each.use() == Use.READ);
     }
@@ -286,6 +318,9 @@ final class ShardNews implements MachineObserver {
     messages.clear();
     uses.clear();
     denials.clear();
+    eventBytes = 0;
+    useBytes = 0;
+    eventsLost = false;
     cleared = false;
   }
 }

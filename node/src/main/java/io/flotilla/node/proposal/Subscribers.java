@@ -10,6 +10,9 @@ public interface Subscribers {
   /** Tells this node's subscribers what has happened to a key, on the chosen channels. */
   void keyEvent(KeyEventChoice choice, String event, byte[] key);
 
+  /** Key events were dropped: closes this node's subscribers, so that they notice. */
+  void missedEvents();
+
   /** Publishes what a script has published. */
   void publish(byte[] channel, byte[] text, boolean inShard);
 }

@@ -36,6 +36,11 @@ public final class ShardMessages implements Subscribers {
   }
 
   @Override
+  public void missedEvents() {
+    exchange.missed();
+  }
+
+  @Override
   public void publish(byte[] channel, byte[] text, boolean inShard) {
     if (inShard) {
       exchange.passOnInShard(channel, text);

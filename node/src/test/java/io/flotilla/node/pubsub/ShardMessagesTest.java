@@ -62,6 +62,17 @@ final class ShardMessagesTest {
     hear("news", "2");
   }
 
+  /** The events wait in memory until the script has ended. */
+  @Test
+  void subscribersAreClosedWhenAScriptCausesTooManyEvents() {
+    writer.expect("CONFIG SET notify-keyspace-events EA", "OK");
+    listener.call("SUBSCRIBE __keyevent@0__:del");
+
+    writer.expect("EVAL for\ti=1,20\tdo\tredis.call('set',('k'):rep(1e6),i)end 0", "nil");
+
+    assertThat(listener.isClosedByServer()).isTrue();
+  }
+
   @Test
   void aScriptPublishesToTheShardChannelsOfItsShard() {
     listener.call("SSUBSCRIBE a");

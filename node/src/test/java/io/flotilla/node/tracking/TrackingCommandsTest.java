@@ -86,6 +86,16 @@ final class TrackingCommandsTest {
     cache.expectNext(invalid("a")).expectNext(invalid("b"));
   }
 
+  /** The keys wait in memory until the script has ended. */
+  @Test
+  void aScriptThatUsesTooManyKeysInvalidatesEverything() {
+    track("");
+
+    cache.expect("EVAL for\ti=1,20\tdo\tredis.call('get',('k'):rep(1e6))end 0", "nil");
+
+    cache.expectNext(ALL);
+  }
+
   @Test
   void whoIsNotToldOfHisOwnWriteIsToldOfTheNext() {
     track("NOLOOP");
