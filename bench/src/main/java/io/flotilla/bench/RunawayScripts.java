@@ -41,7 +41,7 @@ final class RunawayScripts {
           new Runaway("pattern", "local s = ('a'):rep(5000)", "s:find('.-.-.-.-b')"),
           new Runaway("cjson", "local t = {1.5, 'a', {b = 2}}", "cjson.decode(cjson.encode(t))"),
           new Runaway("loadstring", "", "loadstring('return 1')"),
-          new Runaway("SET", "", "redis.call('SET', i, i)"),
+          new Runaway("SET", "", "redis.call('SET', i % 1e6, i)"),
           new Runaway("INCRBYFLOAT", "", "redis.call('INCRBYFLOAT', 'f', '0.1')"),
           new Runaway("SORT", SORTED_SET, "redis.call('SORT', 'z', 'LIMIT', 0, 1)"),
           new Runaway("ZUNIONSTORE", SORTED_SET, "redis.call('ZUNIONSTORE', 'y', 1, 'z')"),

@@ -174,6 +174,24 @@ final class MeteredScriptsTest {
   }
 
   @Test
+  void aCommandsReplySharesTheLimitWithTheLiveHeapOnly() {
+    eval("local s = ('x'):rep(1e3) for i = 1, 3000 do redis.call('RPUSH', 'l', s) end");
+    String heap = "local s = ('x'):rep(6e6) ";
+    String read = "return #redis.pcall('LRANGE', 'l', 0, -1)";
+
+    assertThat(eval(heap + "s = nil " + read)).isEqualTo("3000");
+    assertThat(eval(heap + read)).startsWith("-\"OOM").contains(OUT_OF_MEMORY);
+  }
+
+  @Test
+  void aCommandThatIsRefusedForItsWorkEndsTheScript() {
+    limitSteps(STEPS);
+    run("MSET", "a", "x".repeat(5000), "b", "x".repeat(5000));
+
+    assertThat(eval("redis.pcall('LCS', 'a', 'b', 'LEN') return 1")).contains("command-max-steps");
+  }
+
+  @Test
   void argumentsDoNotCountAgainstTheHeap() {
     String script = "return redis.call('SET', 'k', ARGV[1])";
 
