@@ -1,0 +1,57 @@
+package io.flotilla.testing.amplification;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Checks that the cases reach the code of every command, rather than its argument checks. */
+public final class Coverage {
+  /** Commands that are not sent, because they stop or reconfigure the cluster. */
+  public static final Set<String> EXCLUDED =
+      Set.of("shutdown", "cluster|setslot", "cluster|migrateslots");
+
+  /** Commands that a healthy cluster with default settings always answers with an error. */
+  private static final Set<String> ALWAYS_REFUSED =
+      Set.of(
+          "config|rewrite",
+          "debug",
+          "function|kill",
+          "migrate",
+          "move",
+          "object|freq",
+          "script|kill");
+
+  private static final Pattern MALFORMED =
+      Pattern.compile("^WRONGTYPE|^CROSSSLOT|^NOGROUP|syntax error|wrong number of arg|unknown ");
+
+  private final Set<String> tried = new HashSet<>();
+  private final Set<String> succeeded = new HashSet<>();
+  private final List<String> malformed = new ArrayList<>();
+
+  /** Records how a case ended that was sent alone: with this error, or null for success. */
+  public void record(String command, Case sent, @Nullable String error) {
+    tried.add(command);
+    if (error == null) {
+      succeeded.add(command);
+    } else if (!error.startsWith("TIMEOUT") && MALFORMED.matcher(error).find()) {
+      malformed.add(sent + " is malformed: " + error);
+    }
+  }
+
+  /** The malformed cases, and those of these commands that had no successful case. */
+  public List<String> gaps(Collection<String> commands) {
+    List<String> gaps = new ArrayList<>(malformed);
+    for (String command : commands) {
+      if (!tried.contains(command)) {
+        gaps.add(command + " has no case: add a line to " + Forms.class.getName());
+      } else if (!succeeded.contains(command) && !ALWAYS_REFUSED.contains(command)) {
+        gaps.add("all cases of " + command + " end in an error");
+      }
+    }
+    return gaps;
+  }
+}

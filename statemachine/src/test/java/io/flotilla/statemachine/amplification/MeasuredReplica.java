@@ -1,0 +1,225 @@
+package io.flotilla.statemachine.amplification;
+
+import com.google.protobuf.ByteString;
+import com.sun.management.ThreadMXBean;
+import io.flotilla.statemachine.apply.Effects;
+import io.flotilla.statemachine.apply.MachineObserver;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Family;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.log.BatchId;
+import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.management.ManagementFactory;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/** A shard's state machine that reports the {@link Usage} of each entry and each read. */
+final class MeasuredReplica implements MachineObserver {
+  private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+  private static final long NOW_MILLIS = 1_700_000_000_000L;
+  private static final NodeId NODE = new NodeId("ab".repeat(20));
+  private static final int ARGUMENT_OVERHEAD_BYTES = 24;
+
+  /** The meter of the machine that last ran TESTMETER: a command is the only way to reach it. */
+  private static final ThreadLocal<Meter> LAST_METER = new ThreadLocal<>();
+
+  private static final CommandTable TABLE = tableWithTestMeter();
+
+  private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> digest = check.digest());
+  private final List<Reply> served = new ArrayList<>();
+  private Meter meter = new Meter();
+  private String digest = "";
+  private long steps;
+
+  private MeasuredReplica() {
+    machine.observer(this);
+    machine.effects().tell(effect -> {
+      if (effect instanceof Effects.Effect.Served client) {
+        served.add(client.reply());
+      } else if (effect instanceof Effects.Effect.Deferred) {
+        served.add(Reply.DEFERRED);
+      }
+    });
+  }
+
+  private static CommandTable tableWithTestMeter() {
+    Row row =
+        Row.write("TESTMETER", (context, arguments) -> {
+              LAST_METER.set(context.meter());
+              return Reply.OK;
+            })
+            .summary("Hands the meter to the test.")
+            .since("1.0.0")
+            .complexity("O(1)");
+    Family family = Family.of("server", List.of(List.of(row)));
+    return new CommandTable(Stream.concat(Families.ALL.stream(), Stream.of(family)).toList());
+  }
+
+  /** A replica that has run these commands without a budget; afterwards an item has maxSteps. */
+  static MeasuredReplica replaying(List<List<String>> commands, long maxSteps) {
+    MeasuredReplica replica = new MeasuredReplica();
+    replica.apply(new Entry.Raise(NOW_MILLIS, FeatureLevel.NEWEST));
+    replica.apply(new Entry.Genesis(NOW_MILLIS, new SipHash(1, 2)));
+    replica.apply(
+        new Entry.Own(NOW_MILLIS, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    commands.forEach(replica::load);
+    replica.apply(new Entry.Settle(NOW_MILLIS, 1, Map.of(Meter.MAX_STEPS_SETTING, "" + maxSteps)));
+    return replica;
+  }
+
+  /** A replica that starts from this snapshot. */
+  static MeasuredReplica restoring(byte[] snapshot) {
+    MeasuredReplica replica = new MeasuredReplica();
+    try {
+      replica.machine.restore(new ByteArrayInputStream(snapshot));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return replica;
+  }
+
+  private void load(List<String> command) {
+    if (command.getFirst().equals("FUNCTION")) {
+      apply(
+          new Entry.Libraries(NOW_MILLIS, 1, List.of(ByteString.copyFromUtf8(command.getLast()))));
+    } else if (apply(batch(List.of(single(command)), EntryBudget.UNLIMITED))[0]
+        instanceof Reply.Error error) {
+      throw new AssertionError("loading failed at " + command.getFirst() + ": " + error.text());
+    }
+  }
+
+  /** The command that these arguments call. */
+  static Command commandOf(List<String> command) {
+    return Objects.requireNonNull(
+        TABLE.find(argv(command.subList(0, Math.min(2, command.size())))), command.getFirst());
+  }
+
+  /** Stops building replies, as a follower does. */
+  MeasuredReplica withoutReplies() {
+    machine.repliesNeeded(false);
+    return this;
+  }
+
+  /** Applies one entry with these commands, or with one transaction of them. */
+  Usage run(List<List<String>> commands, boolean asTransaction, EntryBudget budget) {
+    apply(batch(List.of(single(List.of("TESTMETER"))), EntryBudget.UNLIMITED));
+    meter = LAST_METER.get();
+    List<Item> items =
+        asTransaction
+            ? List.of(
+                new Item.Transaction(
+                    List.of(), commands.stream().map(MeasuredReplica::argv).toList()))
+            : commands.stream().map(MeasuredReplica::single).toList();
+    Entry entry = batch(items, budget);
+    served.clear();
+    steps = 0;
+    long bytesBefore = machine.bytes();
+    long allocatedBefore = THREADS.getCurrentThreadAllocatedBytes();
+    Reply[] replies = apply(entry);
+    long allocated = THREADS.getCurrentThreadAllocatedBytes() - allocatedBefore;
+    machine.effects().release();
+    long deferred = Stream.of(replies).filter(Reply.Deferred.class::isInstance).count();
+    return new Usage(
+        Stream.concat(Stream.of(replies), served.stream()).toList(),
+        size(commands.subList(0, commands.size() - (int) deferred)),
+        allocated,
+        machine.bytes() - bytesBefore,
+        steps);
+  }
+
+  /** Answers a read outside the log. */
+  Usage read(List<String> command, long limitBytes) {
+    Command read = commandOf(command);
+    byte[][] argv = argv(command);
+    machine.limitReads(limitBytes);
+    long bytesBefore = machine.bytes();
+    long allocatedBefore = THREADS.getCurrentThreadAllocatedBytes();
+    Reply reply = Objects.requireNonNull(machine.read(read, argv, NOW_MILLIS, 1));
+    long allocated = THREADS.getCurrentThreadAllocatedBytes() - allocatedBefore;
+    return new Usage(
+        List.of(reply),
+        size(List.of(command)),
+        allocated,
+        machine.bytes() - bytesBefore,
+        machine.lastReadSteps());
+  }
+
+  /** The digest of the whole state, and the counted size of the dataset. */
+  String state() {
+    apply(new Entry.Check(NOW_MILLIS, 1));
+    finishWalk();
+    return digest + " of " + machine.bytes() + " bytes";
+  }
+
+  byte[] snapshot() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    machine.beginSnapshot(bytes::writeBytes);
+    finishWalk();
+    return bytes.toByteArray();
+  }
+
+  private void finishWalk() {
+    while (machine.hasWork()) {
+      machine.step(Integer.MAX_VALUE);
+    }
+  }
+
+  @Override
+  public void itemEnded(int place, Reply reply) {
+    steps += meter.usedSteps();
+  }
+
+  @Override
+  public void waiterEnded(Waiter.Name waiter, Reply reply) {
+    steps += meter.usedSteps();
+  }
+
+  @Override
+  public void happened(EventClass eventClass, String event, byte[] key) {}
+
+  private Reply[] apply(Entry entry) {
+    return machine.apply(1, machine.appliedIndex() + 1, entry);
+  }
+
+  private Entry batch(List<Item> items, EntryBudget budget) {
+    return new Entry.Batch(new BatchId(NODE, 1, machine.appliedIndex()), NOW_MILLIS, items, budget);
+  }
+
+  private static Item single(List<String> command) {
+    return new Item.Single(argv(command));
+  }
+
+  private static byte[][] argv(List<String> command) {
+    return command.stream()
+        .map(word -> word.getBytes(StandardCharsets.ISO_8859_1))
+        .toArray(byte[][]::new);
+  }
+
+  private static long size(List<List<String>> commands) {
+    return commands.stream()
+        .flatMap(List::stream)
+        .mapToLong(word -> ARGUMENT_OVERHEAD_BYTES + word.length())
+        .sum();
+  }
+}
