@@ -210,14 +210,12 @@ final class RunningNode implements AutoCloseable {
               config.of(Keys.DISK_REFUSE_WRITES_PERCENT),
               config.of(Keys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
       NodeEnding.refuseDistrusted(directory);
-      long logBytes =
-          2 * SettingsMapping.raftSettings(config).segmentBytes(); // one open, one cached
       memory =
           new NodeMemory(
               directory.nodeId(),
               NodeMemory.Heap.ofProcess(),
               config.of(Keys.MEMORY_REFUSE_WRITES_PERCENT),
-              logBytes,
+              SettingsMapping.replicaReserveBytes(config),
               views,
               this::sizeOf,
               this::leads,

@@ -32,6 +32,9 @@ final class SettingsMapping {
   private static final int WHOLE_VALUE_USUAL_BYTES = 8 << 20;
   private static final int WHOLE_VALUE_MOST_BYTES = 60 << 20;
 
+  /** A log segment is at most this fraction of the heap. */
+  private static final int SEGMENT_HEAP_FRACTION = 64;
+
   /** The largest command or transaction. */
   static int commandBytesMax(NodeConfig config) {
     return (int) valueBytesMax(config) + COMMAND_MARGIN_BYTES - ENTRY_MARGIN_BYTES;
@@ -90,12 +93,27 @@ final class SettingsMapping {
         defaults.firstElectionTimeoutMax(),
         Duration.ofMillis(config.of(Keys.RAFT_SPARE_LAG_MILLIS)),
         entryBytes,
-        Math.max(defaults.segmentBytes(), 2L * entryBytes),
+        segmentBytes(entryBytes, Runtime.getRuntime().maxMemory()),
         Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),
         (long) config.of(Keys.SNAPSHOT_LOG_MEBIBYTES) << 20,
         config.of(Keys.SNAPSHOT_EVERY_ENTRIES),
         config.of(Keys.SNAPSHOT_KEEP_ENTRIES),
         defaults.freeDiskBytesMin());
+  }
+
+  /**
+   * The size of a log segment. Each replica keeps two in the heap, where entries from half a MB on
+   * take twice their size, so a small heap gets small segments.
+   */
+  static long segmentBytes(int entryBytes, long heapBytes) {
+    long fitting =
+        Math.min(RaftSettings.defaults().segmentBytes(), heapBytes / SEGMENT_HEAP_FRACTION);
+    return Math.max(fitting, 2L * entryBytes);
+  }
+
+  /** The heap that is set aside for each replica's log and for the requests on their way to it. */
+  static long replicaReserveBytes(NodeConfig config) {
+    return 2 * segmentBytes(entryBytesMax(config, Membership.getDefaultInstance()), Long.MAX_VALUE);
   }
 
   static ProposalSettings proposalSettings(NodeConfig config, Membership cluster) {

@@ -58,6 +58,14 @@ final class SettingsMappingTest {
     return range.matches() ? List.of(range.group(1), range.group(2)) : List.of();
   }
 
+  /** Three shards' logs of 1 MiB entries filled a heap of 256 MiB by themselves. */
+  @Test
+  void smallHeapGetsSmallLogSegments() {
+    assertThat(SettingsMapping.segmentBytes(2 << 20, 256L << 20)).isEqualTo(4L << 20);
+    assertThat(SettingsMapping.segmentBytes(2 << 20, 4096L << 20)).isEqualTo(20L << 20);
+    assertThat(SettingsMapping.segmentBytes(9 << 20, 256L << 20)).isEqualTo(18L << 20);
+  }
+
   @Test
   void theEndsOfEachRangeAreTakenByTheRoomsThatUseThemOrRefusedByTheReader() {
     List<String> refused = new ArrayList<>();
