@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /** What the operations on sorted sets cost, in the steps and bytes of a {@link Meter}. */
 public final class SortedSetCosts {
   /** Finding a member, a score or a rank in a large set. */
-  public static final int LOOKUP_STEPS = 24;
+  public static final int LOOKUP_STEPS = 32;
 
   /** Adding, moving or removing a member takes as long as so many lookups. */
   public static final int LOOKUPS_PER_UPDATE = 4;
