@@ -127,9 +127,8 @@ final class WaiterService {
       fanOut.beginReader(overBudget);
       execution.begin(false, Dice.seed(seed, name.index(), name.place()));
       byte[][] again = waiter.awaited().again();
-      reply = execution.call(execution.find(again), again);
+      reply = fanOut.endReader(execution.call(execution.find(again), again));
       execution.endWaiter();
-      fanOut.endReader(reply);
     }
     if (FanOut.DEFER.equals(reply)) {
       waiters().remove(name);

@@ -11,8 +11,20 @@ import java.util.List;
  * prefixes of one array.
  */
 public final class EntryRun {
+  /** Tells the runs of one {@link FanOut} apart. */
+  final int number;
+
   private final List<StreamId> ids = new ArrayList<>();
   private Reply[] entries = new Reply[2];
+
+  /** A run that is not shared. */
+  public EntryRun() {
+    this(0);
+  }
+
+  EntryRun(int number) {
+    this.number = number;
+  }
 
   /** The number of entries. */
   public int size() {

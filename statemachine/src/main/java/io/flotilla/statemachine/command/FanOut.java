@@ -2,13 +2,16 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
  * The stream entries that one pass over the blocked clients has turned into replies. The first
- * reader of an entry builds it and pays for it; all others share it.
+ * reader of an entry builds it and pays for it; all others share it. Readers that get the same
+ * entries get the same reply object, by which the node counts it once in its output memory.
  *
  * <p>No stream gains or loses an entry during a pass, and nothing is kept beyond it. So all
  * replicas share, and charge, alike.
@@ -36,6 +39,14 @@ public final class FanOut {
   public record Shared(SortedMap<StreamId, Reply> entries, SortedMap<StreamId, EntryRun> runs) {}
 
   private final SortedMap<byte[], Shared> streams = new TreeMap<>(Arrays::compareUnsigned);
+
+  /** Whole replies, by the runs and counts that they consist of. */
+  private final SortedMap<long[], Reply> replies = new TreeMap<>(Arrays::compare);
+
+  /** The running reader's parts so far: the number of a run above, a count in the low 32 bits. */
+  private final List<Long> parts = new ArrayList<>();
+
+  private int runCount;
   private long builtBytes;
   private long builtBeforeReader;
   private boolean overBudget;
@@ -44,13 +55,30 @@ public final class FanOut {
   public void beginReader(boolean isOverBudget) {
     overBudget = isOverBudget;
     builtBeforeReader = builtBytes;
+    parts.clear();
   }
 
-  /** The client has run. A refused one is not charged for what it built, so that is not kept. */
-  public void endReader(Reply reply) {
-    if (reply instanceof Reply.Error && builtBytes != builtBeforeReader) {
-      streams.clear();
+  /** The client has run; returns its reply, or an equal one that an earlier reader got. */
+  public Reply endReader(Reply reply) {
+    if (reply instanceof Reply.Error) {
+      if (builtBytes != builtBeforeReader) {
+        streams.clear(); // a refused reader is not charged for what it built
+      }
+      return reply;
     }
+    return parts.isEmpty()
+        ? reply
+        : replies.computeIfAbsent(parts.stream().mapToLong(part -> part).toArray(), all -> reply);
+  }
+
+  /** The run of a stream's entries that begins with this id. */
+  public EntryRun run(byte[] key, StreamId first) {
+    return of(key).runs.computeIfAbsent(first, id -> new EntryRun(++runCount));
+  }
+
+  /** The next part of the reader's reply is so many entries of this run. */
+  public void took(EntryRun run, int count) {
+    parts.add((long) run.number << 32 | count);
   }
 
   /** What is shared of the stream under this key. */

@@ -53,8 +53,12 @@ final class FanOutTest {
     return ((Reply.Array) ((Reply.MapOfPairs) reply).keysAndValues().get(1)).elements();
   }
 
+  private static Set<Reply> identitySet() {
+    return Collections.newSetFromMap(new IdentityHashMap<>());
+  }
+
   private static int copiesOfEntries(List<Reply> replies) {
-    Set<Reply> copies = Collections.newSetFromMap(new IdentityHashMap<>());
+    Set<Reply> copies = identitySet();
     replies.forEach(reply -> copies.addAll(entries(reply)));
     return copies.size();
   }
@@ -65,13 +69,13 @@ final class FanOutTest {
 
   @ParameterizedTest
   @ValueSource(ints = {2, 3})
-  void tenThousandReadersShareOneCopyAndAreServedInOneEntry(int level) {
+  void tenThousandReadersShareOneReplyAndAreServedInOneEntry(int level) {
     BudgetedShard shard = withReaders(level, 10_000);
 
     shard.run(BUDGET, "XADD s 1-1 f " + "x".repeat(MEGABYTE));
 
     assertThat(served(shard).size()).isEqualTo(10_000);
-    assertThat(copiesOfEntries(served(shard))).isOne();
+    assertThat(served(shard).stream().filter(identitySet()::add).count()).isOne();
   }
 
   @Test
@@ -85,9 +89,13 @@ final class FanOutTest {
             "XREAD COUNT 2 BLOCK 0 STREAMS s 0-5",
             "XREAD COUNT 2 BLOCK 0 STREAMS s 2",
             "XREADGROUP GROUP g a COUNT 3 BLOCK 0 STREAMS s >",
-            "XREADGROUP GROUP g b COUNT 3 BLOCK 0 STREAMS s >");
+            "XREADGROUP GROUP g b COUNT 3 BLOCK 0 STREAMS s >",
+            "XREAD COUNT 1 BLOCK 0 STREAMS s t 0 0",
+            "XREAD COUNT 1 BLOCK 0 STREAMS t s 0 0",
+            "XREAD COUNT 1 BLOCK 0 STREAMS t 0");
     readers.forEach(shard::run);
-    List<String> writes = List.of("XADD s 1 f a", "XADD s 2 f b", "XADD s 3 g c", "XADD s 4 f d");
+    List<String> writes =
+        List.of("XADD s 1 f a", "XADD s 2 f b", "XADD s 3 g c", "XADD s 4 f d", "XADD t 1 f e");
     BudgetedShard unblocked = BudgetedShard.atLevel(3);
     unblocked.run("XGROUP CREATE s g $ MKSTREAM");
     unblocked.transaction(BUDGET, writes);
@@ -97,7 +105,7 @@ final class FanOutTest {
     assertThat(served(shard).stream().map(Notation::inline))
         .containsExactlyElementsOf(
             readers.stream().map(unblocked::run).map(Notation::inline).toList());
-    assertThat(copiesOfEntries(served(shard))).isEqualTo(4);
+    assertThat(copiesOfEntries(served(shard))).isEqualTo(5);
   }
 
   @Test

@@ -88,17 +88,18 @@ final class EntryReplies {
     }
     context.meter().worked(StreamCosts.SEEK_STEPS);
     FanOut fanOut = context.fanOut();
-    EntryRun run = new EntryRun();
-    if (fanOut != null) {
-      run = fanOut.of(key).runs().computeIfAbsent(stream.idFrom(from), first -> new EntryRun());
-      if (run.size() > 0) {
-        from = run.id(run.size() - 1).next();
-      }
+    EntryRun run = fanOut == null ? new EntryRun() : fanOut.run(key, stream.idFrom(from));
+    if (run.size() > 0) {
+      from = run.id(run.size() - 1).next();
     }
     if (run.size() < count && from != null && !from.isAfter(last)) {
       extend(context, key, stream, run, from, count);
     }
-    return new Page(run, (int) Math.min(count, run.size()));
+    Page page = new Page(run, (int) Math.min(count, run.size()));
+    if (fanOut != null) {
+      fanOut.took(run, page.count);
+    }
+    return page;
   }
 
   private static void extend(
