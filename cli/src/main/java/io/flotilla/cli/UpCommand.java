@@ -500,20 +500,22 @@ final class UpCommand implements Callable<Integer> {
           .append(" ended; the end of ")
           .append(cluster.logOf(r.node))
           .append(":\n")
-          .append(previousExits(cluster.logOf(r.node)).indent(4))
+          .append(previousExit(cluster.logOf(r.node)).indent(4))
           .append(NodeProcess.tail(cluster.logOf(r.node), TAIL_LINES).indent(4));
     }
     return new CliException(
         ExitCode.LOCAL_FAILURE, "node-ended", message.append(whatNow).toString().strip());
   }
 
-  /** What the node said at its start about an earlier crash, which may lie before the tail. */
-  private static String previousExits(Path log) {
-    List<String> lines = NodeProcess.tail(log, LAST_START_LINES).lines().toList();
-    return lines.subList(0, Math.max(0, lines.size() - TAIL_LINES)).stream()
-        .filter(line -> line.contains("the previous process ended"))
-        .reduce((earlier, later) -> later)
-        .orElse("");
+  /** What the node said at its start about an earlier crash, unless the tail shows it. */
+  private static String previousExit(Path log) {
+    String last =
+        NodeProcess.tail(log, LAST_START_LINES)
+            .lines()
+            .filter(line -> line.contains("the previous process ended"))
+            .reduce((earlier, later) -> later)
+            .orElse("");
+    return NodeProcess.tail(log, TAIL_LINES).contains(last) ? "" : last;
   }
 
   private void report(
