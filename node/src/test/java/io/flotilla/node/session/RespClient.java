@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -117,6 +118,8 @@ public final class RespClient implements AutoCloseable {
   public boolean isClosedByServer() {
     try {
       return in.read() == -1;
+    } catch (SocketTimeoutException stillOpen) {
+      return false;
     } catch (IOException e) {
       return true;
     }
