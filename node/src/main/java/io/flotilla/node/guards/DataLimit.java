@@ -134,12 +134,21 @@ public final class DataLimit implements MemoryShares {
   }
 
   private long heapForKeys(Layout layout, NodeId node) {
-    return heapForKeys(heapMarkBytes.applyAsLong(node), layout.on(node).size());
+    long markBytes = heapMarkBytes.applyAsLong(node);
+    return heapForKeys(markBytes, logBytes * layout.on(node).size());
   }
 
-  /** What a node with this mark and this many shards has for keys, besides itself and its logs. */
-  long heapForKeys(long markBytes, int shards) {
-    return Math.max(markBytes - NODE_BYTES - logBytes * shards, markBytes / LEAST_PART);
+  private static long heapForKeys(long markBytes, long reservedBytes) {
+    return Math.max(markBytes - NODE_BYTES - reservedBytes, markBytes / LEAST_PART);
+  }
+
+  /**
+   * How much data a node with this mark and this many shards takes before it refuses writes. Many
+   * logs are seldom all full, so they get a bounded reserve; the measured heap covers the rest.
+   */
+  long admissibleBytes(long markBytes, int shards) {
+    long maxReserve = Math.max(logBytes, markBytes / LEAST_PART);
+    return heapForKeys(markBytes, Math.min(logBytes * shards, maxReserve));
   }
 
   /** Whether eviction keeps the keys well within the heap. */
@@ -162,7 +171,8 @@ public final class DataLimit implements MemoryShares {
 
   /** What the keys and the logs leave of the heap. */
   long heapRoomBytes() {
-    return Math.max(0, heapForKeys(layout(), self) - usedBytes());
+    long markBytes = heapMarkBytes.applyAsLong(self);
+    return Math.max(0, admissibleBytes(markBytes, shardsOn(self).size()) - usedBytes());
   }
 
   /** What the keys of all replicas of this node take. */

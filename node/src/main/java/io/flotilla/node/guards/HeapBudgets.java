@@ -152,7 +152,7 @@ final class HeapBudgets implements EntryBudgets {
               ? size.bytes()
               : report.shardBytes().getOrDefault(shard, 0L);
     }
-    long belowMark = limit.heapForKeys(report.markBytes(), held.size()) - used;
+    long belowMark = limit.admissibleBytes(report.markBytes(), held.size()) - used;
     long aboveMark = report.heapBytes() - report.markBytes();
     long measured = report.ceilingBytes() - report.uncountedBytes() - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time

@@ -1,5 +1,6 @@
 package io.flotilla.node.guards;
 
+import java.util.Collections;
 import static io.flotilla.node.guards.DataLimitTest.node;
 import static io.flotilla.node.guards.DataLimitTest.shard;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -129,6 +130,16 @@ final class NodeMemoryTest {
     long alone = a.budget().growthBytes();
     view = DataLimitTest.view(3, 0, "noeviction", "abc", "abc", "abc");
     assertThat(a.budget().growthBytes()).isBetween(alone / 4, alone / 3);
+  }
+
+  @Test
+  void logsOfManyShardsLeaveMostOfTheHeapToTheData() {
+    String[] shards = Collections.nCopies(32, "abc").toArray(String[]::new);
+    view = DataLimitTest.view(3, 0, "noeviction", shards);
+    Node a = new Node('a', 2048);
+    store(0, 1100);
+    pass(TICK);
+    assertThat(a.memory.isFull()).isFalse();
   }
 
   @Test
