@@ -8,11 +8,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs reads in one turn of a shard's loop until they have made enough bytes or done enough work. A
- * read that starts has its full limits, whatever those before it used. On the shard's loop.
+ * read that starts has its full limits, whatever those before it used. Quick reads, such as GET, have
+ * a budget of their own, so they do not wait for slow ones. On the shard's loop.
  */
 final class ReadTurn {
   /** The reply bytes after which no further read starts. */
-  static final long MAX_BYTES = 4 << 20;
+  private static final long MAX_BYTES = 4 << 20;
 
   /** The work after which no further read starts: about 10 ms. */
   private static final long MAX_STEPS = 1_000_000;
@@ -28,12 +29,26 @@ final class ReadTurn {
   private final SplittableRandom dice = new SplittableRandom();
 
   private long limitBytes;
-  private long bytes;
-  private long steps;
+  private final Budget quick = new Budget();
+  private final Budget slow = new Budget();
 
   // Of the last read, or of all reads of a transaction so far.
   private long itemBytes;
   private long itemSteps;
+
+  private static final class Budget {
+    long bytes;
+    long steps;
+
+    void renew() {
+      bytes = 0;
+      steps = 0;
+    }
+
+    boolean isSpent() {
+      return bytes >= MAX_BYTES || steps >= MAX_STEPS;
+    }
+  }
 
   ReadTurn(ShardReplica shard, ShardMachine machine, LocalShards node) {
     this.shard = shard;
@@ -41,16 +56,27 @@ final class ReadTurn {
     this.node = node;
   }
 
-  void begin() {
+  /**
+   * Starts a turn.
+   *
+   * @param renewsSlow false to leave slow reads what the turns before have left them
+   */
+  void begin(boolean renewsSlow) {
     shard.news.begin(true);
     limitBytes = node.budgets.readBytes();
     machine.limitReads(limitBytes);
-    bytes = 0;
-    steps = 0;
+    quick.renew();
+    if (renewsSlow) {
+      slow.renew();
+    }
   }
 
   boolean isOver() {
-    return bytes >= MAX_BYTES || steps >= MAX_STEPS;
+    return quick.isSpent() || slow.isSpent();
+  }
+
+  private Budget budgetOf(Request request) {
+    return request.mayBeSlow() ? slow : quick;
   }
 
   /**
@@ -72,7 +98,7 @@ final class ReadTurn {
           ? Meter.tooMuchWork(machine.maxSteps())
           : run(request, nowMillis, ReplyRoom.ANY);
     }
-    if (isOver() || !request.fits(room)) {
+    if (budgetOf(request).isSpent() || !request.fits(room)) {
       return Reply.DEFERRED;
     }
     itemBytes = 0;
@@ -85,8 +111,9 @@ final class ReadTurn {
     Reply reply =
         machine.read(request.command(), request.argv(), request.caller, nowMillis, dice.nextLong());
     long made = machine.lastReadBytes();
-    bytes += made;
-    steps += machine.lastReadSteps();
+    Budget budget = budgetOf(request);
+    budget.bytes += made;
+    budget.steps += machine.lastReadSteps();
     if (reply != null && room == ReplyRoom.SMALL && made > SMALL_BYTES) {
       // Only running it tells the size. A lower limit would not do: a script could catch the error.
       request.hasLargeReply = true;

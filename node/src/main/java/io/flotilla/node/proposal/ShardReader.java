@@ -132,7 +132,7 @@ final class ShardReader {
 
   private void answer(ReadBatch batch, long nowMillis) {
     ItemListener laps = Stopwatch.of(nanoTime, batch.shares);
-    turn.begin();
+    turn.begin(false);
     for (BatchSlice share : batch.shares) {
       @Nullable Reply[] replies = new Reply[share.count];
       BatchSlice lateShare = null;
@@ -159,6 +159,8 @@ final class ShardReader {
     }
     if (closed) {
       failPaused();
+    } else {
+      postTurn();
     }
   }
 
@@ -200,16 +202,19 @@ final class ShardReader {
     postTurn();
   }
 
-  /** One task at a time, so that entries and new reads wait for one turn only. */
+  /**
+   * One task at a time, so that entries and new reads wait for one turn only. The batches that are
+   * queued before it share one budget for slow reads.
+   */
   private void postTurn() {
-    if (!turnPosted && !ready.isEmpty()) {
+    if (!turnPosted && (!ready.isEmpty() || turn.isOver())) {
       turnPosted = true;
       onLoop(this::continuePaused);
     }
   }
 
   private void continuePaused() {
-    turn.begin();
+    turn.begin(true);
     for (int n = ready.size(); n > 0 && !closed && !turn.isOver(); n--) {
       resume(ready.remove());
     }

@@ -336,6 +336,27 @@ final class ShardReplicaTest {
   }
 
   @Test
+  void queuedBatchesOfSlowReadsShareOneTurnAndLetQuickReadsPass() {
+    leadWithALargeValue();
+    loop.execute(() -> {}); // the batches queue up behind this
+    List<Reader> slow = new ArrayList<>();
+    for (int i = 0; i < 20; i++) {
+      slow.add(new Reader().read(Request.Kind.STALE_READ, false, 1, "GETRANGE", "large", "0", "-1"));
+      home.pass();
+    }
+    Reader quick = new Reader().read(Request.Kind.STALE_READ, false, 1, "GET", "small");
+    home.pass();
+    List<Integer> made = new ArrayList<>();
+    loop.execute(() -> {
+      made.add(slow.stream().mapToInt(each -> each.made).sum());
+      made.add(quick.made);
+    });
+    runLoops();
+    assertThat(made).containsExactly(4, 1);
+    assertThat(slow).allMatch(each -> each.heard.size() == 1);
+  }
+
+  @Test
   void readsWaitForTheirClientWithoutADeadlineAndHoldUpNobodyElse() {
     leadWithALargeValue();
     Reader deaf = new Reader();
