@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -39,7 +40,7 @@ final class LargeRepliesTest {
   }
 
   private Session sessionOf(RespClient client) {
-    return node.front.clients().find(Long.parseLong(client.call("CLIENT ID")));
+    return requireNonNull(node.front.clients().find(Long.parseLong(client.call("CLIENT ID"))));
   }
 
   private static <T> T onLoop(Session session, Supplier<T> task) {

@@ -159,7 +159,7 @@ public final class ListValue implements Value {
       return 0;
     }
     if (small != null) {
-      return PackedList.seek(small, (int) (from + count)) - PackedList.seek(small, (int) from);
+      return (long) PackedList.seek(small, (int) (from + count)) - PackedList.seek(small, (int) from);
     }
     LeafSequence leaves = large();
     long located = leaves.locate(from);
