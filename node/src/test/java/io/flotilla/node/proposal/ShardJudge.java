@@ -45,6 +45,7 @@ final class ShardJudge {
     IT_THREW,
     NEVER_AT_REST,
     NEVER_COMPLETED,
+    PRESSURE_LEAKED,
     REPLICAS_DIFFER,
     DONE_TWICE,
     DONE_AFTER_ALL,
@@ -70,6 +71,10 @@ final class ShardJudge {
     REPLICA_READ,
     RIDDEN,
     BATCH,
+    DEFERRED,
+    SUSPENDED,
+    LOGGED_READ,
+    OUT_OF_MEMORY,
     OVERLOADED,
     GONE,
     BEHIND_TIME,
@@ -141,7 +146,11 @@ final class ShardJudge {
     for (Node node : world.order) {
       tally.count(Road.BEHIND_TIME, node.shards.counters().readsBehindTime());
       tally.count(Road.BATCH, node.shards.counters().batches());
+      if (node.shard.queuedBytes() != 0) {
+        return new Fault(FaultKind.PRESSURE_LEAKED, node.shard.queuedBytes() + " bytes are held");
+      }
       for (Connection c : node.connections) {
+        tally.count(Road.SUSPENDED, c.suspensions);
         if (!c.strand.isIdle()) {
           return new Fault(FaultKind.NEVER_COMPLETED, "a strand without open requests is not idle");
         }
@@ -220,8 +229,11 @@ final class ShardJudge {
 
   private static @Nullable Fault judge(ShardWorld world, Tally tally) {
     ShardMachine replayed = new ShardMachine(ShardWorld.TABLE, 7, check -> {});
-    world.model.replay(
-        (term, index, bytes) -> replayed.apply(term, index, EntryCodec.decode(bytes)));
+    world.model.replay((term, index, bytes) -> {
+      for (Reply reply : replayed.apply(term, index, EntryCodec.decode(bytes))) {
+        tally.count(Road.DEFERRED, reply instanceof Reply.Deferred ? 1 : 0);
+      }
+    });
     String all = "";
     if (replayed.hasBegun()
         && replayed.read(ShardWorld.GET, ShardWorld.argv("GET", "k"), 0, 0)
@@ -231,7 +243,11 @@ final class ShardJudge {
     for (Node node : world.order) {
       for (byte[][] look : List.of(ShardWorld.argv("GET", "k"), ShardWorld.argv("GET", "t"))) {
         long now = replayed.machineTimeMillis();
-        String held = node.look(m -> shown(m.read(ShardWorld.GET, look, now, 0)));
+        String held =
+            node.look(machine -> {
+              machine.limitReads(Long.MAX_VALUE);
+              return shown(machine.read(ShardWorld.GET, look, now, 0));
+            });
         String due =
             replayed.hasBegun() ? shown(replayed.read(ShardWorld.GET, look, now, 0)) : held;
         if (!held.equals(due)) {
@@ -263,7 +279,8 @@ final class ShardJudge {
         if (s.failure instanceof Failure.Unknown) {
           tally.count(Road.UNKNOWN, 1);
           tally.count(Road.UNKNOWN_YET_DONE, end != null ? 1 : 0);
-        } else if (s.failure != null) {
+        } else if (s.failure != null || s.reply instanceof Reply.Error) {
+          tally.count(Road.OUT_OF_MEMORY, String.valueOf(s.reply).contains("OOM") ? 1 : 0);
           tally.count(Road.CERTAINLY_NOT, 1);
           tally.count(Road.OVERLOADED, s.failure instanceof Failure.Overloaded ? 1 : 0);
           if (end != null) {
@@ -285,6 +302,7 @@ final class ShardJudge {
         tally.count(Road.LINEARIZABLE, s.isLinearizableRead() ? 1 : 0);
         tally.count(Road.REPLICA_READ, s.asked == Request.Kind.REPLICA_READ ? 1 : 0);
         tally.count(Road.RIDDEN, s.riding ? 1 : 0);
+        tally.count(Road.LOGGED_READ, s.isLoggedRead ? 1 : 0);
       }
     }
     Fault fault = realTime(world);

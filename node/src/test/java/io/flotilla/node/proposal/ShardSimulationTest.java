@@ -35,6 +35,8 @@ final class ShardSimulationTest {
   void everyOutcomeIsTrueAndInOrder() {
     Tally tally = runAll(QUICK_SEEDS);
     assertThat(tally.of(Road.ACKNOWLEDGED)).isGreaterThan(QUICK_SEEDS);
+    assertThat(tally.of(Road.DEFERRED)).isPositive();
+    assertThat(tally.of(Road.SUSPENDED)).isPositive();
   }
 
   @Test

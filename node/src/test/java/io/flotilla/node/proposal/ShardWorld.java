@@ -22,7 +22,9 @@ import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.statemachine.reply.Reply;
@@ -64,6 +66,11 @@ final class ShardWorld {
   private static final Command SET = requireNonNull(TABLE.find(argv("SET", "k", "v")));
   static final Command GET = requireNonNull(TABLE.find(argv("GET", "k")));
 
+  /** A read that counts as costly, so that a batch may have it in the log. */
+  private static final byte[][] READ_ALL = argv("GETRANGE", "k", "0", "-1");
+
+  private static final Command GETRANGE = requireNonNull(TABLE.find(READ_ALL));
+
   final Tape random;
   final Sabotage sabotage;
   final RaftModel model;
@@ -76,6 +83,7 @@ final class ShardWorld {
   final List<Sent> sent = new ArrayList<>();
   final List<String> told = new ArrayList<>();
   final int tempoNanos;
+  final EntryBudgets budgets;
   long nanos = 1_000_000_000;
   int tokens;
   int clocksSet;
@@ -89,7 +97,8 @@ final class ShardWorld {
     int size = 3 + random.nextInt(2) * random.nextInt(3);
     this.model = new RaftModel(RaftModel.GROUP, size, 3, random, null);
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
-    this.plan = plan(model);
+    this.plan = plan(model, 1 + random.nextInt(FeatureLevel.NEWEST));
+    this.budgets = random.nextInt(4) == 0 ? EntryBudgets.UNLIMITED : tinyBudgets(random);
     ProposalSettings settings =
         new ProposalSettings(
             1 + random.nextInt(4),
@@ -113,6 +122,12 @@ final class ShardWorld {
       nodes.put(node.member.id, node);
       order.add(node);
     }
+  }
+
+  /** Budgets that a few commands use up. */
+  private static EntryBudgets tinyBudgets(Random random) {
+    return EntryBudgets.fixed(
+        new EntryBudget(1 << 20, 1 << 20, 64 << random.nextInt(8), 50 * random.nextInt(8)));
   }
 
   void step() {
@@ -204,11 +219,11 @@ final class ShardWorld {
   }
 
   /** One shard on the first three nodes, which owns all slots. */
-  private static FormationPlan plan(RaftModel model) {
+  private static FormationPlan plan(RaftModel model, int featureLevel) {
     FormCluster.Builder cluster =
         FormCluster.newBuilder()
             .setClusterId("c".repeat(40))
-            .setFeatureLevel(1)
+            .setFeatureLevel(featureLevel)
             .setHashKey0(1)
             .setHashKey1(2);
     Shard.Builder shard =
@@ -225,7 +240,7 @@ final class ShardWorld {
               .setPeer(endpoint)
               .setAdmin(endpoint)
               .setHttp(endpoint)
-              .setFeatureLevel(1)
+              .setFeatureLevel(featureLevel)
               .setMetadataVoter(shard.getReplicasCount() < 3));
       if (shard.getReplicasCount() < 3) {
         shard.addReplicas(id);
@@ -342,6 +357,7 @@ final class ShardWorld {
               new Clocks(
                   () -> world.nanos,
                   () -> 1_700_000_000_000L + skewMillis + world.nanos / 1_000_000));
+      shards.limitBy(world.budgets);
       member.driven = this;
       this.shard = shards.open(member, loop, TABLE, (group, check) -> {});
       shards.start();
@@ -499,6 +515,7 @@ final class ShardWorld {
      */
     private final boolean onlyReads;
 
+    int suspensions;
     private boolean mayRead = true;
     private int open;
     private int completedSinceSettled;
@@ -544,7 +561,9 @@ final class ShardWorld {
             : new Sent(this, kind, GET, argv("GET", "t"), "").ofPassing(null);
       }
       if (kind != Request.Kind.WRITE) {
-        return new Sent(this, kind, GET, argv("GET", "k"), "");
+        return node.world.random.nextInt(3) == 2
+            ? new Sent(this, kind, GETRANGE, READ_ALL, "")
+            : new Sent(this, kind, GET, argv("GET", "k"), "");
       }
       String token = node.world.tokens++ + ";";
       byte[][] append = {bytes("APPEND"), KEY, bytes(token)};
@@ -573,6 +592,12 @@ final class ShardWorld {
     @Override
     public void relieved() {
       mayRead = true;
+    }
+
+    @Override
+    public void whenDrained(Runnable task) {
+      suspensions++;
+      loop.schedule(task, node.world.random.nextInt(4) * 300_000L);
     }
   }
 
