@@ -25,9 +25,7 @@ record BatchScreening(List<Request> admitted, List<Request> later) {
       if (refusal == null) {
         result.admitted.add(request);
       } else {
-        BatchSlice answer = BatchSlice.of(request);
-        answer.settle(new Reply[] {refusal}, 0);
-        answer.lane.loop.execute(answer);
+        BatchSlice.answer(request, refusal);
       }
     }
     return result;

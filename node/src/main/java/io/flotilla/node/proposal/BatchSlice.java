@@ -43,6 +43,13 @@ final class BatchSlice implements Runnable {
     return slice;
   }
 
+  /** Answers a request that is in no batch, and whose bytes the shard's pressure holds. */
+  static void answer(Request request, Reply reply) {
+    BatchSlice slice = of(request);
+    slice.settle(new Reply[] {reply}, 0);
+    slice.lane.loop.execute(slice);
+  }
+
   void add(Request request) {
     if (count == requests.length) {
       requests = Arrays.copyOf(requests, count * 2);

@@ -61,7 +61,7 @@ public abstract class Request {
   private @Nullable Item logged;
 
   /** Bytes that it takes in the log, at most. */
-  final int logBytes;
+  int logBytes;
 
   /** The parcel in which it has gone ahead; 0 for none. */
   long parcel;
@@ -80,6 +80,9 @@ public abstract class Request {
 
   /** Whether its client is not to wait any longer. */
   volatile boolean withdrawn;
+
+  /** Its reply at a timeout, once an entry has woken it and deferred it. */
+  volatile @Nullable Reply timeoutReply;
 
   /** Whether its reply has turned out too large for {@link ReplyRoom#SMALL}. */
   boolean hasLargeReply;
@@ -206,6 +209,19 @@ public abstract class Request {
    */
   final void askAgain(byte[][] again) {
     logged = new Item.Single(again, false, caller);
+    logBytes = ITEM_BYTES + sizeOf(again) + sizeOf(caller);
+  }
+
+  /**
+   * The reply to a withdrawn command that must not run; null if it may. One that has not waited yet
+   * still takes what is there, unless its connection has closed.
+   */
+  final @Nullable Reply replyIfAbandoned() {
+    if (!withdrawn) {
+      return null;
+    }
+    Reply reply = timeoutReply;
+    return reply == null && room() == ReplyRoom.CLOSED ? Reply.NIL_ARRAY : reply;
   }
 
   final boolean mayBeSlow() {

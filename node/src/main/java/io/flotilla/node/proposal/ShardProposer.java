@@ -60,6 +60,9 @@ final class ShardProposer {
   private boolean proposing;
   private boolean screening;
 
+  /** Whether the queue may hold a woken command that was withdrawn since. */
+  private boolean hasAbandoned;
+
   /** Counts the times that all waiting requests were failed. */
   private long queueEpoch;
 
@@ -258,6 +261,10 @@ final class ShardProposer {
     if (inFlight >= settings.entriesInFlight() || isHeld() || shard.evictor.holdsWrites()) {
       return null;
     }
+    if (hasAbandoned) {
+      hasAbandoned = false;
+      queue.removeAbandoned(nanoTime.getAsLong());
+    }
     WriteBatch batch = queue.peek();
     if (batch == null || screening) {
       return null;
@@ -410,16 +417,29 @@ final class ShardProposer {
 
   /** Proposes the commands of blocked clients that an entry has deferred; on the shard's loop. */
   void carry(List<Request> waiters) {
+    List<Request> fitting = new ArrayList<>();
+    List<Request> tooLarge = new ArrayList<>();
+    for (Request request : waiters) {
+      pressure.hold(request.bytes);
+      (request.entryBytes() > entryBytesMax.getAsInt() ? tooLarge : fitting).add(request);
+    }
+    fail(tooLarge, ParcelPost.LOST); // the session's retry sends a new parcel
     boolean refused;
-    waiters.forEach(request -> pressure.hold(request.bytes));
     synchronized (lock) {
       refused = closed;
       if (!refused) {
-        queue.putBack(waiters, Set.of(), nanoTime.getAsLong());
+        queue.putBack(fitting, Set.of(), nanoTime.getAsLong());
       }
     }
     if (refused) {
-      fail(waiters, Refusals.failure(Proposal.Refusal.CLOSED, null));
+      fail(fitting, Refusals.failure(Proposal.Refusal.CLOSED, null));
+    }
+  }
+
+  /** A command that was given to {@link #carry} has been withdrawn; any thread. */
+  void carriedWithdrawn() {
+    synchronized (lock) {
+      hasAbandoned = true;
     }
   }
 

@@ -266,6 +266,9 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   /** See {@link Strand#withdraw}. */
   void withdraw(Request request) {
     request.withdrawn = true;
+    if (request.timeoutReply != null) {
+      proposer.carriedWithdrawn();
+    }
     again(() -> waiting.withdraw(request));
   }
 

@@ -4,6 +4,7 @@ import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,12 +56,14 @@ final class WaitingRequests {
    * @param told whether its clients have been told that the outcome is unknown, and wait no more
    */
   void add(WriteBatch batch, Reply[] replies, boolean told) {
+    // Not Request.isLogged: another thread may be sealing a deferred read into the next batch.
+    List<Item> items = batch.batch().items();
     int at = 0;
     int place = 0;
     for (BatchSlice share : batch.shares) {
       for (int i = 0; i < share.count; i++) {
         Request request = share.requests[i];
-        if (replies[at++] instanceof Reply.Waits) {
+        if (replies[at] instanceof Reply.Waits) {
           Waiter.Name name = new Waiter.Name(batch.index, place);
           if (told) {
             withdraw(name);
@@ -68,7 +71,7 @@ final class WaitingRequests {
             add(name, request);
           }
         }
-        place += request.isLogged() ? 1 : 0;
+        place += items.get(at++) instanceof Item.LocalRead ? 0 : 1;
       }
     }
   }
@@ -175,11 +178,9 @@ final class WaitingRequests {
   }
 
   private void defer(Waiter waiter) {
-    Request request = find(waiter.name());
-    if (request != null && request.withdrawn) {
-      answer(waiter.name(), waiter.awaited().otherwise());
-    } else if (request != null) {
-      remove(waiter.name());
+    Request request = remove(waiter.name());
+    if (request != null) {
+      request.timeoutReply = waiter.awaited().otherwise();
       request.parcel = 0;
       request.askAgain(waiter.awaited().again());
       deferred.add(request);

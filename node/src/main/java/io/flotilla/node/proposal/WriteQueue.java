@@ -1,6 +1,8 @@
 package io.flotilla.node.proposal;
 
 import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -39,8 +41,16 @@ final class WriteQueue {
     this.linger = linger;
   }
 
-  /** Adds a request, whose bytes the shard's pressure holds, at the end. */
+  /**
+   * Adds a request, whose bytes the shard's pressure holds, at the end. An abandoned blocking
+   * command is answered instead.
+   */
   void add(Request request, long nowNanos) {
+    Reply abandoned = request.replyIfAbandoned();
+    if (abandoned != null) {
+      BatchSlice.answer(request, abandoned);
+      return;
+    }
     ShardStrand strand = request.strand();
     List<Request> held = suspended.isEmpty() ? null : suspended.get(strand);
     if (held != null) {
@@ -71,6 +81,11 @@ final class WriteQueue {
       batch.gathered = linger.left();
       gathering = null;
     }
+  }
+
+  /** Answers the abandoned blocking commands in the batches. */
+  void removeAbandoned(long nowNanos) {
+    putBack(List.of(), Set.of(), nowNanos);
   }
 
   /** The first batch, which may still be gathering. */

@@ -14,6 +14,9 @@ final class ManualLoop implements ConnectionLoop {
   private final List<Timer> timers = new ArrayList<>();
   private boolean running;
 
+  /** Whether a task from elsewhere runs before its sender goes on, as on a faster thread. */
+  boolean eager;
+
   ManualLoop(LongSupplier nanoTime) {
     this.nanoTime = nanoTime;
   }
@@ -21,6 +24,9 @@ final class ManualLoop implements ConnectionLoop {
   @Override
   public void execute(Runnable task) {
     tasks.add(task);
+    if (eager && !running) {
+      pass();
+    }
   }
 
   @Override

@@ -161,6 +161,8 @@ final class ShardReplicaTest {
     int settled;
     int relieved;
     boolean mayGoOn = true;
+    boolean closed;
+    @Nullable Request last;
 
     Client send(Request.Kind kind, String... words) {
       home.now(() -> submit(kind, words));
@@ -169,19 +171,28 @@ final class ShardReplicaTest {
 
     void submit(Request.Kind kind, String... words) {
       byte[][] argv = argv(words);
-      mayGoOn =
-          strand.submit(
-              new Request(kind, requireNonNull(TABLE.find(argv)), argv) {
-                @Override
-                protected void answered(Reply reply) {
-                  heard.add(words[0] + " " + show(reply));
-                }
+      last =
+          new Request(kind, requireNonNull(TABLE.find(argv)), argv) {
+            @Override
+            protected void answered(Reply reply) {
+              heard.add(words[0] + " " + show(reply));
+            }
 
-                @Override
-                protected void failed(Failure failure) {
-                  heard.add(words[0] + " " + failure.getClass().getSimpleName());
-                }
-              });
+            @Override
+            protected void failed(Failure failure) {
+              heard.add(words[0] + " " + failure.getClass().getSimpleName());
+            }
+
+            @Override
+            protected ReplyRoom room() {
+              return closed ? ReplyRoom.CLOSED : ReplyRoom.ANY;
+            }
+          };
+      mayGoOn = strand.submit(last);
+    }
+
+    void withdraw() {
+      home.now(() -> strand.withdraw(requireNonNull(last)));
     }
 
     Client set(String key, String value) {
@@ -682,6 +693,101 @@ final class ShardReplicaTest {
     assertThat(workers).allSatisfy(each -> assertThat(each.heard).containsExactly("BLMOVE " + job));
     assertThat(shard.waitingBytes()).isZero();
     assertThat(shard.queuedBytes()).isZero();
+  }
+
+  /** Leaves the second worker's command queued behind a hold, and one job in the list. */
+  private Client deferSecondWorker(String command) {
+    client().send(Request.Kind.WRITE, "BLPOP", "q", "0");
+    applyAll();
+    Client second = client().send(Request.Kind.WRITE, command.split(" "));
+    applyAll();
+    client().send(Request.Kind.WRITE, "RPUSH", "q", "x".repeat(20_000), "job");
+    home.pass();
+    assertThat(shard.hold(7, 500 * MILLI)).isEqualTo(log.term);
+    apply();
+    home.pass();
+    return second;
+  }
+
+  @Test
+  void aDeferredBlockedClientThatIsWithdrawnTakesNothing() {
+    leadWithBudget(3);
+    Client second = deferSecondWorker("BLPOP q 0");
+
+    second.withdraw();
+    pass(500);
+    applyAll();
+
+    assertThat(second.heard).containsExactly("BLPOP " + Reply.NIL_ARRAY);
+    Client reader = client().send(Request.Kind.READ, "LLEN", "q");
+    runLoops();
+    assertThat(reader.heard).containsExactly("LLEN 1");
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @Test
+  void aDeferredBlockedClientThatIsTooLargeForAnEntryCanBeRetried() {
+    shards.takeCommandsUpTo(4 * MIB);
+    leadWithBudget(3);
+    Client second = deferSecondWorker("BLPOP q " + "k".repeat(2 * MIB) + " 0");
+
+    pass(500);
+    home.pass();
+
+    assertThat(log.proposed).isEmpty();
+    assertThat(second.heard).containsExactly("BLPOP NotReady");
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSuspendedBlockingCommandRunsUnlessItsConnectionHasClosed(boolean closes) {
+    leadWithBudget(3);
+    SlowClient client = new SlowClient();
+    home.now(() -> pipeline(client, "RPUSH q job", "SETRANGE a 20000 x", "BLPOP q 0"));
+    applyAll();
+
+    client.withdraw();
+    client.closed = closes;
+    client.drain();
+    applyAll();
+
+    Client reader = client().send(Request.Kind.READ, "LLEN", "q");
+    runLoops();
+    assertThat(reader.heard).containsExactly(closes ? "LLEN 1" : "LLEN 0");
+    assertThat(client.strand.isIdle()).isTrue();
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @Test
+  void aBlockedClientIsFoundThoughADeferredReadOfItsBatchIsLoggedMeanwhile() {
+    with(settings().withBatching(1, Duration.ZERO));
+    leadWithBudget(3);
+    Client reader = client();
+    Client worker = client();
+    home.now(() -> {
+      pipeline(reader, "SET k " + "x".repeat(20_000), "get k", "lrange l 0 -1");
+      pipeline(worker, "BLPOP q 0");
+    });
+    home.pass();
+    reader.send(Request.Kind.WRITE, "RPUSH", "q", "job");
+    home.pass();
+
+    home.eager = true;
+    applyAll();
+
+    assertThat(worker.heard).containsExactly("BLPOP [q, job]");
+  }
+
+  @Test
+  void aLoggedReadDoesNotAbortAWatchOfItsKey() {
+    leadWithBudget(3);
+    Client client = client();
+    home.now(() -> pipeline(client, "RPUSH l x", "watch l", "lrange l 0 -1", "SET other 1"));
+
+    applyAll();
+
+    assertThat(client.heard).contains("watch [" + index + "]");
   }
 
   // ------------------------------------------------------------------------------ time per command

@@ -84,10 +84,12 @@ final class WatchedVersions {
     }
   }
 
-  /** Notes the keys that a command names, or that it names none and may change any. */
+  /** Notes the keys that a write names, or that it names none and may change any. */
   private void note(byte[][] argv, int place) {
     Command command = execution.find(argv);
-    if (command == null || !command.acceptsCount(argv.length)) {
+    if (command == null
+        || command.body() instanceof Body.Read
+        || !command.acceptsCount(argv.length)) {
       return;
     }
     if (command.runsScriptThatWrites()) {
