@@ -41,6 +41,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Calls block. Whatever goes wrong is thrown as a {@link CommandException}.
  */
 final class ClusterLibraries {
+  /** Every shard holds the compiled libraries, and dense code is 30 times the size of its text. */
+  private static final long MAX_CODE_BYTES = 8 << 20;
+
   /** The feature level that brought scripts and functions. */
   static final int LEVEL = 2;
 
@@ -127,7 +130,14 @@ final class ClusterLibraries {
               throw new CommandException(exists.apply(library.name()));
             }
           }
-          return (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
+          LibrarySet wanted = (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
+          if (wanted.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
+            throw new CommandException(
+                "ERR the libraries of a cluster may compile to "
+                    + MAX_CODE_BYTES
+                    + " bytes in all");
+          }
+          return wanted;
         });
   }
 

@@ -5,6 +5,7 @@ import io.flotilla.node.session.Gate;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
+import io.flotilla.statemachine.scripting.functions.Shebang;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps script texts that are too long to compile out of the log, at every feature level. */
@@ -20,17 +21,19 @@ final class ScriptTextLimit implements Gate {
   public @Nullable Reply refusal(Session session, ClientRequest request) {
     byte[][] argv = request.arguments();
     // The lengths come first, so that other commands pay for no comparison of names.
-    if (argv.length < 3 || !(isTooLong(argv[1]) || isTooLong(argv[2]))) {
+    if (argv.length < 3 || Math.max(argv[1].length, argv[2].length) <= Compiler.MAX_TOKENS) {
       return null;
     }
-    return switch (request.entry().command().fullName()) {
-      case "eval", "eval_ro" -> isTooLong(argv[1]) ? TOO_LONG : null;
-      case "script|load" -> TOO_LONG;
-      default -> null;
-    };
+    boolean tooLong =
+        switch (request.entry().command().fullName()) {
+          case "eval", "eval_ro" -> isTooLong(argv[1]);
+          case "script|load" -> isTooLong(argv[2]);
+          default -> false;
+        };
+    return tooLong ? TOO_LONG : null;
   }
 
   static boolean isTooLong(byte[] text) {
-    return text.length > Compiler.MAX_TEXT_BYTES;
+    return text.length > Compiler.MAX_TEXT_BYTES || Compiler.isTooLong(Shebang.strip(text));
   }
 }

@@ -24,6 +24,21 @@ final class LibraryCommandsTest {
   }
 
   @Test
+  void theCompiledSizeOfAllLibrariesIsBounded() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      String dense = "return a" + "+a".repeat(45_000);
+      for (String name : new String[] {"a", "b", "c"}) {
+        client.expect("FUNCTION LOAD " + library(name, name, dense), '"' + name + '"');
+      }
+
+      client.expect(
+          "FUNCTION LOAD " + library("d", "d", dense),
+          "(error) ERR the libraries of a cluster may compile to 8388608 bytes in all");
+    }
+  }
+
+  @Test
   void aCallRightBehindTheLoadFindsTheFunctionOnEveryShard() {
     try (TestNode node = TestNode.leading(3);
         RespClient client = node.connect()) {

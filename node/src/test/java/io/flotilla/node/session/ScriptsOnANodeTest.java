@@ -43,7 +43,8 @@ class ScriptsOnANodeTest {
       String text = ONE + "--" + "x".repeat(512 << 10);
       String library = "#!lua\tname=l\nredis.register_function('f',function()end)--" + text;
       String tooLong =
-          "(error) ERR script text is longer than the limit of 524288 bytes; pass data as arguments";
+          "(error) ERR script text is longer than the limit of 524288 bytes or 100000 tokens;"
+              + " pass data as arguments";
       client
           .expect("EVAL " + ONE + " 0 " + text, "1")
           .expect("SET " + text + " " + text, "OK")
@@ -52,6 +53,7 @@ class ScriptsOnANodeTest {
           .expect("EVAL " + text + " 0", tooLong)
           .expect("EVAL_RO " + text + " 0", tooLong)
           .expect("SCRIPT LOAD " + text, tooLong)
+          .expect("EVAL #!lua\t'\na=a" + "+a".repeat(50_000) + " 0", tooLong)
           .expect("EXEC", "(error) EXECABORT Transaction discarded because of previous errors.");
     }
   }

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
 import io.flotilla.statemachine.scripting.functions.ScriptFlag;
+import io.flotilla.statemachine.scripting.functions.Shebang;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Globals;
 import io.flotilla.statemachine.scripting.interpreter.Host;
@@ -65,9 +66,6 @@ final class ScriptService implements Scripts {
   }
 
   private Script known(ReadContext context, byte[] text) {
-    if (isMetered(context) && text.length > Compiler.MAX_TEXT_BYTES) {
-      throw new CommandException("ERR " + Compiler.TEXT_TOO_LONG);
-    }
     context.meter().work(text.length / HASHED_BYTES_PER_STEP);
     Script script = new Script(text);
     Script before = kept.find(script.sha1());
@@ -80,6 +78,13 @@ final class ScriptService implements Scripts {
       return cached;
     }
     context.meter().work((long) Compiler.STEPS_A_BYTE * script.text().length);
+    if (isMetered(context)) {
+      byte[] lua = Shebang.strip(script.text());
+      if (kept.find(script.sha1()) == null && Compiler.isTooLong(lua)) {
+        throw new CommandException("ERR " + Compiler.TEXT_TOO_LONG);
+      }
+      context.meter().scratch(Compiler.workingBytes(lua));
+    }
     return script.compile();
   }
 

@@ -239,6 +239,7 @@ public final class Meter {
   /** The commands from here to {@link #endScript} are a script's. */
   public void beginScript() {
     scriptDepth++;
+    scratchBytes = 0; // of its compilation
   }
 
   /** Sets the size of the running script's heap, which shares the limit on reply bytes. */

@@ -75,7 +75,7 @@ final class MeteredScriptsTest {
         "while true do pcall(redis.call, 'INCR', 'n') end",
         "while true do redis.pcall('INCR', 'n') end",
         "while true do redis.pcall('NOSUCHCOMMAND') end",
-        "return pcall(loadstring, ('a=1 '):rep(4e4))"
+        "return pcall(loadstring, (' '):rep(15e4))"
       })
   void runningOutOfStepsEndsTheScriptAndNamesTheSetting(String script) {
     limitSteps(STEPS);
@@ -219,6 +219,13 @@ final class MeteredScriptsTest {
     assertThat(run("SCRIPT", "LOAD", longest + " ")).contains("limit of 524288 bytes");
     assertThat(eval("return select(2, loadstring((' '):rep(524289)))"))
         .contains("limit of 524288 bytes");
+    assertThat(eval("return a" + "+a".repeat(Compiler.MAX_TOKENS / 2))).contains("100000 tokens");
+  }
+
+  @Test
+  void theMemoryForCompilingIsReserved() {
+    assertThat(eval("return a" + "+a".repeat(40_000))).contains(OUT_OF_MEMORY);
+    assertThat(eval("return loadstring('return a' .. ('+a'):rep(4e4))")).contains(OUT_OF_MEMORY);
   }
 
   @Test
@@ -233,7 +240,7 @@ final class MeteredScriptsTest {
 
   @Test
   void aRestoredReplicaHasTheSameScriptsCached() throws IOException {
-    int count = 6;
+    int count = 8;
     for (int i = 0; i < count; i++) {
       run("SCRIPT", "LOAD", denseScript(i));
     }
@@ -257,9 +264,9 @@ final class MeteredScriptsTest {
     return List.of(ran);
   }
 
-  /** Returns the number at once, and compiles to about 3.6 MB. */
+  /** Returns the number at once, and compiles to 1.3 MB. */
   private static String denseScript(int number) {
-    return "do return " + number + " end return a" + "+a".repeat(70_000);
+    return "do return " + number + " end return a" + "  +  a".repeat(25_000);
   }
 
   // ---------------------------------------------------------------- the machine

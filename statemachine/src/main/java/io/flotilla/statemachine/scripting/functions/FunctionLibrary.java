@@ -99,6 +99,11 @@ public final class FunctionLibrary {
     return text;
   }
 
+  /** The heap that its compiled code takes. */
+  public long codeBytes() {
+    return code.footprint();
+  }
+
   /** By its first line. */
   public String name() {
     return name;

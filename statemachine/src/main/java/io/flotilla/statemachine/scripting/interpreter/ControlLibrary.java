@@ -138,13 +138,14 @@ final class ControlLibrary {
 
   private static void compile(Call call, LuaString text, LuaString name) {
     boolean metered = call.budget().isMetered();
-    if (metered && text.length() > Compiler.MAX_TEXT_BYTES) {
+    call.steps(text.length() * (long) Compiler.STEPS_A_BYTE);
+    if (metered && Compiler.isTooLong(text.bytes())) {
       call.give((Object) null);
       call.give(LuaString.of(Compiler.TEXT_TOO_LONG));
       return;
     }
-    call.steps(text.length() * (long) Compiler.STEPS_A_BYTE);
-    call.bytes(text.length() * (long) Compiler.BYTES_A_BYTE);
+    long codeBytes = text.length() * (long) Compiler.BYTES_A_BYTE;
+    call.bytes(metered ? Math.max(codeBytes, Compiler.workingBytes(text.bytes())) : codeBytes);
     // The code keeps its name, and no census counts that.
     int nameLength = metered ? Math.min(name.length(), MAX_NAME_BYTES) : name.length();
     String source = shown(Ascii.text(Arrays.copyOf(name.bytes(), nameLength)));
