@@ -22,12 +22,14 @@ import java.util.stream.IntStream;
 /**
  * Three replicas of a shard that reach each state by different routes: a leader whose batches also
  * hold reads, a follower that only replays the log, and one that restarts from snapshots. Their
- * replies, effects and digests are compared after every entry.
+ * replies, effects and digests are compared after every entry. A twin of the follower builds no
+ * replies, and must still defer, refuse and serve the same commands.
  */
 final class ReplicaTrio {
   private final CommandTable table;
   private final Replica leader;
   private final Replica follower;
+  private final Replica withoutReplies;
   private Replica restarting;
   private byte[] snapshot;
   private final List<Logged> sinceSnapshot = new ArrayList<>();
@@ -49,6 +51,28 @@ final class ReplicaTrio {
       }
       return shown;
     }
+
+    /** The same without the content of successful replies. */
+    private List<String> decisions() {
+      return new Outcome(
+              replies.stream().map(Outcome::decision).toList(),
+              effects.stream().map(Outcome::decision).toList())
+          .shown();
+    }
+
+    private static Reply decision(Reply reply) {
+      return reply instanceof Reply.Error
+              || reply instanceof Reply.Deferred
+              || reply instanceof Reply.Waits
+          ? reply
+          : Reply.OK;
+    }
+
+    private static Effect decision(Effect effect) {
+      return effect instanceof Effect.Served served
+          ? new Effect.Served(served.waiter(), decision(served.reply()))
+          : effect;
+    }
   }
 
   private record Logged(long term, long index, ByteBuffer bytes) {
@@ -61,6 +85,8 @@ final class ReplicaTrio {
     this.table = table;
     leader = new Replica(table);
     follower = new Replica(table);
+    withoutReplies = new Replica(table);
+    withoutReplies.machine.repliesNeeded(false);
     restarting = new Replica(table);
     snapshot = restarting.snapshot();
   }
@@ -73,7 +99,7 @@ final class ReplicaTrio {
   /** Applies an entry everywhere, as the leader has it in memory, and compares the replicas. */
   Outcome commit(Entry entry) {
     Outcome outcome = applyEverywhere(entry);
-    for (Replica each : List.of(leader, follower, restarting)) {
+    for (Replica each : List.of(leader, follower, withoutReplies, restarting)) {
       if (each.machine.featureLevel() >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
         assertThat(each.machine.hasReadyKeys()).as("a key is ready after %s", entry).isFalse();
       }
@@ -82,6 +108,9 @@ final class ReplicaTrio {
     applyEverywhere(new Entry.Check(0, index));
     String digest = follower.digest();
     assertThat(leader.digest()).as("the leader's digest after %s", entry).isEqualTo(digest);
+    assertThat(withoutReplies.digest())
+        .as("the digest without replies after %s", entry)
+        .isEqualTo(digest);
     assertThat(restarting.digest())
         .as("the restarted replica's digest after %s", entry)
         .isEqualTo(digest);
@@ -98,6 +127,9 @@ final class ReplicaTrio {
     assertThat(restarting.apply(term, index, logged.entry()).shown())
         .as("the restarted replica's results of entry %s", index)
         .isEqualTo(expected.shown());
+    assertThat(withoutReplies.apply(term, index, logged.entry()).decisions())
+        .as("the decisions on entry %s without replies", index)
+        .isEqualTo(expected.decisions());
     return expected;
   }
 
