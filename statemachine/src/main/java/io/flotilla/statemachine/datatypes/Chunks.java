@@ -11,7 +11,7 @@ package io.flotilla.statemachine.datatypes;
  * says {@link #close}.
  */
 public interface Chunks {
-  /** The number of pieces. */
+  /** The number of pieces, none of which is empty. */
   int count();
 
   /** Shows the elements of one piece, 0 to {@link #count} − 1, in their order. */

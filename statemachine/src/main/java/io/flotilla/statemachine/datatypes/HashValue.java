@@ -378,7 +378,9 @@ public final class HashValue implements Value {
     Leaf small = small();
     Chunks fields =
         small != null ? Chunks.Leaves.of(small.copy(null), HashValue::show) : large().capture();
-    return deadlines == null ? fields : new Chunks.Both(fields, deadlines.capture());
+    return deadlines == null || deadlines.size() == 0
+        ? fields
+        : new Chunks.Both(fields, deadlines.capture());
   }
 
   @Override

@@ -82,7 +82,8 @@ public final class ChunkReader {
         throw failed.getCause();
       }
       key.end();
-      if (!lastPiece) {
+      // Older releases can end a hash that has no field TTLs left with an empty piece.
+      if (!lastPiece && nextPiece(to, false).length > 0) {
         throw new CorruptException("a large key has more pieces than it needs");
       }
       keys++;
@@ -115,11 +116,12 @@ public final class ChunkReader {
   }
 
   private byte[] furtherPiece(Keys to) {
-    if (lastPiece) {
-      throw new CorruptException("a large key ends before its end");
-    }
     try {
-      return nextPiece(to, false);
+      byte[] piece = lastPiece ? NOTHING : nextPiece(to, false);
+      if (piece.length == 0) {
+        throw new CorruptException("a large key ends before its end");
+      }
+      return piece;
     } catch (IOException failed) {
       throw new UncheckedIOException(failed);
     }
@@ -127,7 +129,7 @@ public final class ChunkReader {
 
   /**
    * Restores what comes before the next piece of a large key, and reads that piece; nothing at the
-   * end of the snapshot. Pieces are never empty.
+   * end of the snapshot. Only the last of several pieces may be empty.
    */
   private byte[] nextPiece(Keys to, boolean first) throws IOException {
     while (true) {
@@ -144,7 +146,8 @@ public final class ChunkReader {
           slot();
           int place = current.u8();
           byte[] piece = current.block();
-          if (((place & ChunkWriter.FIRST) != 0) != first || piece.length == 0) {
+          if (((place & ChunkWriter.FIRST) != 0) != first
+              || (piece.length == 0 && place != ChunkWriter.LAST)) {
             throw new CorruptException("a piece of a large key where it does not belong");
           }
           lastPiece = (place & ChunkWriter.LAST) != 0;
