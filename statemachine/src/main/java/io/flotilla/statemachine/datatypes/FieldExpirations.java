@@ -82,8 +82,13 @@ final class FieldExpirations {
     if (size() == 0) {
       return 0; // commands that change nothing may create an empty table, and nobody recounts then
     }
-    long bytes = nameBytes + FIELD_BYTES * size();
+    long bytes = contentBytes();
     return Leaf.AROUND_BYTES + (size() <= COMPACT_FIELDS ? bytes : bytes * 9 / 4);
+  }
+
+  /** The bytes of the names and deadlines, whatever the encoding. */
+  long contentBytes() {
+    return nameBytes + FIELD_BYTES * size();
   }
 
   long bytesUpTo(long limit) {

@@ -156,6 +156,11 @@ public final class HashValue implements Value {
     return small != null ? small.length() : large().bytesUpTo(Long.MAX_VALUE);
   }
 
+  /** The same with the deadlines. Unlike {@link #bytesUpTo}, it is the same after a restore. */
+  public long contentBytes() {
+    return packedBytes() + (deadlines == null ? 0 : deadlines.contentBytes());
+  }
+
   /** Shows the field of this rank, 0 to {@link #size} − 1. */
   public void visitRank(long rank, Visitor visitor) {
     visitPacked(rank, unpacking(visitor));

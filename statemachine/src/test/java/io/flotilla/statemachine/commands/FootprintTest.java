@@ -87,6 +87,10 @@ class FootprintTest {
     long bytes = shard.machine.bytes();
     BudgetedShard restored = BudgetedShard.of(shard.snapshot());
     assertThat(restored.machine.bytes()).as("restored after " + after).isEqualTo(bytes);
+    // A script can store this number.
+    assertThat(restored.run("MEMORY USAGE k"))
+        .as("MEMORY USAGE after " + after)
+        .isEqualTo(shard.run("MEMORY USAGE k"));
     shard.run("COPY k c");
     shard.run("UNLINK k");
     assertThat(shard.machine.bytes()).as("copied after " + after).isEqualTo(bytes);

@@ -5,8 +5,10 @@ import static io.flotilla.statemachine.command.Row.container;
 import static io.flotilla.statemachine.command.Row.read;
 
 import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -58,10 +60,14 @@ final class MemoryUsage {
         context.meter().worked(2 + 2L * group.consumers().size());
       }
     }
-    return value == null
-        ? Reply.NIL
-        : Reply.integer(
-            AROUND_A_KEY + aligned(key.length) + aligned(value.bytesUpTo(Long.MAX_VALUE)));
+    if (value == null) {
+      return Reply.NIL;
+    }
+    long bytes =
+        value instanceof HashValue hash && context.featureLevel() >= FeatureLevel.ENTRY_BUDGET
+            ? hash.contentBytes()
+            : value.bytesUpTo(Long.MAX_VALUE);
+    return Reply.integer(AROUND_A_KEY + aligned(key.length) + aligned(bytes));
   }
 
   private static long aligned(long bytes) {
