@@ -641,7 +641,10 @@ final class ShardWorld {
     /** Now and then the client has no room, until its loop gets to it. */
     @Override
     protected ReplyRoom room() {
-      return by.node.world.random.nextInt(8) == 7 ? ReplyRoom.NONE : ReplyRoom.ANY;
+      ShardWorld world = by.node.world;
+      return world.sabotage == Sabotage.NONE && world.random.nextInt(8) == 7
+          ? ReplyRoom.NONE
+          : ReplyRoom.ANY;
     }
 
     @Override
