@@ -117,8 +117,20 @@ final class HeapBudgets implements EntryBudgets {
 
   /** Recomputes the values that are cached for reads and writes. */
   void refresh() {
-    readBytes = roomOf(self, 0).replyBytes();
+    readBytes = Math.max(roomOf(self, 0).replyBytes(), countedReadBytes());
     wasFull = admissionBytes() < 0;
+  }
+
+  /**
+   * What a read may take if all data has its largest overhead. The measured heap includes replies
+   * that were sent long ago, and those must not turn later reads into errors.
+   */
+  private long countedReadBytes() {
+    int shards = Math.max(1, limit.shardsOn(self).size());
+    long used = limit.usedBytes();
+    long free =
+        limit.admissibleBytes(reports.of(self).ceilingBytes(), shards) - used - maxOverheadBytes(used);
+    return free / shards / REPLY_DIVISOR;
   }
 
   private Room withOtherReplicas(Room room, GroupId shard, long unmeasuredBytes) {
