@@ -29,6 +29,9 @@ public final class FeatureLevel {
   /** From this level on, a batch carries a budget, and every command is metered. */
   public static final int ENTRY_BUDGET = 3;
 
+  /** From this level on, MEMORY USAGE and XINFO STREAM reply the same after a restore. */
+  public static final int SIZES_BY_CONTENT = 3;
+
   /** The newest level that this program knows. */
   public static final int NEWEST = 3;
 

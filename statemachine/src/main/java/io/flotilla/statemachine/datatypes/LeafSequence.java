@@ -42,7 +42,7 @@ final class LeafSequence {
   static final int NONE = -1;
 
   /** The most leaves in a branch: its arrays are moved within a microsecond. */
-  private static final int BRANCH_LEAVES = 512;
+  static final int BRANCH_LEAVES = 512;
 
   /** A branch with fewer joins its neighbour if both fit in half of one. */
   private static final int SPARSE_BRANCH = BRANCH_LEAVES / 8;

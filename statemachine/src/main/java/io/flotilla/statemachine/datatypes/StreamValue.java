@@ -101,9 +101,15 @@ public final class StreamValue implements Value {
     return blocks.leaves();
   }
 
-  /** The number of blocks and of the parts of their index. */
-  public int nodeCount() {
-    return ROOT + blocks.leaves() + (blocks.branches() > 1 ? blocks.branches() : 0);
+  /**
+   * The number of blocks and of the parts of their index.
+   *
+   * @param packed whether to count the index as if it were full; else a restore can change it
+   */
+  public int nodeCount(boolean packed) {
+    int branches =
+        packed ? Math.ceilDiv(blocks.leaves(), LeafSequence.BRANCH_LEAVES) : blocks.branches();
+    return ROOT + blocks.leaves() + (branches > 1 ? branches : 0);
   }
 
   /** The id of the first entry; 0-0 if there is none. */

@@ -36,6 +36,19 @@ final class SortedSetAndStreamFootprintTest {
     }
   }
 
+  /** A script may store what XINFO replies. */
+  @Test
+  void xinfoOfALongStreamIsTheSameAfterRestore() {
+    String value = "v".repeat(5000); // one block each
+    for (int id = 1; id <= 1100; id++) {
+      shard.run("XADD a " + id + " f " + value);
+    }
+    shard.run("XTRIM a MAXLEN 600");
+    String nodes = "EVAL return(redis.call('XINFO','STREAM','a')[6]) 1 a";
+
+    assertThat(BudgetedShard.restoredFrom(shard.snapshot()).run(nodes)).isEqualTo(shard.run(nodes));
+  }
+
   @Test
   void aChangeOfEncodingAloneIsCounted() {
     shard.run("ZADD a 1 m");

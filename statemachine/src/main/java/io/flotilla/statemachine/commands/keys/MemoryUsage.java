@@ -64,7 +64,7 @@ final class MemoryUsage {
       return Reply.NIL;
     }
     long bytes =
-        value instanceof HashValue hash && context.featureLevel() >= FeatureLevel.ENTRY_BUDGET
+        value instanceof HashValue hash && context.featureLevel() >= FeatureLevel.SIZES_BY_CONTENT
             ? hash.contentBytes()
             : value.bytesUpTo(Long.MAX_VALUE);
     return Reply.integer(AROUND_A_KEY + aligned(key.length) + aligned(bytes));

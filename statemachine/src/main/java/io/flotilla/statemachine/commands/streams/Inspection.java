@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.commands.streams;
 
+import io.flotilla.statemachine.command.FeatureLevel;
 import static io.flotilla.statemachine.command.Flag.LOADING;
 import static io.flotilla.statemachine.command.Flag.STALE;
 import static io.flotilla.statemachine.command.Row.container;
@@ -282,7 +283,7 @@ final class Inspection {
         new Fields(meter)
             .add("length", stream.size())
             .add("radix-tree-keys", stream.blockCount())
-            .add("radix-tree-nodes", stream.nodeCount())
+            .add("radix-tree-nodes", stream.nodeCount(context.featureLevel() >= FeatureLevel.SIZES_BY_CONTENT))
             .add("last-generated-id", stream.lastId())
             .add("max-deleted-entry-id", stream.maxDeletedId())
             .add("entries-added", stream.entriesAdded())
