@@ -129,7 +129,9 @@ final class HeapBudgets implements EntryBudgets {
     int shards = Math.max(1, limit.shardsOn(self).size());
     long used = limit.usedBytes();
     long free =
-        limit.admissibleBytes(reports.of(self).ceilingBytes(), shards) - used - maxOverheadBytes(used);
+        limit.admissibleBytes(reports.of(self).ceilingBytes(), shards)
+            - used
+            - maxOverheadBytes(used);
     return free / shards / REPLY_DIVISOR;
   }
 

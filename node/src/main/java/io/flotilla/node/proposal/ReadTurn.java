@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs reads in one turn of a shard's loop until they have made enough bytes or done enough work. A
- * read that starts has its full limits, whatever those before it used. Quick reads, such as GET, have
- * a budget of their own, so they do not wait for slow ones. On the shard's loop.
+ * read that starts has its full limits, whatever those before it used. Quick reads, such as GET,
+ * have a budget of their own, so they do not wait for slow ones. On the shard's loop.
  */
 final class ReadTurn {
   /** The reply bytes after which no further read starts. */

@@ -1,11 +1,11 @@
 package io.flotilla.node.proposal;
 
-import io.flotilla.statemachine.command.Flag;
-import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;

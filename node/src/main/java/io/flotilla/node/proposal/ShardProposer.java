@@ -1,17 +1,17 @@
 package io.flotilla.node.proposal;
 
-import java.util.Set;
-import java.util.LinkedHashSet;
-import java.util.HashSet;
-import java.util.Collections;
 import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -33,9 +33,10 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Budgets.</b> Requests that an entry has deferred go back to the front of the {@link
  * WriteQueue}. Below feature level 3 entries have no budget, and a batch is screened instead.
  *
- * <p><b>Outcomes.</b> Nothing that may have run is ever submitted twice. A batch that was handed over stays in {@link
- * #open} until it is applied, by this leader's word or a later one's, or refused, or overtaken in
- * the log; at the deadline its clients are told that the outcome is unknown.
+ * <p><b>Outcomes.</b> Nothing that may have run is ever submitted twice. A batch that was handed
+ * over stays in {@link #open} until it is applied, by this leader's word or a later one's, or
+ * refused, or overtaken in the log; at the deadline its clients are told that the outcome is
+ * unknown.
  *
  * <p>Threads: any; the lock is held for a few dozen instructions per pass or batch, never while the
  * log or a loop is called.

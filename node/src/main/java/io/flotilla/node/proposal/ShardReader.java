@@ -20,18 +20,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs reads on one shard's machine: the part of a read's way that lies on the shard's loop.
  *
- * <p>A batch of reads waits until its read index is applied. Then it runs at one point of the
- * log and with one <i>now</i>, the later of machine time and the leader's. A read that meets a
- * deadline between the two would answer by a time that no replica has agreed on: under a slower
- * clock the key could come back. Such reads wait, together, until machine time has reached their
- * now (a time entry is proposed for it, unless other entries are sooner), and run once more
- * (ARCHITECTURE §2). Later reads of the same connection wait behind them, those of others do not.
+ * <p>A batch of reads waits until its read index is applied. Then it runs at one point of the log
+ * and with one <i>now</i>, the later of machine time and the leader's. A read that meets a deadline
+ * between the two would answer by a time that no replica has agreed on: under a slower clock the
+ * key could come back. Such reads wait, together, until machine time has reached their now (a time
+ * entry is proposed for it, unless other entries are sooner), and run once more (ARCHITECTURE §2).
+ * Later reads of the same connection wait behind them, those of others do not.
  *
- * <p>A {@link ReadTurn} ends at a budget of bytes and work, and passes over connections that have no
- * room for replies. The reads that are left are paused, for each connection in order, and continue
- * in later turns. They need no new confirmation, since every later state is as current as the one
- * that was confirmed. They have no deadline, since they wait for their client, and they do not count
- * toward the shard's {@link Pressure}.
+ * <p>A {@link ReadTurn} ends at a budget of bytes and work, and passes over connections that have
+ * no room for replies. The reads that are left are paused, for each connection in order, and
+ * continue in later turns. They need no new confirmation, since every later state is as current as
+ * the one that was confirmed. They have no deadline, since they wait for their client, and they do
+ * not count toward the shard's {@link Pressure}.
  *
  * <p>Threads: the shard's loop, but where a method says otherwise.
  */

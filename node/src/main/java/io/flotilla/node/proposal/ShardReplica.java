@@ -1,13 +1,12 @@
 package io.flotilla.node.proposal;
 
-import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.node.metrics.Durations;
 import io.flotilla.node.proposal.ReplicatedMachine.SnapshotCut;
 import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.CostEstimate;
 import io.flotilla.statemachine.apply.ItemListener;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardMachine;
@@ -15,6 +14,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
@@ -128,7 +128,8 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
             settings.queuedBytesMax(),
             () -> lanes.values().forEach(lane -> lane.loop.execute(lane::relieve)));
     this.proposer =
-        new ShardProposer(this, log, settings, node::entryBytesMax, node.clocks, counters, pressure);
+        new ShardProposer(
+            this, log, settings, node::entryBytesMax, node.clocks, counters, pressure);
     this.parcels = new ParcelPost(this, node);
     this.evictor = new ShardEvictor(this, machine, proposer, node);
     this.waiting = new WaitingRequests(proposer::propose);
@@ -589,7 +590,8 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     Reply[] replies = machine.apply(term, index, batch.batch(), laps);
     batch.index = index;
     evictor.look(); // before the replies and the next batch leave
-    boolean heard = proposer.applied(batch, replies, machine.exhaustedAt(), machine.areBatchReadsExhausted());
+    boolean heard =
+        proposer.applied(batch, replies, machine.exhaustedAt(), machine.areBatchReadsExhausted());
     if (machine.newWaiters() > 0) {
       waiting.add(batch, replies, !heard);
     }

@@ -1,20 +1,20 @@
 package io.flotilla.node.proposal;
 
-import java.util.Set;
-import java.util.HashSet;
-import io.flotilla.statemachine.log.EntryBudget;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -151,7 +151,8 @@ final class WriteBatch implements Proposal {
         items[at++] = share.requests[i].item();
       }
     }
-    Entry.Batch sealed = new Entry.Batch(requireNonNull(id), stampMillis, Arrays.asList(items), budget);
+    Entry.Batch sealed =
+        new Entry.Batch(requireNonNull(id), stampMillis, Arrays.asList(items), budget);
     ByteSink sink = new ByteSink((int) Math.min(Integer.MAX_VALUE / 2, HEADER_BYTES + entryBytes));
     EntryCodec.encode(sealed, sink);
     entry = sealed;

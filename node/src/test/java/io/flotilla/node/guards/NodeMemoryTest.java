@@ -1,6 +1,5 @@
 package io.flotilla.node.guards;
 
-import java.util.Collections;
 import static io.flotilla.node.guards.DataLimitTest.node;
 import static io.flotilla.node.guards.DataLimitTest.shard;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -14,6 +13,7 @@ import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;

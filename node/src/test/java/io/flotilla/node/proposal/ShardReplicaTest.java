@@ -1,8 +1,5 @@
 package io.flotilla.node.proposal;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.flotilla.statemachine.log.EntryBudget;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -18,6 +15,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.Families;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -38,6 +36,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * One replica over a log that does what the test says: each row of ARCHITECTURE §3's table, the
@@ -352,7 +352,8 @@ final class ShardReplicaTest {
     loop.execute(() -> {}); // the batches queue up behind this
     List<Reader> slow = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
-      slow.add(new Reader().read(Request.Kind.STALE_READ, false, 1, "GETRANGE", "large", "0", "-1"));
+      slow.add(
+          new Reader().read(Request.Kind.STALE_READ, false, 1, "GETRANGE", "large", "0", "-1"));
       home.pass();
     }
     Reader quick = new Reader().read(Request.Kind.STALE_READ, false, 1, "GET", "small");

@@ -1,11 +1,10 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.CommandException;
-import java.util.Arrays;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -14,6 +13,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -173,7 +173,8 @@ public final class CostEstimate {
     }
     meter.work(0);
     return grow(
-        target, name.equals("bitop") ? largest : name.contains("inter") ? Math.min(smallest, sum) : sum);
+        target,
+        name.equals("bitop") ? largest : name.contains("inter") ? Math.min(smallest, sum) : sum);
   }
 
   @SuppressWarnings("ReferenceEquality") // the target may be among the sources as well

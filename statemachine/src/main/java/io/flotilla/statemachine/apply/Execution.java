@@ -1,10 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.FanOut;
-import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.Flag;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -15,6 +10,10 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Dice;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.FanOut;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Flag;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.Wait;
 import io.flotilla.statemachine.command.WriteContext;
@@ -22,6 +21,7 @@ import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.WrongTypeException;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.MoveRecords;
@@ -465,7 +465,8 @@ final class Execution {
   }
 
   /** Answers a read; see {@link ShardMachine#read}. */
-  @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long diceSeed, long limitBytes) {
+  @Nullable Reply read(
+      Command command, byte[][] argv, long nowMillis, long diceSeed, long limitBytes) {
     lastRead.replyBytes = 0;
     lastRead.copiedBytes = 0;
     lastRead.steps = 0;

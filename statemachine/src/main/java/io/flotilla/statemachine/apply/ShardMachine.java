@@ -1,8 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 import static java.util.Objects.requireNonNull;
-import java.util.Arrays;
-import io.flotilla.statemachine.log.EntryBudget;
+
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.blocking.Waiter;
@@ -17,6 +16,7 @@ import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.Victims;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
@@ -24,6 +24,7 @@ import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

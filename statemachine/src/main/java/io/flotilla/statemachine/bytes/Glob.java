@@ -13,9 +13,9 @@ import java.util.function.LongConsumer;
  *
  * <p>Only the last star is ever gone back to: where what follows a star has failed at every place,
  * an earlier star cannot help, since it would only begin further to the right. So the cost is at
- * most the product of the lengths, which a command pays for as it goes. Redis goes back to
- * every star, and since 7.0.15 and 7.2.6 gives up behind {@value #MAX_STARS} of them; here too, so
- * that the same keys are found.
+ * most the product of the lengths, which a command pays for as it goes. Redis goes back to every
+ * star, and since 7.0.15 and 7.2.6 gives up behind {@value #MAX_STARS} of them; here too, so that
+ * the same keys are found.
  */
 public final class Glob {
   private static final int NO_STAR = -1;

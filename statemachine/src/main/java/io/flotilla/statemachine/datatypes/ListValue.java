@@ -159,7 +159,8 @@ public final class ListValue implements Value {
       return 0;
     }
     if (small != null) {
-      return (long) PackedList.seek(small, (int) (from + count)) - PackedList.seek(small, (int) from);
+      return (long) PackedList.seek(small, (int) (from + count))
+          - PackedList.seek(small, (int) from);
     }
     LeafSequence leaves = large();
     long located = leaves.locate(from);

@@ -162,8 +162,8 @@ public final class StringValue implements Value {
 
   /**
    * Whether a write that leaves the string this long copies it to a new array. The answer follows
-   * from the lengths alone, so that replicas agree; after a restore or a read of the whole string it
-   * is copied once more than this says.
+   * from the lengths alone, so that replicas agree; after a restore or a read of the whole string
+   * it is copied once more than this says.
    */
   public boolean movesWhenGrownTo(long newLength) {
     return !changedInPlace || newLength > capacityFor(length);

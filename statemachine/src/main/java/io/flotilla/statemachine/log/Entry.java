@@ -1,12 +1,12 @@
 package io.flotilla.statemachine.log;
 
-import org.jspecify.annotations.Nullable;
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What may stand in a shard's Raft log, for ever: every release must read every kind that an older

@@ -153,6 +153,7 @@ final class CommandTableBudgetTest {
 
   private static Stream<Case> casesOf(Command command) {
     return CASES.stream()
-        .filter(each -> MeasuredReplica.commandOf(each.command()).fullName().equals(command.fullName()));
+        .filter(each ->
+            MeasuredReplica.commandOf(each.command()).fullName().equals(command.fullName()));
   }
 }

@@ -54,21 +54,25 @@ final class MeasuredReplica implements MachineObserver {
 
   private MeasuredReplica() {
     machine.observer(this);
-    machine.effects().tell(effect -> {
-      if (effect instanceof Effects.Effect.Served client) {
-        served.add(client.reply());
-      } else if (effect instanceof Effects.Effect.Deferred) {
-        served.add(Reply.DEFERRED);
-      }
-    });
+    machine
+        .effects()
+        .tell(effect -> {
+          if (effect instanceof Effects.Effect.Served client) {
+            served.add(client.reply());
+          } else if (effect instanceof Effects.Effect.Deferred) {
+            served.add(Reply.DEFERRED);
+          }
+        });
   }
 
   private static CommandTable tableWithTestMeter() {
     Row row =
-        Row.write("TESTMETER", (context, arguments) -> {
-              LAST_METER.set(context.meter());
-              return Reply.OK;
-            })
+        Row.write(
+                "TESTMETER",
+                (context, arguments) -> {
+                  LAST_METER.set(context.meter());
+                  return Reply.OK;
+                })
             .summary("Hands the meter to the test.")
             .since("1.0.0")
             .complexity("O(1)");

@@ -40,7 +40,9 @@ final class LibraryScriptsTest {
     assertThat(run(words("LLEN delayed"))).isEqualTo("900000");
   }
 
-  /** Redisson's RBloomFilter for a million elements at 0.1 % sets 10 of 14 million bits for each. */
+  /**
+   * Redisson's RBloomFilter for a million elements at 0.1 % sets 10 of 14 million bits for each.
+   */
   @Test
   void aBloomFilterTakesTwentyThousandElementsAtOnce() {
     String add =

@@ -128,7 +128,8 @@ final class MeteredScriptsTest {
   @Test
   void collidingKeysAreCharged() {
     limitSteps(STEPS);
-    String fill = "local t = {} for i = 1, 5000 do t[struct.unpack('>d', struct.pack('>I4I4', %s))] = 1 end";
+    String fill =
+        "local t = {} for i = 1, 5000 do t[struct.unpack('>d', struct.pack('>I4I4', %s))] = 1 end";
 
     assertThat(eval(fill.formatted("2^30 + i, i"))).isEqualTo("nil");
     assertThat(eval(fill.formatted("2^30 + i, 2^20 - i"))).contains(OUT_OF_STEPS);

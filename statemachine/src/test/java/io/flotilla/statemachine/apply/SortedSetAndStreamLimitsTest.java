@@ -28,8 +28,9 @@ final class SortedSetAndStreamLimitsTest {
   private static final byte[] LEVEL_3 = filled(3);
 
   /**
-   * Sorted sets z, geo and big (a small and a large member); a stream s, all pending in the group read and
-   * none in the group fresh; a stream wide with one large entry and many groups and consumers.
+   * Sorted sets z, geo and big (a small and a large member); a stream s, all pending in the group
+   * read and none in the group fresh; a stream wide with one large entry and many groups and
+   * consumers.
    */
   private static byte[] filled(int level) {
     BudgetedShard shard = BudgetedShard.atLevel(level);

@@ -51,7 +51,8 @@ final class WaitersTest {
                   case Effect.Withdrawn withdrawn ->
                       name(withdrawn.waiter()) + " over " + Notation.inline(withdrawn.reply());
                   case Effect.SentAway away -> throw new AssertionError("no slot moves here");
-      case Effect.Deferred deferred -> throw new AssertionError("there is no budget here");
+                  case Effect.Deferred deferred ->
+                      throw new AssertionError("there is no budget here");
                   case Effect.Dropped dropped -> name(dropped.waiter()) + " dropped";
                 }));
 

@@ -49,7 +49,10 @@ class FootprintTest {
         switch (type) {
           case 0 ->
               new String[] {
-                "SET k " + one, "APPEND k " + one, "SETBIT k " + 99 * count + " 1", "PFADD k " + many
+                "SET k " + one,
+                "APPEND k " + one,
+                "SETBIT k " + 99 * count + " 1",
+                "PFADD k " + many
               };
           case 1 ->
               new String[] {

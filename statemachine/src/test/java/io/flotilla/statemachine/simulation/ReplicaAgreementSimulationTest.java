@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.simulation;
 
-import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.log.EntryBudget;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
@@ -14,9 +12,11 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.commands.Families;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.NodeId;
@@ -152,7 +152,8 @@ final class ReplicaAgreementSimulationTest {
           Event.READ_RIGHT_AFTER_EXPIRY, justExpired && items.getFirst() instanceof Item.LocalRead);
       justExpired = false;
       long index = owner.leader().appliedIndex() + 1;
-      List<Reply> replies = commit(owner, new Entry.Batch(BATCH, nowMillis, items, budget())).replies();
+      List<Reply> replies =
+          commit(owner, new Entry.Batch(BATCH, nowMillis, items, budget())).replies();
       for (int place = 0; place < replies.size(); place++) {
         note(Event.SCRIPT_RAN, Shown.reply(replies.get(place)).equals("\"script\""));
         note(Event.COMMAND_DEFERRED, replies.get(place) instanceof Reply.Deferred);
@@ -167,7 +168,10 @@ final class ReplicaAgreementSimulationTest {
       return budgets.nextInt(4) > 0
           ? EntryBudget.UNLIMITED
           : new EntryBudget(
-              budgets.nextInt(4000), budgets.nextInt(2000), budgets.nextInt(600), budgets.nextInt(80));
+              budgets.nextInt(4000),
+              budgets.nextInt(2000),
+              budgets.nextInt(600),
+              budgets.nextInt(80));
     }
 
     private void sweep() throws IOException {

@@ -48,6 +48,7 @@ final class Sort {
 
   /** What an element of a list takes beside its bytes, about. */
   private static final int STORED_BYTES = 4;
+
   private static final Reply.Error NOT_DOUBLES =
       new Reply.Error("ERR One or more scores can't be converted into double");
 

@@ -1,6 +1,5 @@
 package io.flotilla.statemachine.commands.streams;
 
-import io.flotilla.statemachine.command.FeatureLevel;
 import static io.flotilla.statemachine.command.Flag.LOADING;
 import static io.flotilla.statemachine.command.Flag.STALE;
 import static io.flotilla.statemachine.command.Row.container;
@@ -10,6 +9,7 @@ import static io.flotilla.statemachine.command.Row.read;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Help;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
@@ -283,7 +283,9 @@ final class Inspection {
         new Fields(meter)
             .add("length", stream.size())
             .add("radix-tree-keys", stream.blockCount())
-            .add("radix-tree-nodes", stream.nodeCount(context.featureLevel() >= FeatureLevel.SIZES_BY_CONTENT))
+            .add(
+                "radix-tree-nodes",
+                stream.nodeCount(context.featureLevel() >= FeatureLevel.SIZES_BY_CONTENT))
             .add("last-generated-id", stream.lastId())
             .add("max-deleted-entry-id", stream.maxDeletedId())
             .add("entries-added", stream.entriesAdded())

@@ -150,8 +150,7 @@ final class ControlLibrary {
     int nameLength = metered ? Math.min(name.length(), MAX_NAME_BYTES) : name.length();
     String source = shown(Ascii.text(Arrays.copyOf(name.bytes(), nameLength)));
     try {
-      call.give(
-          call.interpreter().load(Compiler.compileForCall(source, text.bytes())));
+      call.give(call.interpreter().load(Compiler.compileForCall(source, text.bytes())));
     } catch (LuaError error) {
       call.give((Object) null);
       call.give(error.value());

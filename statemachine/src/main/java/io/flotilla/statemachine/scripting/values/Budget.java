@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * What a library function has paid since it began counts as alive until it returns, for what it
  * builds is reachable from nowhere yet.
  *
- * <p>Prices are part of what replicas agree on: to change one is a new feature level. A
- * {@link #metered} budget has the prices of feature level 3, which add the {@link #overhead} of
- * operations that take much longer than one instruction.
+ * <p>Prices are part of what replicas agree on: to change one is a new feature level. A {@link
+ * #metered} budget has the prices of feature level 3, which add the {@link #overhead} of operations
+ * that take much longer than one instruction.
  */
 public final class Budget {
   /** How many bytes are copied, compared or hashed for a step. */
