@@ -14,8 +14,8 @@ import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -46,7 +46,7 @@ public final class CostEstimate {
   private final BiFunction<Command, byte[][], Reply> trial;
 
   /** The sizes that keys will have after the admitted items, where that is more than they have. */
-  private final Map<ByteBuffer, Long> grownKeys = new HashMap<>();
+  private final Map<ByteBuffer, Long> grownKeys = new LinkedHashMap<>();
 
   private final Meter meter = new Meter();
   private final EntryAccount account = new EntryAccount();
@@ -157,7 +157,7 @@ public final class CostEstimate {
     if (target == null || name.startsWith("restore") || name.startsWith("pf")) {
       return 0;
     }
-    Set<ByteBuffer> sources = new HashSet<>();
+    Set<ByteBuffer> sources = new LinkedHashSet<>();
     long sum = 0;
     long largest = 0;
     long smallest = Long.MAX_VALUE;

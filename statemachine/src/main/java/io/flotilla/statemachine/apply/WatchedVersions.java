@@ -6,7 +6,7 @@ import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -65,7 +65,7 @@ final class WatchedVersions {
   private int lastTouching(List<Item> items, long index, byte[] key) {
     if (indexedEntry != index) {
       indexedEntry = index;
-      lastNaming = new HashMap<>();
+      lastNaming = new LinkedHashMap<>();
       lastTouchingAll = -1;
       for (int place = 0; place < items.size(); place++) {
         note(items.get(place), place);
