@@ -127,7 +127,7 @@ final class ShardWorld {
   /** Budgets that a few commands use up. */
   private static EntryBudgets tinyBudgets(Random random) {
     return EntryBudgets.fixed(
-        new EntryBudget(1 << 20, 1 << 20, 64 << random.nextInt(8), 50 * random.nextInt(8)));
+        new EntryBudget(1 << 20, 1 << 20, 64 << random.nextInt(8), 50L * random.nextInt(8)));
   }
 
   void step() {
