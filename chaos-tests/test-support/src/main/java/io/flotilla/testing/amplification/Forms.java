@@ -72,6 +72,7 @@ final class Forms {
       CLUSTER GETKEYSINSLOT +@@keys $slot $million
       SORT|SORT_RO @@list|@@set|@@zset ALPHA ASC|DESC,LIMIT,0,1|BY,nosort
       SORT @@list|@@set ALPHA STORE $new
+      RPUSH $other $digits [ # 1e-# ] ; SORT $other LIMIT 0 1
       SORT|SORT_RO @huge_list BY nosort GET #
       OBJECT|SCRIPT|XGROUP|XINFO HELP
 
@@ -79,6 +80,7 @@ final class Forms {
       LPOP|RPOP @@list |$max
       LMPOP|BLMPOP,0.001 $n [ @@list ] LEFT|RIGHT COUNT $max
       BLPOP|BRPOP [ @@list ] 0.001
+      BLPOP @huge_list $digits
       LLEN @tiny_list
       LINDEX @@list 2|$n
       LRANGE @@list 0 -1
@@ -117,6 +119,7 @@ final class Forms {
       HRANDFIELD @@hash $million|$-n|$-million|$-million WITHVALUES|WITHVALUES|WITHVALUES|
       HSCAN @@hash 0 COUNT $million |MATCH,$glob|MATCH,$class
       HINCRBY|HINCRBYFLOAT @@hash m0 1
+      HINCRBYFLOAT $new m0 $digits|1e-4900
       HEXPIRE|HEXPIREAT @tiny_hash|@expiring_hash 4000000000|4000000000|0|0 NX|XX|LT|GT
         FIELDS $n [ m# ]
       HPEXPIRE|HPEXPIREAT @huge_hash|@expiring_hash $future NX|XX|LT|GT FIELDS $n [ m0|m# ]
@@ -124,6 +127,8 @@ final class Forms {
 
       ZADD @@zset NX|XX,GT,CH|LT,INCR [,1,n#,]|[,#,m0,]|-1,$huge
       ZINCRBY @huge_zset 1 $huge
+      ZADD $new $digits,m0|[,#e-300,m#,]
+      ZADD $other [ 1.#e-300 m# ] ; ZRANGE $other 0 -1 WITHSCORES
       ZCARD @tiny_zset
       ZSCORE @huge_zset $huge
       ZMSCORE|ZREM @@zset [ m# ]
