@@ -45,6 +45,9 @@ public final class Meter {
   /** The highest value of {@link #MAX_STEPS_SETTING}: some hours of work. */
   public static final long HIGHEST_MAX_STEPS = 1_000_000_000_000L;
 
+  /** A refused reservation is charged at most this part of the item's work. */
+  private static final int REFUSAL_STEPS_FRACTION = 64;
+
   /** No single amount counts for more, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
@@ -301,12 +304,19 @@ public final class Meter {
     return Math.min(sharedBytes, createdBytes);
   }
 
+  /** Many commands learn the size of an element by copying it, so a refusal is not free. */
+  private void chargeRefusal(long bytes) {
+    worked(Math.min(bytes / BYTES_PER_STEP, limits.steps / REFUSAL_STEPS_FRACTION));
+  }
+
   private void checkGrowth(long moreBytes) {
     long total = grownBytes + pinnedBytes() + moreBytes;
     if (total > limits.freeBytes) {
+      chargeRefusal(moreBytes);
       throw new CommandException(OUT_OF_MEMORY);
     }
     if (total - argumentBytes > limits.growthBytes) {
+      chargeRefusal(moreBytes);
       throw new CommandException(
           "OOM command not allowed: one command, script or transaction may store "
               + limits.growthBytes
@@ -317,6 +327,7 @@ public final class Meter {
   private void checkReply(long moreBytes) {
     long held = copiedBytes + scriptHeapBytes + commandCopiedBytes + scratchBytes;
     if (held + moreBytes > limits.replyBytes) {
+      chargeRefusal(moreBytes);
       throw new CommandException(replyTooLarge());
     }
   }

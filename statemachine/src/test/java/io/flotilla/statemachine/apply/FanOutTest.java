@@ -112,7 +112,12 @@ final class FanOutTest {
   void anEntryBeyondTheReplyLimitIsRefusedToEveryReader() {
     BudgetedShard shard = withReaders(3, 4);
 
-    shard.run(BUDGET, "XADD s 1-1 f " + "x".repeat(5 * MEGABYTE));
+    // A refusal is charged as work, and no reader is to be deferred for that.
+    EntryBudget budget =
+        new EntryBudget(
+            BUDGET.freeBytes(), BUDGET.growthBytes(), BUDGET.replyBytes(), Long.MAX_VALUE);
+
+    shard.run(budget, "XADD s 1-1 f " + "x".repeat(5 * MEGABYTE));
 
     assertThat(served(shard))
         .hasSize(4)
