@@ -4,6 +4,7 @@ import static io.flotilla.statemachine.command.Flag.LOADING;
 import static io.flotilla.statemachine.command.Flag.STALE;
 
 import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.MatchBudget;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
@@ -282,6 +283,10 @@ final class CommandCommands {
   }
 
   private Reply list(Session session, byte[][] argv) {
+    return MatchBudget.answer(budget -> list(argv, budget));
+  }
+
+  private Reply list(byte[][] argv, MatchBudget budget) {
     Predicate<Command> wanted = command -> true;
     if (argv.length == 5 && Words.upper(argv[2]).equals("FILTERBY")) {
       String value = Ascii.text(argv[4]);
@@ -291,7 +296,10 @@ final class CommandCommands {
           AclCategory category = AclCategory.named(value);
           wanted = command -> category != null && command.categories().contains(category);
         }
-        case "PATTERN" -> wanted = command -> Patterns.matches(value, command.fullName());
+        case "PATTERN" -> {
+          Predicate<String> names = Patterns.of(value, budget);
+          wanted = command -> names.test(command.fullName());
+        }
         default -> {
           return Errors.SYNTAX;
         }

@@ -8,6 +8,7 @@ import static io.flotilla.statemachine.command.Flag.STALE;
 import io.flotilla.node.commands.Parameters.BadValue;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.Front;
+import io.flotilla.node.session.MatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -84,10 +85,14 @@ final class ConfigCommands {
   }
 
   private Reply get(Session session, byte[][] argv) {
+    return MatchBudget.answer(budget -> get(session, argv, budget));
+  }
+
+  private Reply get(Session session, byte[][] argv, MatchBudget budget) {
     List<String> patterns = Arrays.stream(argv).skip(2).map(Ascii::text).toList();
     List<Reply> pairs = new ArrayList<>();
     parameters
-        .matching(session.front(), patterns)
+        .matching(session.front(), patterns, budget)
         .forEach((name, value) -> {
           pairs.add(Reply.bulk(name));
           pairs.add(Reply.bulk(value));

@@ -4,6 +4,7 @@ import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Front;
+import io.flotilla.node.session.MatchBudget;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -24,6 +25,7 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -246,15 +248,16 @@ public final class Parameters {
    * The parameters that any of the patterns names, with their values. As in Redis a name that is
    * given without wildcards is told as it was given.
    */
-  Map<String, String> matching(Front front, List<String> patterns) {
+  Map<String, String> matching(Front front, List<String> patterns, MatchBudget budget) {
     Map<String, String> found = new TreeMap<>();
     for (String pattern : patterns) {
       if (byName.containsKey(pattern.toLowerCase(Locale.ROOT))) {
         found.put(pattern, value(front, pattern.toLowerCase(Locale.ROOT)));
         continue;
       }
+      Predicate<String> wanted = Patterns.of(pattern, budget);
       for (String name : byName.keySet()) {
-        if (!HIDDEN.contains(name) && Patterns.matches(pattern, name)) {
+        if (!HIDDEN.contains(name) && wanted.test(name)) {
           found.put(name, value(front, name));
         }
       }

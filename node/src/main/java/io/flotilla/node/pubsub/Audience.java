@@ -143,6 +143,11 @@ final class Audience {
     return all.size();
   }
 
+  /** Closes the subscribers of a pattern. */
+  void closePattern(String pattern) {
+    close(new Subject(Topic.PATTERN, pattern));
+  }
+
   /** Closes all who may have missed a message of another node. */
   void closeListeners() {
     List.copyOf(subscribers.keySet()).stream()

@@ -2,8 +2,10 @@ package io.flotilla.node.pubsub;
 
 import io.flotilla.node.proposal.ConnectionLoop;
 import io.flotilla.node.routing.Router;
+import io.flotilla.node.session.MatchBudget;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.command.CommandException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -154,8 +156,9 @@ public final class Exchange {
     List<String> matching = List.of();
     if (!patterns.isEmpty()) {
       matching = new ArrayList<>();
+      MatchBudget budget = new MatchBudget(channel);
       for (Map.Entry<String, Heard> each : patterns.entrySet()) {
-        if (each.getValue().pattern().matches(channel)) {
+        if (matches(each.getKey(), each.getValue().pattern(), channel, budget)) {
           matching.add(each.getKey());
           subscribers += each.getValue().subscribers();
         }
@@ -163,6 +166,16 @@ public final class Exchange {
     }
     offer(subscribers, new Message(Topic.CHANNEL, name, text, matching));
     return subscribers;
+  }
+
+  /** An open subscription has heard everything, so one whose pattern is too costly is closed. */
+  private boolean matches(String name, Glob pattern, byte[] channel, MatchBudget budget) {
+    try {
+      return budget.matchesAgain(pattern, channel);
+    } catch (CommandException tooCostly) {
+      audiences.forEach((loop, audience) -> loop.execute(() -> audience.closePattern(name)));
+      return false;
+    }
   }
 
   /** As {@link #passOn}, for a shard channel. */

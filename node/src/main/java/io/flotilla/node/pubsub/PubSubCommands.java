@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.command.Flag.PUBSUB;
 import static io.flotilla.statemachine.command.Flag.STALE;
 
 import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.MatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.Session;
@@ -153,6 +154,10 @@ public final class PubSubCommands implements NodeFeature {
   }
 
   private Reply names(Topic topic, byte[][] argv) {
+    return MatchBudget.answer(budget -> names(topic, argv, budget));
+  }
+
+  private Reply names(Topic topic, byte[][] argv, MatchBudget budget) {
     if (argv.length > 3) {
       return Reply.error(
           "ERR unknown subcommand or wrong number of arguments for '"
@@ -163,7 +168,7 @@ public final class PubSubCommands implements NodeFeature {
     List<Reply> names = new ArrayList<>();
     for (String each : exchange.names(topic)) {
       byte[] name = Ascii.bytes(each);
-      if (argv.length == 2 || wanted.matches(name)) {
+      if (argv.length == 2 || budget.matches(wanted, name)) {
         names.add(Reply.bulk(name));
       }
     }

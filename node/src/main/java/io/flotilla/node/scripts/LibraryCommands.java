@@ -11,6 +11,7 @@ import io.flotilla.node.errands.ClusterErrand;
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
 import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.MatchBudget;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Glob;
@@ -212,6 +213,10 @@ final class LibraryCommands {
   }
 
   private Reply list(byte[][] argv) {
+    return MatchBudget.answer(budget -> list(argv, budget));
+  }
+
+  private Reply list(byte[][] argv, MatchBudget budget) {
     boolean withCode = false;
     Glob names = null;
     for (int i = 2; i < argv.length; i++) {
@@ -228,7 +233,7 @@ final class LibraryCommands {
     }
     List<Reply> listed = new ArrayList<>();
     for (FunctionLibrary library : libraries.read().all()) {
-      if (names == null || names.matches(Ascii.bytes(library.name()))) {
+      if (names == null || budget.matches(names, Ascii.bytes(library.name()))) {
         listed.add(describe(library, withCode));
       }
     }

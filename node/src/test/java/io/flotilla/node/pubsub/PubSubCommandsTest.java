@@ -57,6 +57,34 @@ final class PubSubCommandsTest {
     }
   }
 
+  @Test
+  void costlyPatternsAreRefusedOrCloseTheirSubscribers() {
+    String channel = "a".repeat(50_000);
+    String costly = "*" + "a".repeat(5000) + "b*";
+    try (RespClient plain = node.connect();
+        RespClient greedy = node.connect();
+        RespClient client = node.connect()) {
+      plain.call("SUBSCRIBE " + channel);
+      plain.call("PSUBSCRIBE *a");
+      greedy.call("PSUBSCRIBE " + costly);
+      String longClass = "*[" + "!".repeat(50_000) + "]";
+      for (String command :
+          new String[] {
+            "PUBSUB CHANNELS " + costly,
+            "CONFIG GET " + longClass,
+            "COMMAND LIST FILTERBY PATTERN " + longClass
+          }) {
+        assertThat(client.call(command)).contains("ERR the pattern takes too long to match");
+      }
+
+      client.expect("PUBLISH " + channel + " 1", "2");
+
+      assertThat(greedy.isClosedByServer()).isTrue();
+      assertThat(plain.reply()).startsWith("[\"message\"");
+      assertThat(plain.reply()).startsWith("[\"pmessage\"");
+    }
+  }
+
   /** Clients say so to be sure; it ends nothing, least of all the connection. */
   @Test
   void whoHasNotSubscribedMayUnsubscribe() {
