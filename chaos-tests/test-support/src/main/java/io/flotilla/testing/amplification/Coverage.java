@@ -17,6 +17,7 @@ public final class Coverage {
   /** Commands that a healthy cluster with default settings always answers with an error. */
   private static final Set<String> ALWAYS_REFUSED =
       Set.of(
+          "acl|load",
           "config|rewrite",
           "debug",
           "function|kill",

@@ -231,7 +231,7 @@ final class Forms {
       MIGRATE 127.0.0.1 $port @string 0 1
       ACL|CLIENT|CLUSTER|COMMAND|CONFIG|FUNCTION|LATENCY|MEMORY|MODULE|PUBSUB|SLOWLOG HELP
 
-      ACL CAT|LIST|SAVE|USERS|WHOAMI|GENPASS|GENPASS,4096|LOG|LOG,$million
+      ACL CAT|LIST|LOAD|SAVE|USERS|WHOAMI|GENPASS|GENPASS,4096|LOG|LOG,$million
       ACL SETUSER $new reset [,~k#,]|[,+get,]|[,>p#,]
       ACL SETUSER reader reset [ ~k# ] ; ACL GETUSER reader
       ACL DRYRUN default MGET [ {a}# ]

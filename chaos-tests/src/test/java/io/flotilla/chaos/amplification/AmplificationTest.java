@@ -1,0 +1,113 @@
+package io.flotilla.chaos.amplification;
+
+import static java.util.Collections.nCopies;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.chaos.amplification.DrainingClient.Outcome;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.amplification.Case;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * No legal request ends a node with a small heap, or keeps it from restarting.
+ *
+ * <p>For the soak tests, {@code -Damplification.only=REGEX} selects cases by name, {@code
+ * -Damplification.parts} splits them, and {@code -Damplification.seconds} caps each part.
+ */
+@Tag("cluster")
+final class AmplificationTest {
+  private static final int HEAP_MEBIBYTES = 256;
+  private static final int SAMPLE_CASES = 25;
+  private static final Duration SAMPLE_TIME_CAP = Duration.ofSeconds(12);
+  private static final int ENTRY_BYTES = 1_000_000;
+
+  /** The table is split so that each part ends within the timeout of one test. */
+  private static final int PARTS = Integer.getInteger("amplification.parts", 4);
+
+  private static final Duration PART_TIME_CAP =
+      Duration.ofSeconds(Long.getLong("amplification.seconds", 360));
+  private static final Pattern ONLY = Pattern.compile(System.getProperty("amplification.only", ""));
+
+  @TempDir private Path directory = Path.of("");
+
+  @Test
+  void knownAmplifiersAndASampleOfTheTableEndNoNode() throws IOException {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
+      CaseRunner runner = new CaseRunner(cluster);
+      assertThat(runner.commandsWithoutCase()).as("commands without a line in Forms").isEmpty();
+
+      for (KnownAmplifiers.Recipe recipe : KnownAmplifiers.all()) {
+        cluster.load(recipe.data());
+        Outcome outcome = cluster.step(recipe.name(), () -> cluster.send(recipe.requests()));
+        System.out.println(recipe.name() + ": " + outcome);
+      }
+      assertAllReadersAreServed(cluster, 700);
+      List<String> gaps =
+          runner.run(runner.cases(TestSeed.get()).subList(0, SAMPLE_CASES), SAMPLE_TIME_CAP);
+
+      cluster.assertAgreesAndRestarts();
+      assertThat(gaps).isEmpty();
+    }
+  }
+
+  static IntStream parts() {
+    return IntStream.range(0, PARTS);
+  }
+
+  @ParameterizedTest
+  @MethodSource("parts")
+  @Tag("soak")
+  void noCommandEndsANode(int part) throws IOException {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
+      CaseRunner runner = new CaseRunner(cluster);
+      List<Case> cases =
+          runner.cases(TestSeed.get()).stream()
+              .filter(each -> Math.floorMod(runner.commandOf(each).hashCode(), PARTS) == part)
+              .filter(each -> ONLY.matcher(each.name()).find())
+              .toList();
+
+      List<String> gaps = runner.run(cases, PART_TIME_CAP);
+
+      cluster.assertAgreesAndRestarts();
+      assertThat(gaps).isEmpty();
+    }
+  }
+
+  @Test
+  @Tag("soak")
+  void tenThousandBlockedReadersAreServedOneLargeEntry() {
+    try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, 512)) {
+      assertAllReadersAreServed(cluster, 10_000);
+      cluster.assertAgreesAndRestarts();
+    }
+  }
+
+  private static void assertAllReadersAreServed(SmallHeapCluster cluster, int readers) {
+    cluster.load(List.of());
+    List<String> read = List.of("XREAD", "BLOCK", "0", "STREAMS", "{a}stream", "$");
+    List<String> add = List.of("XADD", "{a}stream", "*", "f", "v".repeat(ENTRY_BYTES));
+    List<Outcome> replies =
+        cluster.step(
+            readers + " blocked readers",
+            () -> {
+              try (BlockedClients blocked = new BlockedClients(cluster.leader())) {
+                blocked.block(nCopies(readers, read));
+                assertThat(cluster.send(List.of(add)).error()).isNull();
+                return blocked.awaitReplies();
+              }
+            });
+    assertThat(replies.stream().filter(r -> r.error() != null || r.bulkBytes() < ENTRY_BYTES))
+        .as("readers that did not get the entry")
+        .isEmpty();
+  }
+}

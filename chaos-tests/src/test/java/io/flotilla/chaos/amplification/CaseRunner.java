@@ -1,0 +1,163 @@
+package io.flotilla.chaos.amplification;
+
+import static java.util.stream.Collectors.toSet;
+
+import io.flotilla.chaos.amplification.DrainingClient.Outcome;
+import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.amplification.Case;
+import io.flotilla.testing.amplification.CaseGenerator;
+import io.flotilla.testing.amplification.Coverage;
+import io.flotilla.testing.amplification.Dataset;
+import io.flotilla.testing.amplification.Mode;
+import io.flotilla.testing.amplification.Scale;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** Sends generated cases to a cluster, each in every mode. */
+final class CaseRunner {
+  /** A dataset takes about 4 MiB, so the repetitions of a command that copies one exceed the heap. */
+  private static final Scale SCALE = new Scale(1 << 20, 50_000, 2000, 80, 300);
+
+  /** The pipeline of a slow command is shortened to take about this long. */
+  private static final Duration PIPELINE_TIME = Duration.ofSeconds(3);
+
+  private static final int SHORTEST_PIPELINE = 2;
+
+  private final SmallHeapCluster cluster;
+  private final Set<String> names;
+  private final List<Case> cases = new ArrayList<>();
+  private final Coverage coverage = new Coverage();
+
+  /** The datasets on the cluster; null if a case may have changed them. */
+  private @Nullable Set<Dataset> loaded;
+
+  private Duration tookAlone = Duration.ZERO;
+  private int trials;
+
+  CaseRunner(SmallHeapCluster cluster) throws IOException {
+    this.cluster = cluster;
+    names =
+        RespValue.elements(cluster.ask("COMMAND", "LIST")).stream()
+            .map(RespValue::text)
+            .collect(toSet());
+    String nodeId = RespValue.text(cluster.ask("CLUSTER", "MYID"));
+    cases.addAll(CaseGenerator.shardCases(SCALE));
+    cases.addAll(CaseGenerator.nodeCases(SCALE, cluster.leader().getPort(), nodeId));
+  }
+
+  /** The commands of the node's table, containers aside, that have no case and are not excluded. */
+  Set<String> commandsWithoutCase() {
+    Set<String> missing = new TreeSet<>(names);
+    missing.removeIf(name -> names.stream().anyMatch(other -> other.startsWith(name + "|")));
+    missing.removeAll(Coverage.EXCLUDED);
+    cases.forEach(each -> missing.remove(commandOf(each)));
+    return missing;
+  }
+
+  /** All cases in a seeded order in which every command has a turn before any has another. */
+  List<Case> cases(long seed) {
+    List<Case> shuffled = new ArrayList<>(cases);
+    Collections.shuffle(shuffled, new Random(seed));
+    Map<String, Integer> turns = new HashMap<>();
+    Map<String, Integer> turnOfCase = new HashMap<>();
+    shuffled.forEach(each ->
+        turnOfCase.put(each.name(), turns.merge(commandOf(each), 1, Integer::sum)));
+    shuffled.sort(Comparator.comparing(each -> turnOfCase.getOrDefault(each.name(), 0)));
+    return shuffled;
+  }
+
+  /** The full name of the command under test. */
+  String commandOf(Case tried) {
+    List<String> words = tried.command();
+    String name = words.getFirst().toLowerCase(Locale.ROOT);
+    String subcommand = words.size() > 1 ? name + "|" + words.get(1).toLowerCase(Locale.ROOT) : "";
+    return names.contains(subcommand) ? subcommand : name;
+  }
+
+  /** Runs cases until the time is up, prints how many, and returns the gaps in their coverage. */
+  List<String> run(List<Case> chosen, Duration timeCap) {
+    long start = System.nanoTime();
+    Set<String> commands = new TreeSet<>();
+    Set<String> unfinished = new HashSet<>();
+    int done = 0;
+    for (; done < chosen.size() && since(start).compareTo(timeCap) < 0; done++) {
+      Case tried = chosen.get(done);
+      commands.add(commandOf(tried));
+      for (Mode mode : Mode.values()) {
+        if (tried.supports(mode)) {
+          run(tried, mode);
+        }
+      }
+    }
+    System.out.printf(
+        "%d commands, %d of %d cases, %d trials in %d s%n",
+        commands.size(), done, chosen.size(), trials, since(start).toSeconds());
+    Set<String> finished = chosen.subList(0, done).stream().map(Case::name).collect(toSet());
+    cases.stream()
+        .filter(each -> !finished.contains(each.name()))
+        .forEach(each -> unfinished.add(commandOf(each)));
+    commands.removeAll(unfinished);
+    return coverage.gaps(commands);
+  }
+
+  private void run(Case tried, Mode mode) {
+    if (!tried.datasets().equals(loaded)) {
+      cluster.load(
+          tried.datasets().stream().flatMap(dataset -> dataset.commands(SCALE).stream()).toList());
+    }
+    String name = tried + " (" + mode + ")";
+    long start = System.nanoTime();
+    Outcome outcome = cluster.step(name, () -> send(tried, mode));
+    if (mode == Mode.ALONE) {
+      tookAlone = since(start);
+      coverage.record(commandOf(tried), tried, outcome.error());
+    }
+    loaded = cluster.step(name, () -> isReadOnly(tried)) ? tried.datasets() : null;
+    trials++;
+  }
+
+  private Outcome send(Case tried, Mode mode) throws IOException {
+    List<List<String>> requests = tried.requests(mode);
+    List<List<String>> all = new ArrayList<>(tried.prelude());
+    switch (mode) {
+      case PIPELINE -> {
+        long length = PIPELINE_TIME.dividedBy(tookAlone.plusNanos(1));
+        all.addAll(requests.subList(0, Math.clamp(length, SHORTEST_PIPELINE, requests.size())));
+      }
+      case MULTI -> {
+        all.add(List.of("MULTI"));
+        all.addAll(requests);
+        all.add(List.of("EXEC"));
+      }
+      case ALONE, SCRIPT, BLOCKED -> all.addAll(requests);
+    }
+    try (BlockedClients blocked = new BlockedClients(cluster.leader())) {
+      blocked.block(tried.blocked(mode));
+      return cluster.send(all);
+    }
+  }
+
+  private boolean isReadOnly(Case tried) throws IOException {
+    RespValue info = RespValue.elements(cluster.ask("COMMAND", "INFO", commandOf(tried))).getFirst();
+    return tried.prelude().isEmpty()
+        && tried.trigger().isEmpty()
+        && RespValue.elements(RespValue.elements(info).get(2))
+            .contains(new RespValue.Simple("readonly"));
+  }
+
+  private static Duration since(long startNanos) {
+    return Duration.ofNanos(System.nanoTime() - startNanos);
+  }
+}

@@ -1,0 +1,147 @@
+package io.flotilla.chaos.amplification;
+
+import io.flotilla.testing.TestTimeouts;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.Closeable;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A connection that reads RESP2 and RESP3 replies of any size, and keeps only their errors. */
+final class DrainingClient implements Closeable {
+  private static final String END_MARKER = "end of the exchange";
+
+  private final Socket socket = new Socket();
+  private final InputStream in;
+  private @Nullable String firstError;
+  private long bulkBytes;
+
+  /**
+   * What came back.
+   *
+   * @param error the first error, also one within a reply; null if there was none
+   * @param bulkBytes the size of all bulk strings
+   */
+  record Outcome(@Nullable String error, long bulkBytes) {}
+
+  DrainingClient(InetSocketAddress node) throws IOException {
+    socket.setTcpNoDelay(true);
+    socket.setSoTimeout(Math.toIntExact(TestTimeouts.WAIT.toMillis()));
+    socket.connect(new InetSocketAddress(node.getHostString(), node.getPort()));
+    in = new BufferedInputStream(socket.getInputStream());
+  }
+
+  /** Pipelines requests on a new connection, and reads until they are done or the node closes it. */
+  static Outcome exchange(InetSocketAddress node, List<List<String>> requests) throws IOException {
+    // Commands have any number of replies; RESET leaves whatever state they put the connection in.
+    List<List<String>> all = new ArrayList<>(requests);
+    all.add(List.of("RESET"));
+    all.add(List.of("ECHO", END_MARKER));
+    try (DrainingClient client = new DrainingClient(node)) {
+      Thread.startVirtualThread(() -> client.send(all));
+      return client.drain(true);
+    }
+  }
+
+  /** Sends requests. If the connection breaks, the reader sees that too. */
+  void send(List<List<String>> requests) {
+    try {
+      OutputStream out = new BufferedOutputStream(socket.getOutputStream());
+      for (List<String> request : requests) {
+        out.write(bytes("*" + request.size() + "\r\n"));
+        for (String word : request) {
+          out.write(bytes("$" + word.length() + "\r\n"));
+          out.write(bytes(word));
+          out.write(bytes("\r\n"));
+        }
+      }
+      out.flush();
+    } catch (IOException closed) {
+      // A node may refuse a request and close the connection before it has read all of it.
+    }
+  }
+
+  /** Reads one reply, however long it takes to come. */
+  Outcome awaitReply() throws IOException {
+    socket.setSoTimeout(0);
+    return drain(false);
+  }
+
+  private Outcome drain(boolean untilMarker) throws IOException {
+    int replies = 0;
+    try {
+      while (!skipReply() && untilMarker) {
+        replies++;
+      }
+    } catch (EOFException | SocketException closed) {
+      if (replies == 0 && firstError == null) {
+        firstError = "the connection was closed";
+      }
+    }
+    return new Outcome(firstError, bulkBytes);
+  }
+
+  /** Reads a reply, and returns whether it is the end marker. */
+  private boolean skipReply() throws IOException {
+    String line = line();
+    String rest = line.substring(1);
+    switch (line.charAt(0)) {
+      case '-' -> firstError = firstError == null ? rest : firstError;
+      case '$', '=' -> {
+        return skipBulk(Integer.parseInt(rest));
+      }
+      case '*', '~', '>' -> skipReplies(Long.parseLong(rest));
+      case '%' -> skipReplies(2 * Long.parseLong(rest));
+      case '+', ':', '_', ',', '#', '(' -> {}
+      default -> throw new IOException("not RESP: " + line);
+    }
+    return false;
+  }
+
+  private void skipReplies(long count) throws IOException {
+    for (long i = 0; i < count; i++) {
+      skipReply();
+    }
+  }
+
+  private boolean skipBulk(int length) throws IOException {
+    if (length == END_MARKER.length()) {
+      return new String(in.readNBytes(length + 2), StandardCharsets.ISO_8859_1)
+          .startsWith(END_MARKER);
+    }
+    if (length >= 0) {
+      in.skipNBytes(length + 2L);
+      bulkBytes += length;
+    }
+    return false;
+  }
+
+  private String line() throws IOException {
+    StringBuilder line = new StringBuilder();
+    for (int c = in.read(); c != '\n'; c = in.read()) {
+      if (c < 0) {
+        throw new EOFException();
+      }
+      line.append((char) c);
+    }
+    return line.substring(0, line.length() - 1);
+  }
+
+  private static byte[] bytes(String text) {
+    return text.getBytes(StandardCharsets.ISO_8859_1);
+  }
+
+  @Override
+  public void close() throws IOException {
+    socket.close();
+  }
+}

@@ -1,0 +1,70 @@
+package io.flotilla.chaos.amplification;
+
+import static java.util.Collections.nCopies;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** Short requests that exhaust a small heap, or hold a shard for minutes, unless they are limited. */
+final class KnownAmplifiers {
+  /** Pipelined requests, and the commands that create their data. */
+  record Recipe(String name, List<List<String>> data, List<List<String>> requests) {}
+
+  private KnownAmplifiers() {}
+
+  static List<Recipe> all() {
+    List<List<String>> none = List.of();
+    List<List<String>> bitmap = List.of(words("SETBIT {a}b 40000000 1"));
+    List<List<String>> member = List.of(List.of("SADD", "{a}s", "m".repeat(1000)));
+    List<List<String>> field = List.of(List.of("HSET", "{a}h", "f", "v".repeat(1000)));
+    List<List<String>> list = nCopies(100, List.of("RPUSH", "{a}l", "e".repeat(100_000)));
+    List<List<String>> set =
+        IntStream.range(0, 50).mapToObj(i -> List.of("SADD", "{a}s", i + "m".repeat(100_000))).toList();
+    List<String> draw = words("SRANDMEMBER {a}s -1000000");
+    List<String> range = words("LRANGE {a}l 0 -1");
+    return List.of(
+        new Recipe("pipelined SETRANGE", none, numbered(6, "SETRANGE {a}# 100000000 x")),
+        new Recipe("pipelined SETBIT", none, numbered(7, "SETBIT {a}# 1000000000 1")),
+        new Recipe("BITOP in MULTI", bitmap, multi(numbered(60, "BITOP NOT {a}# {a}b"))),
+        new Recipe("pipelined SUNIONSTORE", set, numbered(70, "SUNIONSTORE {a}# {a}s")),
+        new Recipe("SRANDMEMBER", member, List.of(draw)),
+        new Recipe("SRANDMEMBER in MULTI", member, multi(List.of(draw))),
+        new Recipe(
+            "SRANDMEMBER in a script",
+            member,
+            List.of(eval("return #redis.call('SRANDMEMBER',KEYS[1],-1000000)"))),
+        new Recipe(
+            "HRANDFIELD in MULTI",
+            field,
+            multi(List.of(words("HRANDFIELD {a}h -1000000 WITHVALUES")))),
+        new Recipe("LRANGE in MULTI", list, multi(nCopies(30, range))),
+        new Recipe("pipelined LRANGE", list, nCopies(40, range)),
+        new Recipe("pipelined GET", bitmap, nCopies(100, words("GET {a}b"))),
+        new Recipe(
+            "a script of 30 MB",
+            none,
+            List.of(eval("local a=0 " + "a=a+1 ".repeat(5_000_000) + "return a"))),
+        new Recipe("endless scripts in MULTI", none, multi(nCopies(2000, eval("while true do end")))));
+  }
+
+  /** A transaction with a write, so that it goes through the log. */
+  private static List<List<String>> multi(List<List<String>> commands) {
+    List<List<String>> all = new ArrayList<>(List.of(words("MULTI"), words("INCR {a}n")));
+    all.addAll(commands);
+    all.add(words("EXEC"));
+    return all;
+  }
+
+  private static List<List<String>> numbered(int count, String line) {
+    return IntStream.range(0, count).mapToObj(i -> words(line.replace("#", "" + i))).toList();
+  }
+
+  private static List<String> eval(String script) {
+    return List.of("EVAL", script, "1", "{a}s");
+  }
+
+  private static List<String> words(String line) {
+    return List.of(line.split(" "));
+  }
+}

@@ -1,0 +1,189 @@
+package io.flotilla.chaos.amplification;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.chaos.amplification.DrainingClient.Outcome;
+import io.flotilla.chaos.cluster.Cluster;
+import io.flotilla.chaos.cluster.NodeProcesses;
+import io.flotilla.chaos.resp.RespConnection;
+import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.proto.admin.ShardVerification;
+import io.flotilla.proto.admin.VerifyRequest;
+import io.flotilla.proto.admin.VerifyResponse;
+import io.flotilla.proto.admin.VerifyVerdict;
+import io.flotilla.testing.TestTimeouts;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+
+/** Three node processes with one shard and a small heap, none of which may exit. */
+final class SmallHeapCluster implements AutoCloseable {
+  private static final int NODES = 3;
+  private static final int LOG_TAIL_CHARS = 4000;
+
+  /** Timeouts that a busy test machine does not reach. */
+  private static final Map<String, String> SETTINGS =
+      Map.of(
+          "cluster.shards", "1",
+          "client.max-connections", "20000",
+          "raft.election-min-millis", "4000",
+          "raft.election-max-millis", "5000",
+          "client.park-millis", "8000",
+          "read.deadline-millis", "60000",
+          "write.deadline-millis", "60000");
+
+  private final NodeProcesses nodes;
+  private final StallProbe probe = new StallProbe(this::findLeader);
+  private volatile InetSocketAddress leader;
+
+  /** What {@link #step} runs. */
+  interface Step<T> {
+    T run() throws IOException;
+  }
+
+  private SmallHeapCluster(NodeProcesses nodes) {
+    this.nodes = nodes;
+    this.leader = nodes.client(0);
+  }
+
+  static SmallHeapCluster start(Path directory, int heapMebibytes) {
+    Map<String, String> environment = Map.of("FLOTILLA_NODE_OPTS", "-Xmx" + heapMebibytes + "m");
+    SmallHeapCluster cluster =
+        new SmallHeapCluster(
+            NodeProcesses.start(directory, NODES, SETTINGS, false, environment, Set.of()));
+    cluster.findLeader();
+    cluster.probe.start();
+    return cluster;
+  }
+
+  /** The node that led the shard when it was last looked up. */
+  InetSocketAddress leader() {
+    return leader;
+  }
+
+  private InetSocketAddress findLeader() {
+    nodes.leaders().forEach((group, node) -> {
+      if (group != Cluster.METADATA) {
+        leader = nodes.client(node);
+      }
+    });
+    return leader;
+  }
+
+  /** Asks the leader one question. */
+  RespValue ask(String... words) throws IOException {
+    try (RespConnection connection =
+        RespConnection.open(leader.getHostString(), leader.getPort(), TestTimeouts.WAIT)) {
+      return connection.call(words);
+    }
+  }
+
+  /** Replaces all keys by what these commands create. */
+  void load(List<List<String>> commands) {
+    List<List<String>> all = new ArrayList<>(List.of(List.of("FLUSHALL")));
+    all.addAll(commands);
+    step(
+        "loading data",
+        () ->
+            Awaitility.await("the data is loaded")
+                .atMost(TestTimeouts.WAIT)
+                .pollDelay(Duration.ZERO)
+                .pollInSameThread()
+                .until(() -> send(all), outcome -> outcome.error() == null));
+  }
+
+  /** Pipelines requests to the leader. */
+  Outcome send(List<List<String>> requests) throws IOException {
+    Outcome outcome = DrainingClient.exchange(leader, requests);
+    if (outcome.error() != null && outcome.error().startsWith("MOVED")) {
+      return DrainingClient.exchange(findLeader(), requests);
+    }
+    return outcome;
+  }
+
+  /** Runs a part of the test, and fails with its name and the logs if it fails or a node exits. */
+  <T> T step(String name, Step<T> step) {
+    probe.during(name);
+    try {
+      T result = step.run();
+      assertThat(exits()).as("nodes that exited").isEmpty();
+      return result;
+    } catch (IOException | RuntimeException | AssertionError e) {
+      throw new AssertionError("during " + name + "; exits: " + exits() + logTails(), e);
+    }
+  }
+
+  /** Checks that the replicas agree, also after all nodes are killed and have replayed the log. */
+  void assertAgreesAndRestarts() {
+    step("verify", this::verify);
+    probe.close();
+    step(
+        "the restart",
+        () -> {
+          nodes.killAll();
+          IntStream.range(0, NODES).forEach(nodes::start);
+          return verify();
+        });
+    findLeader();
+    load(List.of(List.of("SET", "afterwards", "1")));
+  }
+
+  private List<VerifyVerdict> verify() {
+    nodes.awaitHealthy();
+    List<VerifyVerdict> verdicts =
+        Awaitility.await("every replica reports its digest")
+            .atMost(Cluster.PATIENCE)
+            .failFast(() -> !exits().isEmpty())
+            .until(
+                this::verdicts,
+                all -> !all.isEmpty() && !all.contains(VerifyVerdict.VERIFY_VERDICT_INCOMPLETE));
+    assertThat(verdicts).containsOnly(VerifyVerdict.VERIFY_VERDICT_AGREE);
+    return verdicts;
+  }
+
+  private List<VerifyVerdict> verdicts() {
+    return nodes
+        .maybeAsk(TestTimeouts.WAIT, admin -> admin.verify(VerifyRequest.getDefaultInstance()))
+        .stream()
+        .flatMap(SmallHeapCluster::groups)
+        .map(ShardVerification::getVerdict)
+        .toList();
+  }
+
+  private static Stream<ShardVerification> groups(VerifyResponse response) {
+    return Stream.concat(response.getShardsList().stream(), Stream.of(response.getMetadata()));
+  }
+
+  private List<String> exits() {
+    return IntStream.range(0, NODES)
+        .boxed()
+        .flatMap(node ->
+            nodes.exitCode(node).map(code -> Cluster.nameOf(node) + " with " + code).stream())
+        .toList();
+  }
+
+  private String logTails() {
+    StringBuilder tails = new StringBuilder();
+    for (int node = 0; node < NODES; node++) {
+      String log = nodes.log(node);
+      tails.append("\n---- ").append(Cluster.nameOf(node)).append('\n');
+      tails.append(log, Math.max(0, log.length() - LOG_TAIL_CHARS), log.length());
+    }
+    return tails.toString();
+  }
+
+  @Override
+  public void close() {
+    probe.close();
+    System.out.printf("node exits: %d%n%s", exits().size(), probe.report());
+    nodes.close();
+  }
+}

@@ -1,0 +1,95 @@
+package io.flotilla.chaos.amplification;
+
+import io.flotilla.chaos.resp.RespConnection;
+import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.amplification.Case;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/** Another client of the shard. It writes continuously, and records how long it was not served. */
+final class StallProbe implements AutoCloseable {
+  private static final Duration PAUSE = Duration.ofMillis(20);
+  private static final int REPORTED_STALLS = 8;
+
+  private final Supplier<InetSocketAddress> leader;
+  private final Map<String, Duration> longestByActivity = new HashMap<>();
+  private volatile boolean closed;
+  private String activity = "the start";
+  private String stalledActivity = activity;
+  private long acknowledgedNanos = System.nanoTime();
+  private long acknowledged;
+  private long failed;
+
+  StallProbe(Supplier<InetSocketAddress> leader) {
+    this.leader = leader;
+  }
+
+  void start() {
+    Thread.ofPlatform().name("stall-probe").daemon().start(this::run);
+  }
+
+  /** Names what the test does from now on. */
+  synchronized void during(String newActivity) {
+    activity = newActivity;
+  }
+
+  private void run() {
+    while (!closed) {
+      InetSocketAddress node = leader.get();
+      try (RespConnection connection =
+          RespConnection.open(node.getHostString(), node.getPort(), TestTimeouts.WAIT)) {
+        boolean served = true;
+        while (served && !closed) {
+          LockSupport.parkNanos(PAUSE.toNanos());
+          sending();
+          served = connection.call("SET", Case.TAG + "probe", "1") instanceof RespValue.Simple;
+          ended(served);
+        }
+      } catch (IOException e) {
+        ended(false);
+        LockSupport.parkNanos(PAUSE.toNanos());
+      }
+    }
+  }
+
+  private synchronized void sending() {
+    stalledActivity = activity;
+  }
+
+  private synchronized void ended(boolean served) {
+    if (!served) {
+      failed++;
+      return;
+    }
+    long now = System.nanoTime();
+    longestByActivity.merge(
+        stalledActivity,
+        Duration.ofNanos(now - acknowledgedNanos),
+        (a, b) -> a.compareTo(b) > 0 ? a : b);
+    acknowledgedNanos = now;
+    acknowledged++;
+  }
+
+  /** The counts of writes, and the longest gaps between acknowledged ones. */
+  synchronized String report() {
+    return "another client: %d writes acknowledged, %d failed; its longest stalls:%n"
+            .formatted(acknowledged, failed)
+        + longestByActivity.entrySet().stream()
+            .sorted(Map.Entry.<String, Duration>comparingByValue().reversed())
+            .limit(REPORTED_STALLS)
+            .map(stall -> "%7d ms  %s%n".formatted(stall.getValue().toMillis(), stall.getKey()))
+            .collect(Collectors.joining());
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+  }
+}
