@@ -18,9 +18,11 @@ public final class Coverage {
   private static final Set<String> ALWAYS_REFUSED =
       Set.of(
           "acl|load",
+          "cluster|cancelslotmigrations",
           "config|rewrite",
           "debug",
           "function|kill",
+          "latency|graph",
           "migrate",
           "move",
           "object|freq",

@@ -258,7 +258,7 @@ final class Forms {
       COMMAND DOCS|INFO [ cluster ]
       COMMAND GETKEYS|GETKEYSANDFLAGS MGET [ {a}# ]
       COMMAND LIST FILTERBY PATTERN $glob|$class
-      CONFIG GET [,*,]|$glob|$class
+      CONFIG GET *|[,*,]|$glob|$class
       CONFIG SET slowlog-max-len 128
       CONFIG RESETSTAT|REWRITE
       LATENCY DOCTOR|LATEST|GRAPH,command|HISTORY,command|RESET,[,e#,]
