@@ -85,11 +85,22 @@ public final class ClusterUsers {
       throw new CommandException("ERR The 'default' user cannot be removed");
     }
     MultiStepChange deletions = new MultiStepChange();
-    for (String name : names) {
+    for (String name : names.size() > 1 ? existing(names) : names) {
       deletions.step(() -> put(name, stored -> Optional.empty()));
     }
     awaitAllNodes();
     return deletions.changes();
+  }
+
+  /** Drops unknown names after one read of the metadata, instead of one read for each. */
+  private List<String> existing(List<String> names) {
+    MetadataState state = edits.newest(new Patience(timeout));
+    if (state.getFeatureLevel() < LEVEL) {
+      return names; // the first deletion refuses
+    }
+    Set<String> known = new HashSet<>();
+    state.getUsersList().forEach(user -> known.add(user.getName()));
+    return names.stream().distinct().filter(known::contains).toList();
   }
 
   /**
