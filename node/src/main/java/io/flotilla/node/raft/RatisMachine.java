@@ -8,7 +8,11 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
 import org.apache.ratis.protocol.Message;
@@ -39,6 +43,15 @@ import org.slf4j.LoggerFactory;
  * task on the loop may be waiting for that lock in propose.
  */
 final class RatisMachine extends BaseStateMachine implements ElectionHooks.FirstTimeout {
+  /** How much of the committed log may wait for the replica's loop. */
+  private static final long MAX_QUEUED_BYTES = 4L << 20;
+
+  /** A loop that has stopped must not hold Ratis's thread forever. */
+  private static final long MAX_APPLY_WAIT_SECONDS = 60;
+
+  /** Handed to the loop since it was last seen to have caught up. On Ratis's apply thread. */
+  private long queuedBytes;
+
   private static final Logger log = LoggerFactory.getLogger(RatisMachine.class);
 
   private final Replica replica;
@@ -139,7 +152,25 @@ final class RatisMachine extends BaseStateMachine implements ElectionHooks.First
 
   @Override
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
-    return replica.apply(Objects.requireNonNull(transaction.getLogEntry()));
+    LogEntryProto entry = Objects.requireNonNull(transaction.getLogEntry());
+    CompletableFuture<Message> applied = replica.apply(entry);
+    queuedBytes = applied.isDone() ? 0 : queuedBytes + entry.getSerializedSize();
+    if (queuedBytes > MAX_QUEUED_BYTES) {
+      awaitApplied(applied);
+      queuedBytes = 0;
+    }
+    return applied;
+  }
+
+  /** Holds Ratis back, which would otherwise read a whole log into the queue of a slower loop. */
+  private static void awaitApplied(CompletableFuture<Message> applied) {
+    try {
+      applied.get(MAX_APPLY_WAIT_SECONDS, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (CancellationException | ExecutionException | TimeoutException e) {
+      // Ratis learns the outcome from the future that it is given.
+    }
   }
 
   // ------------------------------------------------------------------------------------------------------------------- events
