@@ -27,7 +27,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Sends generated cases to a cluster, each in every mode. */
 final class CaseRunner {
-  /** A dataset takes about 4 MiB, so the repetitions of a command that copies one exceed the heap. */
+  /**
+   * A dataset takes about 4 MiB, so the repetitions of a command that copies one exceed the heap.
+   */
   private static final Scale SCALE = new Scale(1 << 20, 50_000, 2000, 80, 300);
 
   /** The pipeline of a slow command is shortened to take about this long. */
@@ -72,8 +74,8 @@ final class CaseRunner {
     Collections.shuffle(shuffled, new Random(seed));
     Map<String, Integer> turns = new HashMap<>();
     Map<String, Integer> turnOfCase = new HashMap<>();
-    shuffled.forEach(each ->
-        turnOfCase.put(each.name(), turns.merge(commandOf(each), 1, Integer::sum)));
+    shuffled.forEach(
+        each -> turnOfCase.put(each.name(), turns.merge(commandOf(each), 1, Integer::sum)));
     shuffled.sort(Comparator.comparing(each -> turnOfCase.getOrDefault(each.name(), 0)));
     return shuffled;
   }
@@ -150,7 +152,8 @@ final class CaseRunner {
   }
 
   private boolean isReadOnly(Case tried) throws IOException {
-    RespValue info = RespValue.elements(cluster.ask("COMMAND", "INFO", commandOf(tried))).getFirst();
+    RespValue info =
+        RespValue.elements(cluster.ask("COMMAND", "INFO", commandOf(tried))).getFirst();
     return tried.prelude().isEmpty()
         && tried.trigger().isEmpty()
         && RespValue.elements(RespValue.elements(info).get(2))

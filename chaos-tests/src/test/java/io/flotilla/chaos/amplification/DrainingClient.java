@@ -40,7 +40,9 @@ final class DrainingClient implements Closeable {
     in = new BufferedInputStream(socket.getInputStream());
   }
 
-  /** Pipelines requests on a new connection, and reads until they are done or the node closes it. */
+  /**
+   * Pipelines requests on a new connection, and reads until they are done or the node closes it.
+   */
   static Outcome exchange(InetSocketAddress node, List<List<String>> requests) throws IOException {
     // Commands have any number of replies; RESET leaves whatever state they put the connection in.
     List<List<String>> all = new ArrayList<>(requests);

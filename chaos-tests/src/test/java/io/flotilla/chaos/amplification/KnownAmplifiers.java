@@ -6,7 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Short requests that exhaust a small heap, or hold a shard for minutes, unless they are limited. */
+/**
+ * Short requests that exhaust a small heap, or hold a shard for minutes, unless they are limited.
+ */
 final class KnownAmplifiers {
   /** Pipelined requests, and the commands that create their data. */
   record Recipe(String name, List<List<String>> data, List<List<String>> requests) {}
@@ -20,7 +22,9 @@ final class KnownAmplifiers {
     List<List<String>> field = List.of(List.of("HSET", "{a}h", "f", "v".repeat(1000)));
     List<List<String>> list = nCopies(100, List.of("RPUSH", "{a}l", "e".repeat(100_000)));
     List<List<String>> set =
-        IntStream.range(0, 50).mapToObj(i -> List.of("SADD", "{a}s", i + "m".repeat(100_000))).toList();
+        IntStream.range(0, 50)
+            .mapToObj(i -> List.of("SADD", "{a}s", i + "m".repeat(100_000)))
+            .toList();
     List<String> draw = words("SRANDMEMBER {a}s -1000000");
     List<String> range = words("LRANGE {a}l 0 -1");
     return List.of(
@@ -45,7 +49,8 @@ final class KnownAmplifiers {
             "a script of 30 MB",
             none,
             List.of(eval("local a=0 " + "a=a+1 ".repeat(5_000_000) + "return a"))),
-        new Recipe("endless scripts in MULTI", none, multi(nCopies(2000, eval("while true do end")))));
+        new Recipe(
+            "endless scripts in MULTI", none, multi(nCopies(2000, eval("while true do end")))));
   }
 
   /** A transaction with a write, so that it goes through the log. */

@@ -70,11 +70,13 @@ final class SmallHeapCluster implements AutoCloseable {
   }
 
   private InetSocketAddress findLeader() {
-    nodes.leaders().forEach((group, node) -> {
-      if (group != Cluster.METADATA) {
-        leader = nodes.client(node);
-      }
-    });
+    nodes
+        .leaders()
+        .forEach((group, node) -> {
+          if (group != Cluster.METADATA) {
+            leader = nodes.client(node);
+          }
+        });
     return leader;
   }
 
