@@ -1,11 +1,12 @@
 package io.flotilla.statemachine.commands;
 
-import static io.flotilla.statemachine.commands.BudgetedShard.PLENTY;
-import static io.flotilla.statemachine.commands.BudgetedShard.argv;
-import static io.flotilla.statemachine.commands.BudgetedShard.words;
+import static io.flotilla.statemachine.apply.BudgetedShard.PLENTY;
+import static io.flotilla.statemachine.apply.BudgetedShard.argv;
+import static io.flotilla.statemachine.apply.BudgetedShard.words;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
+import io.flotilla.statemachine.apply.BudgetedShard;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -127,7 +128,9 @@ class CommandBudgetTest {
   Stream<DynamicTest> oneValueCanBeReadOrRemovedOnAFullNode() {
     return each(
         line ->
-            assertThat(BudgetedShard.of(AT_LEVEL_3).run(new EntryBudget(0, 0, 1000, 0), argv(line)))
+            assertThat(
+                    BudgetedShard.restoredFrom(AT_LEVEL_3)
+                        .run(new EntryBudget(0, 0, 1000, 0), argv(line)))
                 .isNotInstanceOfAny(Reply.Error.class, Reply.Nil.class, Reply.Deferred.class),
         "GET string",
         "GET bitmap",
@@ -155,7 +158,7 @@ class CommandBudgetTest {
 
   @Test
   void combiningOneKeyVeryOftenIsRefusedBeforeItBegins() {
-    BudgetedShard shard = BudgetedShard.of(AT_LEVEL_3);
+    BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     shard.run("SETRANGE wide 1000000 x");
     assertThat(shard.run("BITOP XOR new " + words(20_000, i -> "wide")))
         .isInstanceOfSatisfying(
@@ -166,7 +169,8 @@ class CommandBudgetTest {
   @TestFactory
   Stream<DynamicTest> aCommandThatLooksAtLittleIsCheap() {
     return each(
-        line -> assertThat(BudgetedShard.of(AT_LEVEL_3).takesMoreThan(400, line)).isFalse(),
+        line ->
+            assertThat(BudgetedShard.restoredFrom(AT_LEVEL_3).takesMoreThan(400, line)).isFalse(),
         "LREM same 1 7",
         "LREM same -1 7",
         "LPOS same 7",
@@ -187,7 +191,8 @@ class CommandBudgetTest {
   @TestFactory
   Stream<DynamicTest> aCommandThatLooksAtMuchPaysForIt() {
     return each(
-        line -> assertThat(BudgetedShard.of(AT_LEVEL_3).takesMoreThan(900, line)).isTrue(),
+        line ->
+            assertThat(BudgetedShard.restoredFrom(AT_LEVEL_3).takesMoreThan(900, line)).isTrue(),
         "LREM same 1 8",
         "LPOS same 8",
         "LINSERT same BEFORE 8 8",
@@ -210,7 +215,7 @@ class CommandBudgetTest {
 
   @Test
   void repeatedKeysAndManySmallSetsCostTheSumOfTheirSizes() {
-    BudgetedShard shard = BudgetedShard.of(AT_LEVEL_3);
+    BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     for (int i = 0; i < 1000; i++) {
       shard.run("SADD small" + i + " " + PADDING + 2 * i);
     }
@@ -243,7 +248,7 @@ class CommandBudgetTest {
 
   @Test
   void aReadPaysForTheExpiredFieldsThatAreHiddenFromIt() {
-    BudgetedShard shard = BudgetedShard.of(AT_LEVEL_3);
+    BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     shard.run("HEXPIRE hash 1 FIELDS 1000 " + words(1000, i -> PADDING + i));
     long later = shard.machine.machineTimeMillis() + 2000;
     shard.machine.apply(1, shard.machine.appliedIndex() + 1, new Entry.Advance(later));
@@ -255,7 +260,8 @@ class CommandBudgetTest {
 
   @Test
   void repeatedDrawsShareOneElement() {
-    Reply.Array drawn = (Reply.Array) BudgetedShard.of(AT_LEVEL_3).run("SRANDMEMBER single -100");
+    Reply.Array drawn =
+        (Reply.Array) BudgetedShard.restoredFrom(AT_LEVEL_3).run("SRANDMEMBER single -100");
     assertThat(drawn.elements()).hasSize(100);
     assertThat(drawn.elements().getLast()).isSameAs(drawn.elements().getFirst());
   }
@@ -268,7 +274,7 @@ class CommandBudgetTest {
       leader.run("SREM set " + PADDING + i);
       leader.run("HDEL hash " + PADDING + i);
     }
-    BudgetedShard follower = BudgetedShard.of(leader.snapshot());
+    BudgetedShard follower = BudgetedShard.restoredFrom(leader.snapshot());
     follower.machine.repliesNeeded(false);
     return each(
         line -> assertThat(follower.charges(line)).isEqualTo(leader.charges(line)),
@@ -291,15 +297,15 @@ class CommandBudgetTest {
   }
 
   private static void assertRefused(EntryBudget budget, byte[][] argv, String limit) {
-    BudgetedShard shard = BudgetedShard.of(AT_LEVEL_3);
+    BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     assertThat(shard.run(budget, argv))
         .isInstanceOfSatisfying(
             Reply.Error.class, error -> assertThat(error.text()).startsWith("OOM").contains(limit));
     assertThat(shard.events).isEmpty();
-    BudgetedShard untouched = BudgetedShard.of(AT_LEVEL_3);
+    BudgetedShard untouched = BudgetedShard.restoredFrom(AT_LEVEL_3);
     untouched.run("DBSIZE");
     assertThat(Arrays.mismatch(shard.snapshot(), untouched.snapshot())).isEqualTo(-1);
-    assertThat(BudgetedShard.of(AT_LEVEL_2).run(budget, argv))
+    assertThat(BudgetedShard.restoredFrom(AT_LEVEL_2).run(budget, argv))
         .as("at level 2")
         .isNotInstanceOf(Reply.Error.class);
   }

@@ -1,8 +1,9 @@
 package io.flotilla.statemachine.commands;
 
-import static io.flotilla.statemachine.commands.BudgetedShard.words;
+import static io.flotilla.statemachine.apply.BudgetedShard.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.apply.BudgetedShard;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.testing.TestSeed;
 import java.util.Random;
@@ -88,7 +89,7 @@ class FootprintTest {
 
   private void assertSameAfterRestoreAndCopy(String after) {
     long bytes = shard.machine.bytes();
-    BudgetedShard restored = BudgetedShard.of(shard.snapshot());
+    BudgetedShard restored = BudgetedShard.restoredFrom(shard.snapshot());
     assertThat(restored.machine.bytes()).as("restored after " + after).isEqualTo(bytes);
     // A script can store this number.
     assertThat(restored.run("MEMORY USAGE k"))
