@@ -20,16 +20,21 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   file    := "RaftLog1" record* zeros
  *   record  := length:varint body crc:u32        body: Ratis' LogEntryProto, term = 1, index = 2, ours in 3.1
- *   ours    := 0x01 node[20] incarnation:u64 number:varint stamp:varint count:varint item*  | 0x02 ControlEntry
+ *   ours    := 0x01 batch | 0x02 ControlEntry | 0x03 budget:varint[4] batch
+ *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
  *   item    := argc&lt;&lt;1:varint argument*
  *            | commands&lt;&lt;1|1:varint watched:varint (block version:zigzag)* (argc argument*)*
  * </pre>
+ *
+ * <p>Budgets are skipped: the workloads are too cheap for an entry to defer a command.
  */
 public final class LogRecords {
   private static final int HEADER_BYTES = 8;
   private static final int CRC_BYTES = 4;
   private static final int BATCH = 1;
   private static final int CONTROL = 2;
+  private static final int BATCH_WITH_BUDGET = 3;
+  private static final int BUDGET_FIELDS = 4;
   private static final int NODE_AND_INCARNATION_BYTES = 20 + 8;
 
   private static final int TERM = 1;
@@ -140,6 +145,13 @@ public final class LogRecords {
   private static Data data(byte[] bytes) throws IOException {
     return switch (bytes[0]) {
       case BATCH -> batch(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+      case BATCH_WITH_BUDGET -> {
+        ByteBuffer in = ByteBuffer.wrap(bytes, 1, bytes.length - 1);
+        for (int i = 0; i < BUDGET_FIELDS; i++) {
+          varint(in);
+        }
+        yield batch(in);
+      }
       case CONTROL -> {
         ControlEntry control = ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
         yield new Data(
