@@ -60,6 +60,11 @@ public final class ApplyMarker {
     }
   }
 
+  /** Deletes the marker of a replica that has been removed. */
+  static void delete(Path directory, GroupId group) throws IOException {
+    Files.deleteIfExists(directory.resolve(group.toString()));
+  }
+
   private static @Nullable String describe(GroupId group, ByteBuffer left) {
     long activity = left.getLong(0);
     String entry = group + "/" + left.getLong(TERM) + "/" + left.getLong(INDEX);

@@ -166,12 +166,7 @@ public final class Groups {
             discard(group); // Its making may have been cut short.
           }
         }
-        case STATE_LEAVING -> {
-          if (there) {
-            await(group, raft.removeGroup(group, true));
-          }
-          directory.mark(group, null);
-        }
+        case STATE_LEAVING -> discard(group);
         case STATE_UNSPECIFIED, UNRECOGNIZED ->
             throw new UnusableDirectoryException(
                 directory.path(),
@@ -319,6 +314,7 @@ public final class Groups {
     if (raft.groups().contains(group)) {
       await(group, raft.removeGroup(group, true));
     }
+    ApplyMarker.delete(directory.applyMarkers(), group);
     directory.mark(group, null);
   }
 
