@@ -67,10 +67,6 @@ final class ClientServer implements AutoCloseable {
   private static final Reply.Error DISK_FULL =
       new Reply.Error("MISCONF The disk of this node is nearly full: writes are refused");
 
-  /** Redis's words, which clients know. */
-  private static final Reply.Error OUT_OF_MEMORY =
-      new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
-
   private final ClusterUsers users;
   private final CommandTable table;
   private final Parameters parameters;
@@ -243,7 +239,7 @@ final class ClientServer implements AutoCloseable {
     public @Nullable Reply refusal(Command command) {
       // A script that hears OOM here still goes into the log, so for it the disk comes first.
       if (node.isShortOfMemory() && !(command.runsScript() && node.disk().isFull())) {
-        return OUT_OF_MEMORY;
+        return Meter.OUT_OF_MEMORY;
       }
       return node.disk().isFull() ? DISK_FULL : null;
     }
@@ -255,7 +251,7 @@ final class ClientServer implements AutoCloseable {
     @Override
     public @Nullable Reply refusalOfLarge() {
       return 2 * node.door().front().intake().heldBytes() > node.memory().heapRoomBytes()
-          ? OUT_OF_MEMORY
+          ? Meter.OUT_OF_MEMORY
           : null;
     }
   }

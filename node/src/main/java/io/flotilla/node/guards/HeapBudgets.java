@@ -29,9 +29,6 @@ import org.jspecify.annotations.Nullable;
  * for the shards that it holds, and another node's report only for the rest. Any thread.
  */
 final class HeapBudgets implements EntryBudgets {
-  /** About 50 ms of work, after which other entries and reads get their turn. */
-  private static final long ENTRY_STEPS = 5_000_000;
-
   /** A stored byte can take over two in the heap, and an entry passes its budget by an eighth. */
   private static final int GROWTH_DIVISOR = 3;
 
@@ -88,7 +85,7 @@ final class HeapBudgets implements EntryBudgets {
     if (least.admissionBytes() < 0) {
       wasFull = true;
     }
-    return new EntryBudget(least.freeBytes(), least.growthBytes(), least.replyBytes(), ENTRY_STEPS);
+    return new EntryBudget(least.freeBytes(), least.growthBytes(), least.replyBytes(), EntryBudget.USUAL_STEPS);
   }
 
   @Override

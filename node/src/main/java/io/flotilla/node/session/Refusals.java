@@ -95,11 +95,6 @@ final class Refusals {
     return error.code().equals("TIMEOUT");
   }
 
-  /** Redis's words for what was queued in time and is asked to run too late. */
-  static Reply execAborted(Reply.Error why) {
-    return Reply.error("EXECABORT Transaction discarded because of: " + why.text());
-  }
-
   /**
    * Whether the reply says that a command was not run where it was sent, or that nobody knows; no
    * machine answers a read so.

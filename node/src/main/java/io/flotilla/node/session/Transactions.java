@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.statemachine.command.Errors;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.resp.Intake;
 import io.flotilla.node.routing.Route;
@@ -336,7 +337,7 @@ final class Transactions {
     for (ClientRequest each : commands) {
       Reply.Error several = refusalOfSeveralShards(each.entry(), routes);
       if (several != null) {
-        session.path().refuse(request, Refusals.execAborted(several));
+        session.path().refuse(request, Errors.execAbort(several));
         return;
       }
     }
@@ -432,13 +433,13 @@ final class Transactions {
   private @Nullable Reply refusalOfGrowth(List<ClientRequest> commands) {
     if (queuedBytes > Admission.LARGE_BYTES
         && front.admission().refusalOfLarge() instanceof Reply.Error error) {
-      return Refusals.execAborted(error);
+      return Errors.execAbort(error);
     }
     for (ClientRequest each : commands) {
       Reply full =
           each.entry().denyOom() ? front.admission().refusal(each.entry().command()) : null;
       if (full instanceof Reply.Error error) {
-        return Refusals.execAborted(error);
+        return Errors.execAbort(error);
       }
     }
     return null;

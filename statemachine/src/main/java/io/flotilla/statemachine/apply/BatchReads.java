@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.log.EntryBudget;
+
 /**
  * Limits the reads that the leader answers between the writes of one batch. They are not in the
  * log, so nothing that replicas agree on may depend on them.
@@ -8,11 +10,6 @@ package io.flotilla.statemachine.apply;
  * write of its connection follows, gets only the memory that the earlier reads have left.
  */
 final class BatchReads {
-  /** About 50 ms. */
-  private static final long SHARED_STEPS = 5_000_000;
-
-  private static final int SHARED_FRACTION = 8;
-
   /** Enough for an ordinary value, and little even in each item of a full batch. */
   private static final long MIN_READ_BYTES = 2048;
 
@@ -39,7 +36,7 @@ final class BatchReads {
 
   /** The memory that the batch's next read may take. */
   long nextLimitBytes() {
-    long overdrawn = Math.max(0, copiedBytes - limitBytes / SHARED_FRACTION);
+    long overdrawn = Math.max(0, copiedBytes - limitBytes / EntryBudget.SHARED_FRACTION);
     return Math.max(MIN_READ_BYTES, limitBytes - overdrawn);
   }
 
@@ -50,6 +47,6 @@ final class BatchReads {
   }
 
   boolean isExhausted() {
-    return replyBytes > limitBytes / SHARED_FRACTION || steps > SHARED_STEPS;
+    return replyBytes > limitBytes / EntryBudget.SHARED_FRACTION || steps > EntryBudget.USUAL_STEPS;
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
@@ -95,7 +96,7 @@ public final class CostEstimate {
       }
     } catch (CommandException refused) {
       return item instanceof Item.Transaction
-          ? Execution.execAbort(refused.reply())
+          ? Errors.execAbort(refused.reply())
           : refused.reply();
     }
     account.charge(meter);

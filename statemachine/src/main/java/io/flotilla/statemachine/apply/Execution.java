@@ -60,6 +60,8 @@ final class Execution {
   private ShardState state;
   private Keyspace keyspace;
   private WriteContext context;
+  private ReadContext readContext;
+  private Meter.Limits readLimits = new Meter.Limits(0, 0, 0, 0);
   private long scriptsBegun;
   private boolean overLimit;
   private boolean withinScript;
@@ -85,6 +87,7 @@ final class Execution {
     this.keyspace = state.databases().at(Databases.FIRST);
     this.scripts = new ScriptService(this, state);
     this.context = contextOf(state, keyspace);
+    this.readContext = readContextOf(state, keyspace);
   }
 
   /** Goes on with this state: another one, or one with other keys, settings or level. */
@@ -93,6 +96,12 @@ final class Execution {
     keyspace = state.databases().at(Databases.FIRST);
     scripts.renew(state);
     context = contextOf(state, keyspace);
+    readContext = readContextOf(state, keyspace);
+  }
+
+  private ReadContext readContextOf(ShardState of, Keyspace keys) {
+    return new ReadContext(
+        keys, of.settings.limits(of.featureLevel), dice, of.featureLevel, scripts);
   }
 
   private WriteContext contextOf(ShardState of, Keyspace keys) {
@@ -229,7 +238,7 @@ final class Execution {
       }
     }
     if (storedArgumentBytes(transaction) > Math.max(0, context.meter().limits().freeBytes())) {
-      return execAbort(Meter.OUT_OF_MEMORY);
+      return Errors.execAbort(Meter.OUT_OF_MEMORY);
     }
     List<Reply> replies = new ArrayList<>(transaction.commands().size());
     for (byte[][] argv : transaction.commands()) {
@@ -237,11 +246,6 @@ final class Execution {
       replies.add(repliesNeeded ? reply : Reply.NIL);
     }
     return Reply.array(replies);
-  }
-
-  /** Redis's reply to an EXEC that it refuses as a whole. */
-  static Reply.Error execAbort(Reply.Error reason) {
-    return new Reply.Error("EXECABORT Transaction discarded because of: " + reason.text());
   }
 
   private long storedArgumentBytes(Item.Transaction transaction) {
@@ -485,12 +489,13 @@ final class Execution {
     }
     keyspace.beginRead(Math.max(nowMillis, state.machineTimeMillis), state.machineTimeMillis);
     dice.reseed(diceSeed);
-    ReadContext reading =
-        new ReadContext(
-            keyspace, state.settings.limits(state.featureLevel), dice, state.featureLevel, scripts);
-    Meter meter = reading.meter();
-    meter.beginItem(new Meter.Limits(0, 0, limitBytes, state.settings.maxSteps()), true);
-    Reply reply = metered(command, read, reading, argv);
+    long maxSteps = state.settings.maxSteps();
+    if (readLimits.replyBytes() != limitBytes || readLimits.steps() != maxSteps) {
+      readLimits = new Meter.Limits(0, 0, limitBytes, maxSteps);
+    }
+    Meter meter = readContext.meter();
+    meter.beginItem(readLimits, true);
+    Reply reply = metered(command, read, readContext, argv);
     lastRead.replyBytes = meter.usedReplyBytes();
     lastRead.copiedBytes = meter.copiedReplyBytes();
     lastRead.steps = meter.usedSteps();

@@ -41,6 +41,11 @@ public final class Errors {
 
   private Errors() {}
 
+  /** The reply to an EXEC that is refused as a whole. */
+  public static Reply.Error execAbort(Reply.Error reason) {
+    return new Reply.Error("EXECABORT Transaction discarded because of: " + reason.text());
+  }
+
   /** What an arity check says: the command's name as Redis writes it. */
   public static Reply.Error wrongArity(String fullName) {
     return new Reply.Error("ERR wrong number of arguments for '" + fullName + "' command");

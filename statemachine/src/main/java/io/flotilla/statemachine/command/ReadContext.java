@@ -27,7 +27,7 @@ public sealed class ReadContext permits WriteContext {
   private boolean inScript;
   private @Nullable FanOut fanOut;
 
-  /** A context for one command on a keyspace that was told the time. */
+  /** A context for commands on this keyspace, whose time the caller sets before each. */
   public ReadContext(
       Keyspace keyspace, EncodingLimits limits, Dice dice, int featureLevel, Scripts scripts) {
     this.keyspace = keyspace;

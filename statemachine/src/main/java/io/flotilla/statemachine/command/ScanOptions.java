@@ -63,11 +63,6 @@ public record ScanOptions(@Nullable Glob pattern, long count) {
     }
   }
 
-  /** Whether an element is wanted. */
-  public boolean matches(byte[] element) {
-    return pattern == null || pattern.matches(element);
-  }
-
   /** Whether an element is wanted; reserves the work of copying and matching it. */
   public boolean matches(byte[] element, Meter meter) {
     meter.work(Meter.ELEMENT_STEPS / 2 + element.length / Meter.BYTES_PER_STEP);

@@ -19,8 +19,11 @@ public record EntryBudget(long freeBytes, long growthBytes, long replyBytes, lon
   /** The budget of an entry that states none. */
   public static final EntryBudget UNLIMITED = new EntryBudget(PLENTY, PLENTY, PLENTY, PLENTY);
 
+  /** The usual {@link #steps}: about 50 ms, after which other entries and reads get their turn. */
+  public static final long USUAL_STEPS = 5_000_000;
+
   /** The part of an item's limits that the items before it may have used. */
-  private static final int SHARED_FRACTION = 8;
+  public static final int SHARED_FRACTION = 8;
 
   /** Clamps each amount, so that sums of them cannot overflow. */
   public EntryBudget {
