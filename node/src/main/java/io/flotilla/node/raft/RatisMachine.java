@@ -49,9 +49,6 @@ final class RatisMachine extends BaseStateMachine implements ElectionHooks.First
   /** A loop that has stopped must not hold Ratis's thread forever. */
   private static final long MAX_APPLY_WAIT_SECONDS = 60;
 
-  /** Handed to the loop since it was last seen to have caught up. On Ratis's apply thread. */
-  private long queuedBytes;
-
   private static final Logger log = LoggerFactory.getLogger(RatisMachine.class);
 
   private final Replica replica;
@@ -61,6 +58,9 @@ final class RatisMachine extends BaseStateMachine implements ElectionHooks.First
 
   /** Set before any event; its log opens only after {@link #initialize}. */
   private volatile RaftServer.@Nullable Division division;
+
+  /** Handed to the loop since it was last seen to have caught up. On Ratis's apply thread. */
+  private long queuedBytes;
 
   RatisMachine(
       Replica replica, GroupFolder folder, SnapshotFiles files, FirstElections firstElections) {

@@ -1,5 +1,6 @@
 package io.flotilla.node.raft;
 
+import org.apache.ratis.server.RaftServer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -96,6 +97,44 @@ class BusyReplicaTest {
       }
       assertThat(cluster.halts()).isEmpty();
     }
+  }
+
+  /** A log can be larger than the heap, and a restart replays all of it. */
+  @Test
+  void committedEntriesStayInTheLogWhileTheReplicasLoopIsBusy() throws Exception {
+    int entries = 48;
+    RaftSettings large = RaftCluster.stable().withLog(1 << 20, 4 << 20, 64L << 20, 1_000_000, 0);
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, large)) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.others(cluster.leader(group)).getFirst();
+      JournalMachine journal = cluster.journal(node, group);
+      CompletableFuture<Void> release = new CompletableFuture<>();
+      CompletableFuture<Integer> queued = new CompletableFuture<>();
+      long last;
+      journal.loop().execute(release::join);
+      try {
+        for (int i = 0; i < entries; i++) {
+          cluster.write(group, "x".repeat(256 << 10));
+        }
+        last = cluster.write(group, "last").index();
+        RaftServer.Division division = cluster.division(node, group);
+        await("Ratis has handed over all that it will")
+            .until(() -> division.getRaftLog().getLastCommittedIndex() >= last && isIdle(division));
+        journal.loop().execute(() -> queued.complete(journal.entries().size()));
+      } finally {
+        release.complete(null);
+      }
+      assertThat(queued.join()).as("entries of 256 KiB in the loop's queue").isBetween(1, 17);
+      cluster.awaitApplied(node, group, last);
+      assertThat(journal.entries()).hasSize(entries + 1);
+    }
+  }
+
+  private static boolean isIdle(RaftServer.Division division) {
+    String applyThread = division.getMemberId() + "-StateMachineUpdater";
+    return Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().equals(applyThread))
+        .anyMatch(thread -> thread.getState() == Thread.State.TIMED_WAITING);
   }
 
   /**

@@ -64,6 +64,10 @@ public final class JournalMachine implements ReplicatedMachine {
     busy.set(false);
   }
 
+  ShardLoop loop() {
+    return loop;
+  }
+
   private void step(long newTerm, long newIndex) {
     if (!loop.isOnLoop() || !busy.compareAndSet(false, true)) {
       faults.add("not alone at " + newIndex);
