@@ -45,6 +45,15 @@ final class ReadBatch {
     return taken.get();
   }
 
+  boolean mayBeSlow() {
+    for (BatchSlice share : shares) {
+      if (share.mayBeSlow) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   int count() {
     int count = 0;
     for (BatchSlice share : shares) {

@@ -48,9 +48,6 @@ public abstract class Request {
    */
   private static final int WAITING_MOST_BYTES = 8 << 20;
 
-  /** A command of constant or logarithmic cost for each of so many arguments takes no time. */
-  private static final int FEW_ARGUMENTS = 16;
-
   /** A longer read stays out of the log. */
   private static final int LOGGED_READ_MOST_BYTES = 64 * 1024;
 
@@ -122,7 +119,7 @@ public abstract class Request {
     this.command = command;
     this.argv = argv;
     this.logged = kind == Kind.WRITE ? new Item.Single(argv, false, caller) : null;
-    this.mayBeSlow = argv.length > FEW_ARGUMENTS || !command.isQuick();
+    this.mayBeSlow = command.mayBeSlow(argv.length);
     this.logBytes = ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
     this.bytes = Math.min(OVERHEAD_BYTES + logBytes, WAITING_MOST_BYTES);
   }

@@ -78,14 +78,15 @@ final class ShardReader {
   }
 
   /**
-   * Runs the batch as soon as its index is applied; any thread. Where the loop is idle it runs on
-   * the caller's thread, and its replies go back without a change of thread.
+   * Runs the batch as soon as its index is applied; any thread. If the loop is idle, quick reads run
+   * on the caller's thread, which saves two context switches. Slow reads never do: that thread also
+   * carries the Raft heartbeats of every group of the node.
    */
   void read(ReadBatch batch) {
     // Decided during the turn: afterwards the loop may take a waiting batch and send it back
     // itself.
     boolean[] answered = {false};
-    if (loop.tryRun(() -> answered[0] = run(batch))) {
+    if (!batch.mayBeSlow() && loop.tryRun(() -> answered[0] = run(batch))) {
       if (answered[0]) {
         batch.goBack();
       } else {

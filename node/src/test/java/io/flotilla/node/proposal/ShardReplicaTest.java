@@ -1,5 +1,6 @@
 package io.flotilla.node.proposal;
 
+import org.junit.jupiter.params.provider.EnumSource;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -344,6 +345,22 @@ final class ShardReplicaTest {
     runLoops();
     assertThat(madeBeforeOtherTask).containsExactly(8);
     assertThat(reader.heard).hasSize(20).containsOnly(MIB + " bytes");
+  }
+
+  /** A socket's thread also carries the Raft heartbeats of every group of its node. */
+  @ParameterizedTest
+  @EnumSource(names = {"READ", "STALE_READ"})
+  void slowReadsNeverRunOnTheSocketsThread(Request.Kind kind) {
+    leadWithALargeValue();
+    Reader quick = new Reader().read(kind, false, 1, "GET", "small");
+    home.pass();
+    assertThat(quick.made).isEqualTo(1);
+
+    Reader slow = new Reader().read(kind, false, 1, "KEYS", "sm*");
+    home.pass();
+    assertThat(slow.made).isZero();
+    runLoops();
+    assertThat(slow.heard).containsExactly("[small]");
   }
 
   @Test

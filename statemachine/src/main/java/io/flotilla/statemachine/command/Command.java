@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 public final class Command {
   private static final int[] NO_PLACES = {};
 
+  /** A quick command with up to this many arguments takes no noticeable time. */
+  private static final int FEW_ARGUMENTS = 16;
+
   private final String fullName;
   private final String reference;
   private final String group;
@@ -37,6 +40,7 @@ public final class Command {
   private final boolean writes;
   private final boolean runsScript;
   private final boolean quick;
+  private final boolean administrative;
   private final int onlyKeyPlace;
   private final @Nullable KeyFinder keyFinder;
 
@@ -60,6 +64,7 @@ public final class Command {
     this.writes = body instanceof Body.Write;
     this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
     this.quick = flags.contains(Flag.FAST) || complexity.equals("O(1)");
+    this.administrative = flags.contains(Flag.ADMIN);
     this.onlyKeyPlace =
         keySpecs.size() == 1
                 && keySpecs.get(0).begin() instanceof Begin.Index index
@@ -156,6 +161,11 @@ public final class Command {
    */
   public boolean isQuick() {
     return quick;
+  }
+
+  /** Whether a call with this many arguments can take long enough to delay other clients. */
+  public boolean mayBeSlow(int argumentCount) {
+    return argumentCount > FEW_ARGUMENTS || !quick || administrative;
   }
 
   /** Redis's tips for routers, such as {@code request_policy:all_shards}. */

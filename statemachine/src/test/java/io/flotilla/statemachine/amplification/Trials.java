@@ -25,6 +25,9 @@ final class Trials {
   /** What a command may allocate for each step that it is charged; a plain copy takes 64. */
   private static final long BYTES_PER_STEP = 256;
 
+  /** Enough to copy one huge element, but not to visit a collection's tiny ones. */
+  private static final long MAX_QUICK_STEPS = 10_000;
+
   private static final int REPORTED_FRAMES = 8;
 
   private final List<List<String>> loading;
@@ -76,9 +79,11 @@ final class Trials {
 
     Reply read() {
       replicas.addAll(List.of(reader, restoredReader));
-      return onAll(replica -> replica.read(tried.command(), budget.replyBytes()))
-          .replies()
-          .getFirst();
+      Usage usage = onAll(replica -> replica.read(tried.command(), budget.replyBytes()));
+      if (!MeasuredReplica.commandOf(tried.command()).mayBeSlow(tried.command().size())) {
+        checkAtMost("steps on a socket's thread", usage.steps(), MAX_QUICK_STEPS);
+      }
+      return usage.replies().getFirst();
     }
 
     Reply runInLog() {
