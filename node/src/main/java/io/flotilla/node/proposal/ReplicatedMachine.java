@@ -48,8 +48,8 @@ public interface ReplicatedMachine {
   SnapshotCut beginSnapshot();
 
   /**
-   * Replaces the whole state by a snapshot that {@link SnapshotCut#writeTo} wrote; validates all
-   * before it touches any.
+   * Replaces the whole state by a snapshot that {@link SnapshotCut#writeTo} wrote. If this throws,
+   * the old state may be lost, and the caller must not use the machine again.
    */
   void restore(LogPosition position, InputStream snapshot) throws IOException;
 

@@ -86,7 +86,7 @@ final class RatisMachine extends BaseStateMachine implements ElectionHooks.First
               RaftServer.Division d = server.getDivision(id);
               folder.rememberFirstMembers(d.getRaftConf());
               folder.marker().begin();
-              load();
+              files.load(replica::restore);
               division = d;
             },
             IOException.class);
@@ -114,14 +114,10 @@ final class RatisMachine extends BaseStateMachine implements ElectionHooks.First
         .startAndTransition(
             () -> {
               files.endInstall();
-              load();
+              files.load(replica::install);
               replica.snapshots().installed();
             },
             IOException.class);
-  }
-
-  private void load() throws IOException {
-    files.load(replica::restore);
   }
 
   @Override

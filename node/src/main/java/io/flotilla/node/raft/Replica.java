@@ -404,18 +404,46 @@ final class Replica implements ShardLog {
     return machine.beginSnapshot();
   }
 
-  /**
-   * Replaces the machine's state by a snapshot; waits for its turn. Submissions up to its position
-   * stay unknown for ever: the snapshot does not say whether it holds them.
-   */
+  /** Loads the replica's own snapshot at startup; waits for its turn. */
   void restore(LogPosition position, InputStream snapshot) throws IOException {
+    restoreOnLoop(this::restoreNow, position, snapshot);
+  }
+
+  /**
+   * Loads a snapshot from the leader; waits for its turn. A failure halts the replica within that
+   * turn, because the state machine has dropped its old state.
+   */
+  void install(LogPosition position, InputStream snapshot) throws IOException {
+    restoreOnLoop(this::restoreOrHalt, position, snapshot);
+  }
+
+  private void restoreOrHalt(LogPosition position, InputStream snapshot) throws IOException {
+    try {
+      restoreNow(position, snapshot);
+    } catch (IOException | RuntimeException | Error e) {
+      stopFor("the leader's snapshot at entry " + position.index() + " cannot be loaded", e);
+      throw e;
+    }
+  }
+
+  /**
+   * Submissions up to the snapshot's position stay unknown forever: the snapshot does not say
+   * whether it holds them.
+   */
+  private void restoreNow(LogPosition position, InputStream snapshot) throws IOException {
+    machine.restore(position, snapshot);
+    lastApplied = position;
+    while (!open.isEmpty() && place(open.peek()) <= position.index()) {
+      inFlight.remove(open.remove().callId);
+    }
+  }
+
+  private void restoreOnLoop(
+      SnapshotFiles.Restorer restorer, LogPosition position, InputStream snapshot)
+      throws IOException {
     try {
       loop.call(() -> {
-        machine.restore(position, snapshot);
-        lastApplied = position;
-        while (!open.isEmpty() && place(open.peek()) <= position.index()) {
-          inFlight.remove(open.remove().callId);
-        }
+        restorer.restore(position, snapshot);
         return null;
       });
     } catch (IOException | RuntimeException | Error e) {

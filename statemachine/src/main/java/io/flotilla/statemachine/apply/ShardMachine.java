@@ -646,23 +646,33 @@ public final class ShardMachine {
   }
 
   /**
-   * Replaces the whole state by a snapshot. Everything is read and checked before anything is
-   * touched.
+   * Replaces the whole state by a snapshot. The old state is dropped first, because the heap may
+   * not hold both. The new one takes effect only when all of it is read and checked.
    *
-   * @throws IOException if the stream fails; the state is as before
+   * @throws IOException if the stream fails; the machine is then empty
    * @throws io.flotilla.statemachine.bytes.ByteSource.CorruptException if this is not a whole
-   *     snapshot that this release can read; the state is as before
+   *     snapshot that this release can read; the machine is then empty
    */
   public void restore(InputStream in) throws IOException {
+    dropState();
     ShardState fresh = new ShardState();
     new ChunkReader(in, fresh.parcels::restorePiece).read(fresh::restore);
     Keyspace restored = fresh.databases().at(Databases.FIRST);
     fresh.waiting.recoverReadyKeys(restored);
     restored.hide(fresh.moving.slots());
-    cuts.endCheck();
-    cuts.endSnapshot();
     state = fresh;
     renew();
     changesAtSnapshot = keyspace.changes();
+  }
+
+  private void dropState() {
+    Keyspace old = keyspace;
+    cuts.endCheck();
+    cuts.endSnapshot();
+    state = new ShardState();
+    renew();
+    changesAtSnapshot = 0;
+    // An aborted snapshot or export still refers to the keyspace until its owner notices.
+    old.discard();
   }
 }

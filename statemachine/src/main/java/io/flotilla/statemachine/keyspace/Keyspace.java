@@ -550,6 +550,15 @@ public final class Keyspace {
     events.cleared();
   }
 
+  /** Releases all keys, hidden or not, without events. The keyspace must not be used afterwards. */
+  public void discard() {
+    dropHidden();
+    for (int slot = nextSlotWithKeys(0); slot < HashSlot.COUNT; slot = nextSlotWithKeys(slot + 1)) {
+      count(table(slot), false);
+      vacate(slot);
+    }
+  }
+
   private void clearSlot(int slot) {
     count(table(slot), false);
     vacate(slot); // a walk that needs the table holds it, and nobody changes it any more

@@ -134,9 +134,9 @@ class ReplayEqualsRestoreTest {
     assertThat(restored.machine.bytes()).isEqualTo(whole.machine.bytes());
   }
 
-  /** A damaged snapshot is refused, and the state before it stays: validate before touching. */
+  /** A damaged snapshot is refused, and no part of it or of the old state remains. */
   @Property(tries = 150)
-  void damagedSnapshotIsRefusedAndChangesNothing(@ForAll long seed) throws IOException {
+  void damagedSnapshotIsRefusedAndLeavesAnEmptyMachine(@ForAll long seed) throws IOException {
     Random random = new Random(seed);
     RandomHistory history = new RandomHistory(TABLE, random);
     Replica replica = new Replica();
@@ -158,11 +158,9 @@ class ReplayEqualsRestoreTest {
       damaged[random.nextInt(bytes.length)] ^= (byte) (1 << random.nextInt(8));
     }
     Replica meddled = new Replica();
-    Replica untouched = new Replica();
     List<Entry> log = new ArrayList<>(history.beginning());
     log.add(history.next());
     log.forEach(meddled::apply);
-    log.forEach(untouched::apply);
     boolean refused = false;
     try {
       meddled.machine.restore(new ByteArrayInputStream(damaged));
@@ -170,6 +168,8 @@ class ReplayEqualsRestoreTest {
       refused = true;
     }
     assertThat(refused).as("a damaged snapshot of %s bytes is refused", bytes.length).isTrue();
-    assertThat(meddled.digest()).isEqualTo(untouched.digest());
+    assertThat(meddled.machine.hasBegun()).isFalse();
+    assertThat(meddled.machine.keys()).isZero();
+    assertThat(meddled.machine.owned()).isEmpty();
   }
 }
