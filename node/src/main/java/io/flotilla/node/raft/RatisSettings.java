@@ -269,10 +269,10 @@ final class RatisSettings {
     // (C) One cache entry per client id, and we have one client id per process: how long it is kept
     // is of no matter.
     Read.ReadAfterWriteConsistent.setWriteIndexCacheExpiryTime(p, millis(Duration.ofSeconds(5)));
-    // (C) Each replica caches one reply per entry for so long; it cannot be switched off. Every
-    // submission has a fresh call id, so
-    // none is ever looked up.
-    RaftServerConfigKeys.RetryCache.setExpiryTime(p, millis(Duration.ofSeconds(5)));
+    // (C) Each replica caches one reply per applied entry for so long, without a size limit, and a
+    // replay applies its whole log in seconds. Every submission has a fresh call id, so none is
+    // ever looked up. Zero caches nothing.
+    RaftServerConfigKeys.RetryCache.setExpiryTime(p, TimeDuration.ZERO);
     RaftServerConfigKeys.RetryCache.setStatisticsExpiryTime(p, millis(Duration.ofSeconds(10)));
     // Entries and bytes that wait for their commit at a leader. Our own window is far below.
     RaftServerConfigKeys.Write.setElementLimit(p, 4096);

@@ -332,6 +332,7 @@ final class Replica implements ShardLog {
         counters.proposalsInFlight.decrement();
       }
     }
+    long beganNanos = System.nanoTime();
     try {
       machine.apply(
           entry.getTerm(),
@@ -353,7 +354,7 @@ final class Replica implements ShardLog {
     passed(entry.getTerm(), entry.getIndex());
     counters.entriesApplied.increment();
     counters.bytesApplied.add(data.size());
-    snapshots.applied(data.size());
+    snapshots.applied(data.size(), System.nanoTime() - beganNanos);
   }
 
   /** Passes an entry of Ratis' own in the loop's turn. */

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,6 +34,15 @@ import org.slf4j.LoggerFactory;
 final class Snapshots {
   private static final Logger log = LoggerFactory.getLogger(Snapshots.class);
 
+  /**
+   * The time spent applying entries after which a snapshot is due. A tiny entry can run a script
+   * for seconds, so neither the number nor the size of entries bounds the time of a replay.
+   */
+  private static final long MAX_REPLAY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  /** A large shard waits longer, 100 s per GB of its last snapshot: writing one costs time too. */
+  private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 100;
+
   private final Replica replica;
   private final RaftSettings settings;
   private final SnapshotFiles files;
@@ -41,6 +51,7 @@ final class Snapshots {
 
   private long entriesSince;
   private long bytesSince;
+  private long applyNanosSince;
   private boolean running;
   private @Nullable SnapshotAppointment appointment;
   private List<CompletableFuture<LogPosition>> waiting = new ArrayList<>();
@@ -81,10 +92,11 @@ final class Snapshots {
     return files;
   }
 
-  /** The machine has applied an entry of so many bytes; on the loop. */
-  void applied(long bytes) {
+  /** The machine has applied an entry of so many bytes in so much time; on the loop. */
+  void applied(long bytes, long nanos) {
     entriesSince++;
     bytesSince += bytes;
+    applyNanosSince += nanos;
     SnapshotAppointment appointed = appointment;
     if (appointed != null) {
       if (appointed.isDue()) {
@@ -97,21 +109,30 @@ final class Snapshots {
       }
       missed("the entry did not come in time");
     }
-    if (!running
-        && (entriesSince >= settings.snapshotEntries()
-            || bytesSince >= Math.max(settings.snapshotLogBytes(), files.latestBytes()))) {
+    if (!running && isDue()) {
       begin();
     }
+  }
+
+  private boolean isDue() {
+    long lastBytes = files.latestBytes();
+    long maxNanos = Math.max(MAX_REPLAY_NANOS, REPLAY_NANOS_PER_SNAPSHOT_BYTE * lastBytes);
+    return entriesSince >= settings.snapshotEntries()
+        || bytesSince >= Math.max(settings.snapshotLogBytes(), lastBytes)
+        || applyNanosSince >= maxNanos;
+  }
+
+  private void resetCounts() {
+    entriesSince = 0;
+    bytesSince = 0;
+    applyNanosSince = 0;
   }
 
   /** A snapshot of another replica has taken the place of our state; on Ratis' apply thread. */
   void installed() {
     counters.snapshotsInstalled.increment();
     reporter.removeSpent(replica);
-    replica.post(() -> {
-      entriesSince = 0;
-      bytesSince = 0;
-    });
+    replica.post(this::resetCounts);
   }
 
   /**
@@ -184,8 +205,7 @@ final class Snapshots {
       }
       return;
     }
-    entriesSince = 0;
-    bytesSince = 0;
+    resetCounts();
     SnapshotCut cut;
     try {
       cut = replica.beginSnapshot();

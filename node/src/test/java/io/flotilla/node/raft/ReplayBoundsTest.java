@@ -1,0 +1,54 @@
+package io.flotilla.node.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.proposal.GroupId;
+import io.flotilla.statemachine.metadata.NodeId;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.protocol.ClientInvocationId;
+import org.apache.ratis.server.RaftServer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The memory and the time that replaying a log takes must not depend on what its entries are. */
+@Tag("cluster")
+final class ReplayBoundsTest {
+  @TempDir Path dir;
+
+  /** Replay applies up to a million entries within seconds. */
+  @Test
+  void appliedEntriesLeaveNothingInTheRetryCache() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      long index = cluster.write(group, "entry").index();
+      long later = cluster.write(group, "later").index();
+      for (NodeId node : cluster.nodes()) {
+        cluster.awaitApplied(node, group, later);
+        RaftServer.Division division = cluster.division(node, group);
+        ClientInvocationId call =
+            ClientInvocationId.valueOf(division.getRaftLog().get(index).getStateMachineLogEntry());
+        assertThat(division.getRetryCache().getIfPresent(call)).isNull();
+      }
+    }
+  }
+
+  @Test
+  void aMinuteOfApplyingTriggersASnapshot() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.nodes().getFirst();
+      long index = cluster.write(group, "a short script that runs for long").index();
+      Replica replica = ((RatisMachine) cluster.division(node, group).getStateMachine()).replica();
+
+      replica.post(() -> {
+        replica.snapshots().applied(1, TimeUnit.SECONDS.toNanos(30));
+        replica.snapshots().applied(1, TimeUnit.SECONDS.toNanos(30));
+      });
+
+      await("a snapshot").until(() -> cluster.status(node, group).snapshot() == index);
+    }
+  }
+}
