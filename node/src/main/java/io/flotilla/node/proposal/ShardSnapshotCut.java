@@ -48,6 +48,9 @@ final class ShardSnapshotCut implements SnapshotCut {
   /** Stands in the queue for "that was all". */
   private static final byte[] END = new byte[0];
 
+  /** Marks the end of a snapshot that a restore has aborted. */
+  private static final byte[] SUPERSEDED = new byte[0];
+
   private final ShardLoop loop;
   private final ShardMachine machine;
   private final LinkedBlockingQueue<byte[]> pieces = new LinkedBlockingQueue<>();
@@ -69,13 +72,18 @@ final class ShardSnapshotCut implements SnapshotCut {
   }
 
   private void step() {
-    if (!closed) {
-      pieces.add(snapshot.step(STEP_BYTES) ? STEP_DONE : END);
+    if (closed) {
+      return;
+    }
+    if (snapshot.step(STEP_BYTES)) {
+      pieces.add(STEP_DONE);
+    } else {
+      pieces.add(snapshot.isComplete() ? END : SUPERSEDED);
     }
   }
 
   @Override
-  @SuppressWarnings("ReferenceEquality") // the two marks are told from pieces by identity
+  @SuppressWarnings("ReferenceEquality") // the markers are recognized by identity
   public void writeTo(OutputStream out) throws IOException {
     try {
       loop.execute(this::step);
@@ -84,6 +92,8 @@ final class ShardSnapshotCut implements SnapshotCut {
         byte[] piece = next();
         if (piece == END) {
           return;
+        } else if (piece == SUPERSEDED) {
+          throw new SnapshotSupersededException();
         } else if (piece == STEP_DONE) {
           LockSupport.parkNanos(restNanos(System.nanoTime() - posted));
           loop.execute(this::step);

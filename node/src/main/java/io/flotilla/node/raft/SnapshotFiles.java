@@ -1,5 +1,6 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.proposal.SnapshotSupersededException;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.ReplicatedMachine.SnapshotCut;
 import java.io.BufferedInputStream;
@@ -175,6 +176,8 @@ final class SnapshotFiles {
         }
       }
       return publish(p, MD5Hash.newInstance(md5.digest())) ? p : null;
+    } catch (SnapshotSupersededException e) {
+      return null;
     } finally {
       Files.deleteIfExists(unfinished);
     }

@@ -1,5 +1,6 @@
 package io.flotilla.node.proposal;
 
+import java.io.UncheckedIOException;
 import org.junit.jupiter.params.provider.EnumSource;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -1655,6 +1656,46 @@ final class ShardReplicaTest {
     assertThat(checks).hasSize(1);
     assertThat(checks.getFirst().checkId()).isEqualTo(77);
     assertThat(checks.getFirst().keys()).isEqualTo(2000);
+  }
+
+  @Test
+  void aSnapshotThatAnInstallInterruptsIsNotReportedAsComplete() throws Exception {
+    lead();
+    ByteArrayOutputStream leaders = new ByteArrayOutputStream();
+    List<SnapshotCut> cuts = new ArrayList<>();
+    loop.runNow(() -> cuts.add(shard.beginSnapshot()));
+    writeSnapshot(cuts.getLast(), leaders).join();
+    loop.runNow(() -> cuts.add(shard.beginSnapshot()));
+    loop.runNow(() -> {
+      try {
+        shard.restore(cuts.getFirst().position(), new ByteArrayInputStream(leaders.toByteArray()));
+      } catch (IOException e) {
+        throw new AssertionError(e);
+      }
+    });
+
+    assertThatThrownBy(writeSnapshot(cuts.getLast(), new ByteArrayOutputStream())::join)
+        .hasRootCauseInstanceOf(SnapshotSupersededException.class);
+  }
+
+  /** Writes on another thread while this one runs the loop; returns the completed outcome. */
+  private CompletableFuture<Void> writeSnapshot(SnapshotCut cut, ByteArrayOutputStream out) {
+    CompletableFuture<Void> written =
+        CompletableFuture.runAsync(() -> {
+          try {
+            cut.writeTo(out);
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          } finally {
+            cut.close();
+          }
+        });
+    while (!written.isDone()) {
+      loop.pass();
+      Thread.onSpinWait();
+    }
+    loop.pass();
+    return written;
   }
 
   @Test

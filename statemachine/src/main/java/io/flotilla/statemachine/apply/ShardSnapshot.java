@@ -19,6 +19,7 @@ public final class ShardSnapshot {
   private final Walk walk;
   private final Queue<ByteString> parcels;
   private boolean ended;
+  private boolean complete;
 
   ShardSnapshot(long term, long index, ChunkWriter writer, Walk walk, List<ByteString> parcels) {
     this.parcels = new ArrayDeque<>(parcels);
@@ -45,8 +46,14 @@ public final class ShardSnapshot {
     } else if (!ended && !walk.step(byteBudget)) {
       ended = true;
       writer.end();
+      complete = true;
     }
     return !ended;
+  }
+
+  /** Whether all of it was written. One that was closed early has no more steps either. */
+  public boolean isComplete() {
+    return complete;
   }
 
   /** Gives the snapshot up, finished or not. On the shard's loop. */
