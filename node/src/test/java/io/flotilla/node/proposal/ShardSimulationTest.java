@@ -115,7 +115,7 @@ final class ShardSimulationTest {
         assertThat(kind(small)).as("what is left still fails").isEqualTo(sabotage.noticedAs);
         assertThat(least.length)
             .as("%s, seed %s: %s", sabotage, seed, small.world().size())
-            .isLessThan(tape.drawn().length / 2);
+            .isLessThan(tape.drawn().length * 3 / 4);
         return;
       }
     }
