@@ -139,16 +139,28 @@ public final class AccessRules implements NodeFeature, Logins, Gate {
     if (users.areUnknown() && !HARMLESS.contains(request.entry().command().fullName())) {
       return Reply.error("LOADING This node does not know the users of its cluster yet");
     }
-    Denial denial = rights(session).denial(request.entry().command(), request.arguments());
+    Login login = Login.of(session, users);
+    Rights rights = login.rights();
+    boolean inMulti = session.client().queuedCommands() >= 0;
+    login.checking(rights, inMulti);
+    if (rights.areAll()) {
+      return null;
+    }
+    long begun = session.front().nanoTime();
+    Denial denial = rights.denial(request.entry().command(), request.arguments());
+    session.keptLoopBusy(session.front().nanoTime() - begun);
     if (denial == null) {
       return null;
     }
-    note(session, denial, session.client().queuedCommands() >= 0);
+    note(session, denial, inMulti);
     return denial.reply();
   }
 
   @Override
   public @Nullable Reply refusalInExec(Session session, ClientRequest queued) {
+    if (Login.of(session, users).isQueueChecked()) {
+      return null;
+    }
     Denial denial = rights(session).denial(queued.entry().command(), queued.arguments());
     if (denial == null) {
       return null;

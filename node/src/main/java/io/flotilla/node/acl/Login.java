@@ -19,6 +19,9 @@ final class Login implements SessionFeature {
 
   private Rights rights = Rights.ALL;
 
+  /** The rights that every request since MULTI was checked against; null if they changed. */
+  private @Nullable Rights checkedRights;
+
   private Login(NodeUsers users) {
     this.users = users;
   }
@@ -69,6 +72,18 @@ final class Login implements SessionFeature {
       rights = Objects.requireNonNullElseGet(account(now), () -> Account.fresh(name)).rights();
     }
     return rights;
+  }
+
+  /** Records that a request is being checked against these rights. */
+  @SuppressWarnings("ReferenceEquality") // immutable, and replaced with each change
+  void checking(Rights current, boolean inMulti) {
+    checkedRights = !inMulti || checkedRights == current ? current : null;
+  }
+
+  /** Whether all queued commands have been checked against the current rights. */
+  @SuppressWarnings("ReferenceEquality") // as above
+  boolean isQueueChecked() {
+    return checkedRights == rights();
   }
 
   @Override

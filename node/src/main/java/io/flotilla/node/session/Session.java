@@ -135,7 +135,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   /** A command has kept the loop busy. A long pipeline of such lets the other sockets in. */
-  void keptLoopBusy(long nanos) {
+  public void keptLoopBusy(long nanos) {
     busyNanos += nanos;
     if (busyNanos > MAX_BUSY_NANOS && !waits.has(Reason.YIELDING)) {
       waits.begin(Reason.YIELDING);

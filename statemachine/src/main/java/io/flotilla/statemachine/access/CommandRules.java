@@ -28,6 +28,7 @@ final class CommandRules {
       String full = command.fullName();
       return isWithin(full, name)
           || (argv.length > 1
+              && name.length() == full.length() + 1 + argv[1].length
               && isWithin(name, full)
               && name.substring(full.length() + 1).equalsIgnoreCase(Ascii.text(argv[1])));
     }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.access;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import java.util.Arrays;
 import java.util.List;
@@ -63,24 +64,42 @@ public final class Rights {
     return all;
   }
 
-  /** Why this call, whose number of arguments is right, is not allowed; null if it is. */
+  /**
+   * Why this call, whose number of arguments is right, is not allowed; null if it is. A check that
+   * exceeds its {@link CheckBudget} denies the call.
+   */
   public @Nullable Denial denial(Command command, byte[][] argv) {
-    if (all) {
-      return null;
-    }
+    return all ? null : check(command, argv, CheckBudget.of(argv));
+  }
+
+  /**
+   * As {@link #denial}, without a budget. For scripts, which pay for the check in advance and must
+   * get the same result on replicas of every version.
+   */
+  public @Nullable Denial unlimitedDenial(Command command, byte[][] argv) {
+    return all ? null : check(command, argv, CheckBudget.unlimited());
+  }
+
+  private @Nullable Denial check(Command command, byte[][] argv, CheckBudget budget) {
     Denial told = null;
     for (Selector selector : selectors) {
-      Denial denial = selector.denial(user, command, argv);
+      Denial denial = selector.denial(user, command, argv, budget);
       if (denial == null) {
         return null;
       }
       told = told == null || denial.cameFurtherThan(told) ? denial : told;
+      if (budget.isExhausted()) {
+        break;
+      }
     }
-    return told;
+    return told == null || told.reason() == Denial.Reason.COMMAND
+        ? told
+        : new Denial(user, told.reason(), Ascii.text(argv[told.place()]), told.place());
   }
 
   /** Whether a subscription may go on. */
   public boolean allowChannel(byte[] name, boolean isPattern) {
-    return selectors.stream().anyMatch(selector -> selector.allowsChannel(name, isPattern));
+    CheckBudget budget = CheckBudget.of(name);
+    return selectors.stream().anyMatch(each -> each.allowsChannel(name, isPattern, budget));
   }
 }

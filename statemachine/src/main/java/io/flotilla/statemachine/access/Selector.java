@@ -27,6 +27,9 @@ public final class Selector {
   private static final Pattern KEY_RULE =
       Pattern.compile("~(.*)|%(R|W|RW|WR)(?:~(.*))?", Pattern.CASE_INSENSITIVE | Pattern.DOTALL);
 
+  /** Finding one argument's key flags, in the steps of {@link CheckBudget}. */
+  private static final long STEPS_PER_ARGUMENT = 4;
+
   private record KeyPattern(Glob glob, boolean read, boolean write) {
     String mark() {
       return read && write ? "~" : read ? "%R~" : "%W~";
@@ -129,15 +132,18 @@ public final class Selector {
     return allKeys && allChannels && commands.allowsAll();
   }
 
-  @Nullable Denial denial(String user, Command command, byte[][] argv) {
+  /** The object of a key or channel denial is empty: the caller copies only the one it reports. */
+  @Nullable Denial denial(String user, Command command, byte[][] argv, CheckBudget budget) {
     if (!command.has(Flag.NO_AUTH) && !commands.allows(command, argv)) {
       return new Denial(user, Denial.Reason.COMMAND, command.fullName(), 0);
     }
+    budget.charge(STEPS_PER_ARGUMENT * argv.length);
     List<KeyUses.Use> uses = allKeys ? null : KeyUses.of(command, argv);
     if (uses != null) {
       for (KeyUses.Use use : uses) {
-        if (!use.flags().contains(KeyFlag.NOT_KEY) && !allowsKey(argv[use.place()], use.flags())) {
-          return new Denial(user, Denial.Reason.KEY, Ascii.text(argv[use.place()]), use.place());
+        if (!use.flags().contains(KeyFlag.NOT_KEY)
+            && !allowsKey(argv[use.place()], use.flags(), budget)) {
+          return new Denial(user, Denial.Reason.KEY, "", use.place());
         }
       }
     }
@@ -148,23 +154,27 @@ public final class Selector {
           default -> 0;
         };
     for (int place = 1; place <= lastChannel; place++) {
-      if (!allowsChannel(argv[place], command.fullName().equals("psubscribe"))) {
-        return new Denial(user, Denial.Reason.CHANNEL, Ascii.text(argv[place]), place);
+      if (!allowsChannel(argv[place], command.fullName().equals("psubscribe"), budget)) {
+        return new Denial(user, Denial.Reason.CHANNEL, "", place);
       }
     }
     return null;
   }
 
-  private boolean allowsKey(byte[] key, Set<KeyFlag> use) {
+  private boolean allowsKey(byte[] key, Set<KeyFlag> use, CheckBudget budget) {
     boolean reads = use.contains(KeyFlag.ACCESS);
     boolean writes =
         use.contains(KeyFlag.INSERT)
             || use.contains(KeyFlag.UPDATE)
             || use.contains(KeyFlag.DELETE);
     for (KeyPattern pattern : keys.values()) {
+      budget.charge(1);
+      if (budget.isExhausted()) {
+        return false;
+      }
       if ((pattern.read() || !reads)
           && (pattern.write() || !writes)
-          && pattern.glob().matches(key)) {
+          && budget.matches(pattern.glob(), key)) {
         return true;
       }
     }
@@ -172,11 +182,24 @@ public final class Selector {
   }
 
   /** A pattern must be one of the user's own, letter by letter. */
-  boolean allowsChannel(byte[] name, boolean isPattern) {
-    return allChannels
-        || (isPattern
-            ? channels.containsKey(Ascii.text(name))
-            : channels.values().stream().anyMatch(glob -> glob.matches(name)));
+  boolean allowsChannel(byte[] name, boolean isPattern, CheckBudget budget) {
+    if (allChannels) {
+      return true;
+    }
+    if (isPattern) {
+      budget.charge(name.length / 8);
+      return !budget.isExhausted() && channels.containsKey(Ascii.text(name));
+    }
+    for (Glob glob : channels.values()) {
+      budget.charge(1);
+      if (budget.isExhausted()) {
+        return false;
+      }
+      if (budget.matches(glob, name)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** The words about commands. */

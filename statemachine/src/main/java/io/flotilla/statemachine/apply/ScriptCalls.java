@@ -133,6 +133,6 @@ final class ScriptCalls implements Host {
           (1L + argument.length / Budget.BYTES_A_STEP)
               * (1 + caller.text().length() / RULE_BYTES_A_STEP));
     }
-    return caller.denial(command, argv);
+    return caller.unlimitedDenial(command, argv);
   }
 }
