@@ -87,6 +87,13 @@ final class ClientCommands {
   static final Reply BAD_NAME =
       Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
 
+  /** ACL LOG, SLOWLOG and CLIENT LIST copy a client's name and library for each entry. */
+  static final int MAX_NAME_BYTES = 4096;
+
+  static final Reply NAME_TOO_LONG =
+      Reply.error(
+          "ERR a client name, lib-name or lib-ver may have at most " + MAX_NAME_BYTES + " bytes");
+
   private static Row own(String reference, String since, String summary) {
     return Row.node(reference)
         .since(since)
@@ -148,6 +155,9 @@ final class ClientCommands {
   }
 
   private static Reply setName(Session session, byte[][] argv) {
+    if (argv[2].length > MAX_NAME_BYTES) {
+      return NAME_TOO_LONG;
+    }
     if (!isName(argv[2])) {
       return BAD_NAME;
     }
@@ -160,6 +170,9 @@ final class ClientCommands {
     String attribute = option.toLowerCase(java.util.Locale.ROOT);
     if (!attribute.equals("lib-name") && !attribute.equals("lib-ver")) {
       return Reply.error("ERR Unrecognized option '" + option + "'");
+    }
+    if (argv[3].length > MAX_NAME_BYTES) {
+      return NAME_TOO_LONG;
     }
     if (!isName(argv[3])) {
       return Reply.error(
