@@ -42,7 +42,11 @@ final class NodeCommandRunner implements CommandRunner {
         }
         request.answer(reply);
       }
-      case NodeCommand.Slow slow -> slow.begin(session, request.arguments(), request);
+      case NodeCommand.Slow slow -> {
+        long begun = session.front().nanoTime();
+        slow.begin(session, request.arguments(), request);
+        session.keptLoopBusy(session.front().nanoTime() - begun);
+      }
     }
   }
 

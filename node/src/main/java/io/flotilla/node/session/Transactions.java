@@ -17,11 +17,14 @@ import io.flotilla.statemachine.metadata.ShardId;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +51,13 @@ final class Transactions {
               + MAX_NODE_REPLY_BYTES
               + " bytes");
 
+  /** How long the node commands of a transaction run before the loop serves its other sockets. */
+  private static final long PASS_NANOS = 10_000_000;
+
+  /** These would register a closed connection, and nothing would remove it again. */
+  private static final Set<String> NEED_OPEN_CONNECTION =
+      Set.of("subscribe", "psubscribe", "ssubscribe", "client|tracking", "monitor");
+
   /** A watched key, and who has told its version: versions are indexes of one shard's log. */
   private record Watch(Item.Watched condition, ShardId shard) {}
 
@@ -67,6 +77,9 @@ final class Transactions {
   private long watchedBytes;
   private int watchesUnderWay;
   private boolean assembling;
+
+  /** The transactions with node commands left to run, oldest first. Only the first one runs. */
+  private final Queue<Assembly> assemblies = new ArrayDeque<>(1);
 
   Transactions(Session session) {
     this.session = session;
@@ -445,6 +458,29 @@ final class Transactions {
     return null;
   }
 
+  /** Runs the oldest assembly for one pass of the loop, and schedules the next pass if needed. */
+  private void runAssemblies() {
+    Assembly first = assemblies.element();
+    boolean finished = first.runPass();
+    if (finished) {
+      assemblies.remove();
+    }
+    WaitReasons waits = session.waits();
+    boolean resumes = assemblies.isEmpty() && waits.has(WaitReasons.Reason.EXECUTING);
+    if (resumes) {
+      waits.end(WaitReasons.Reason.EXECUTING);
+    } else if (!assemblies.isEmpty()) {
+      waits.begin(WaitReasons.Reason.EXECUTING);
+      session.connection().loop().schedule(this::runAssemblies, 1);
+    }
+    if (finished) {
+      first.oneIsThere();
+    }
+    if (resumes) {
+      waits.resume();
+    }
+  }
+
   /**
    * EXEC's reply: the shard's replies, and between them those of the commands that the node
    * answers, which run now.
@@ -456,6 +492,9 @@ final class Transactions {
     private final Reply[] replies;
     private int missing;
     private long nodeReplyBytes;
+    private List<? extends Reply> shardReplies = List.of();
+    private int nextShardReply;
+    private int nextCommand;
 
     /**
      * The reply of an EXEC.
@@ -482,20 +521,36 @@ final class Transactions {
     void begin(List<? extends Reply> ofShard) {
       exec.partlyAnswered();
       session.line().noteTransaction(exec, commands);
-      int next = 0;
-      for (int i = 0; i < replies.length; i++) {
+      shardReplies = ofShard;
+      assemblies.add(this);
+      if (assemblies.size() == 1) {
+        runAssemblies();
+      }
+    }
+
+    /** Continues for about {@link #PASS_NANOS}; returns whether all commands have begun. */
+    boolean runPass() {
+      long busyNanos = 0;
+      while (nextCommand < replies.length && busyNanos < PASS_NANOS) {
+        int i = nextCommand++;
         ClientRequest each = commands.get(i);
         Reply refusal = refused[i];
         if (refusal != null) {
           each.entry().refused();
           put(i, refusal);
         } else if (each.entry().isOfShard()) {
-          take(i, ofShard.get(next++));
+          take(i, shardReplies.get(nextShardReply++));
+        } else if (session.isGone()
+            && NEED_OPEN_CONNECTION.contains(each.entry().command().fullName())) {
+          put(i, Reply.NIL);
         } else {
+          long begun = front.nanoTime();
           runOnNode(i, each);
+          busyNanos += front.nanoTime() - begun;
         }
       }
-      oneIsThere();
+      session.keptLoopBusy(busyNanos);
+      return nextCommand == replies.length;
     }
 
     /** A fast command's reply is no larger than its request, so it is not limited. */

@@ -20,6 +20,7 @@ import java.util.Set;
  *   HELD       a command is under way that nothing may overtake  ── its reply is there
  *   PRESSED    a shard has asked for a rest                      ── it is relieved
  *   YIELDING   its commands have kept the loop busy for long     ── the loop's next pass
+ *   EXECUTING  the node commands of an EXEC take several passes  ── the last has begun
  *   LEAVING    the connection ends behind its replies            ── never
  * </pre>
  *
@@ -37,6 +38,7 @@ final class WaitReasons {
     HELD,
     PRESSED,
     YIELDING,
+    EXECUTING,
     LEAVING
   }
 
