@@ -107,15 +107,14 @@ final class InfoCommand {
   /** Answers by the numbers of now, or, where a loop is too busy to say, of a moment ago. */
   static NodeCommand.Slow ofNow(NodeFacts facts, NodeCommand.Prompt command) {
     return (session, argv, later) -> {
+      ReportQueue reports = session.feature(ReportQueue.class, ReportQueue::new);
+      Runnable report = () -> later.answer(command.answer(session, argv));
       CompletableFuture<?> unused =
           facts
               .refresh()
               .completeOnTimeout(null, PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
               .whenComplete((done, problem) ->
-                  session
-                      .connection()
-                      .loop()
-                      .execute(() -> later.answer(command.answer(session, argv))));
+                  session.connection().loop().execute(() -> reports.add(report)));
     };
   }
 
