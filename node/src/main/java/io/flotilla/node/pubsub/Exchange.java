@@ -37,7 +37,17 @@ public final class Exchange {
   /** What a subscription takes beside its name, about: entries here, there and at the session. */
   private static final long OVERHEAD_BYTES = 300;
 
-  private record Heard(int subscribers, Glob pattern) {}
+  /** The subscribers of one name, whose bytes the pattern and all listings share. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Heard(int subscribers, byte[] name, Glob pattern) {
+    static Heard first(byte[] name) {
+      return new Heard(1, name, new Glob(name));
+    }
+
+    Heard plus(int more) {
+      return new Heard(subscribers + more, name, pattern);
+    }
+  }
 
   private final long mostBytes;
   private final Backlog backlog = new Backlog(BACKLOG_BYTES);
@@ -88,12 +98,7 @@ public final class Exchange {
     audience(subscriber).add(topic, name, subscriber);
     synchronized (this) {
       Heard before = of(topic).get(name);
-      of(topic)
-          .put(
-              name,
-              before == null
-                  ? new Heard(1, new Glob(Ascii.bytes(name)))
-                  : new Heard(before.subscribers() + 1, before.pattern()));
+      of(topic).put(name, before == null ? Heard.first(Ascii.bytes(name)) : before.plus(1));
       bytes += OVERHEAD_BYTES + name.length();
       if (topic != Topic.SHARD_CHANNEL && listening++ == 0) {
         listeningSinceNanos = System.nanoTime();
@@ -109,7 +114,7 @@ public final class Exchange {
       if (before == null || before.subscribers() == 1) {
         of(topic).remove(name);
       } else {
-        of(topic).put(name, new Heard(before.subscribers() - 1, before.pattern()));
+        of(topic).put(name, before.plus(-1));
       }
       bytes -= OVERHEAD_BYTES + name.length();
       listening -= topic == Topic.SHARD_CHANNEL ? 0 : 1;
@@ -132,9 +137,9 @@ public final class Exchange {
     return heard == null ? 0 : heard.subscribers();
   }
 
-  /** The names that have subscribers. */
-  List<String> names(Topic topic) {
-    return List.copyOf(of(topic).keySet());
+  /** The names that have subscribers. The arrays are shared and must not be modified. */
+  List<byte[]> names(Topic topic) {
+    return of(topic).values().stream().map(Heard::name).toList();
   }
 
   /** How many names have subscribers. */

@@ -166,8 +166,7 @@ public final class PubSubCommands implements NodeFeature {
     }
     Glob wanted = new Glob(argv.length == 3 ? argv[2] : Ascii.bytes("*"));
     List<Reply> names = new ArrayList<>();
-    for (String each : exchange.names(topic)) {
-      byte[] name = Ascii.bytes(each);
+    for (byte[] name : exchange.names(topic)) {
       if (argv.length == 2 || budget.matches(wanted, name)) {
         names.add(Reply.bulk(name));
       }

@@ -197,4 +197,15 @@ final class EventLoopWorkTest {
     assertThat(client.call("EXEC").split("cluster_enabled:1", -1)).hasSize(4);
     assertThat(doneInOnePass.join()).isFalse();
   }
+
+  @Test
+  void listingChannelsDoesNotCopyTheirNames() {
+    try (RespClient listener = node.connect()) {
+      listener.call("SUBSCRIBE " + "c".repeat(900_000));
+      client.expect("PUBSUB CHANNELS x", "[]"); // loads the classes
+      long before = allocatedOnLoop();
+      client.expect("PUBSUB CHANNELS x", "[]");
+      assertThat(allocatedOnLoop() - before).isLessThan(200_000);
+    }
+  }
 }
