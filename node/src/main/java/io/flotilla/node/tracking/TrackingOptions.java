@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,13 +90,32 @@ record TrackingOptions(
     refuseIf(
         existing.size() + prefixes.size() > MOST_PREFIXES,
         "a client can track " + MOST_PREFIXES + " prefixes at most");
+    Set<String> overlapping = overlapping(existing, prefixes);
     for (int i = 0; i < prefixes.size(); i++) {
-      refuseOverlap(prefixes.get(i), existing, "an existing");
-      refuseOverlap(prefixes.get(i), prefixes.subList(i + 1, prefixes.size()), "another provided");
+      String prefix = prefixes.get(i);
+      if (overlapping.contains(prefix)) {
+        refuseOverlap(prefix, existing, "an existing");
+        refuseOverlap(prefix, prefixes.subList(i + 1, prefixes.size()), "another provided");
+      }
     }
     Set<String> all = new TreeSet<>(existing);
     all.addAll(broadcast && prefixes.isEmpty() ? List.of("") : prefixes);
     return new TrackingOptions(redirect, broadcast, optIn, optOut, noLoop, List.copyOf(all));
+  }
+
+  /** The prefixes that overlap another. In sorted order, a prefix precedes its extensions. */
+  private static Set<String> overlapping(List<String> existing, List<String> added) {
+    Set<String> overlapping = new TreeSet<>();
+    String shortest = null;
+    for (String prefix : Stream.concat(existing.stream(), added.stream()).sorted().toList()) {
+      if (shortest != null && prefix.startsWith(shortest)) {
+        overlapping.add(shortest);
+        overlapping.add(prefix);
+      } else {
+        shortest = prefix;
+      }
+    }
+    return overlapping;
   }
 
   private static void refuseOverlap(String prefix, List<String> others, String which) {
