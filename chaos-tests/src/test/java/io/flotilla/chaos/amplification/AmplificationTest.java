@@ -4,6 +4,7 @@ import static java.util.Collections.nCopies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.amplification.DrainingClient.Outcome;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.amplification.Case;
 import java.io.IOException;
@@ -30,6 +31,14 @@ final class AmplificationTest {
   private static final int SAMPLE_CASES = 25;
   private static final Duration SAMPLE_TIME_CAP = Duration.ofSeconds(12);
   private static final int ENTRY_BYTES = 1_000_000;
+
+  /**
+   * Hundreds of trials run until they reach the limit on work, so the table runs with a low one. It
+   * still suffices to fill the heap many times. The slowest trials then run with the default.
+   */
+  private static final long TABLE_MAX_STEPS = 20_000_000;
+
+  private static final int REPEATED_TRIALS = 2;
 
   /** The table is split so that each part ends within the timeout of one test. */
   private static final int PARTS = Integer.getInteger("amplification.parts", 4);
@@ -76,7 +85,10 @@ final class AmplificationTest {
               .filter(each -> ONLY.matcher(each.name()).find())
               .toList();
 
+      cluster.maxSteps(TABLE_MAX_STEPS);
       List<String> gaps = runner.run(cases, PART_TIME_CAP);
+      cluster.maxSteps(Meter.DEFAULT_MAX_STEPS);
+      runner.repeatSlowest(REPEATED_TRIALS, "with the default limit");
 
       cluster.assertAgreesAndRestarts();
       assertThat(gaps).isEmpty();

@@ -1,5 +1,6 @@
 package io.flotilla.chaos.amplification;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toSet;
 
 import io.flotilla.chaos.amplification.DrainingClient.Outcome;
@@ -33,7 +34,7 @@ final class CaseRunner {
   private static final Scale SCALE = new Scale(1 << 20, 50_000, 2000, 80, 300);
 
   /** The pipeline of a slow command is shortened to take about this long. */
-  private static final Duration PIPELINE_TIME = Duration.ofSeconds(3);
+  private static final Duration PIPELINE_TIME = Duration.ofSeconds(1);
 
   private static final int SHORTEST_PIPELINE = 2;
 
@@ -46,7 +47,11 @@ final class CaseRunner {
   private @Nullable Set<Dataset> loaded;
 
   private Duration tookAlone = Duration.ZERO;
-  private int trials;
+
+  /** The trials that have run, by name. */
+  private final Map<String, Trial> trials = new HashMap<>();
+
+  private record Trial(Case tried, Mode mode) {}
 
   CaseRunner(SmallHeapCluster cluster) throws IOException {
     this.cluster = cluster;
@@ -99,13 +104,15 @@ final class CaseRunner {
       commands.add(commandOf(tried));
       for (Mode mode : Mode.values()) {
         if (tried.supports(mode)) {
-          run(tried, mode);
+          String name = tried + " (" + mode + ")";
+          trials.put(name, new Trial(tried, mode));
+          run(tried, mode, name);
         }
       }
     }
     System.out.printf(
         "%d commands, %d of %d cases, %d trials in %d s%n",
-        commands.size(), done, chosen.size(), trials, since(start).toSeconds());
+        commands.size(), done, chosen.size(), trials.size(), since(start).toSeconds());
     Set<String> finished = chosen.subList(0, done).stream().map(Case::name).collect(toSet());
     cases.stream()
         .filter(each -> !finished.contains(each.name()))
@@ -114,12 +121,25 @@ final class CaseRunner {
     return coverage.gaps(commands);
   }
 
-  private void run(Case tried, Mode mode) {
+  /** Repeats the transactions and scripts that have stalled another client longest. */
+  void repeatSlowest(int count, String circumstance) {
+    for (String name :
+        cluster.stepsByStall().stream().filter(this::isOneItem).limit(count).toList()) {
+      Trial trial = requireNonNull(trials.get(name));
+      run(trial.tried(), trial.mode(), name + " " + circumstance);
+    }
+  }
+
+  private boolean isOneItem(String name) {
+    Trial trial = trials.get(name);
+    return trial != null && (trial.mode() == Mode.MULTI || trial.mode() == Mode.SCRIPT);
+  }
+
+  private void run(Case tried, Mode mode, String name) {
     if (!tried.datasets().equals(loaded)) {
       cluster.load(
           tried.datasets().stream().flatMap(dataset -> dataset.commands(SCALE).stream()).toList());
     }
-    String name = tried + " (" + mode + ")";
     long start = System.nanoTime();
     Outcome outcome = cluster.step(name, () -> send(tried, mode));
     if (mode == Mode.ALONE) {
@@ -127,7 +147,6 @@ final class CaseRunner {
       coverage.record(commandOf(tried), tried, outcome.error());
     }
     loaded = cluster.step(name, () -> isReadOnly(tried)) ? tried.datasets() : null;
-    trials++;
   }
 
   private Outcome send(Case tried, Mode mode) throws IOException {

@@ -11,6 +11,7 @@ import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -86,6 +87,17 @@ final class SmallHeapCluster implements AutoCloseable {
         RespConnection.open(leader.getHostString(), leader.getPort(), TestTimeouts.WAIT)) {
       return connection.call(words);
     }
+  }
+
+  /** Sets the limit on the work of one command, script or transaction. */
+  void maxSteps(long steps) throws IOException {
+    assertThat(ask("CONFIG", "SET", Meter.MAX_STEPS_SETTING, Long.toString(steps)))
+        .isEqualTo(new RespValue.Simple("OK"));
+  }
+
+  /** The names of the steps so far, starting with the one that stalled another client longest. */
+  List<String> stepsByStall() {
+    return probe.activitiesByStall();
   }
 
   /** Replaces all keys by what these commands create. */

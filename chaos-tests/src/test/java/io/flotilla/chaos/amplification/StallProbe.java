@@ -8,10 +8,12 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Another client of the shard. It writes continuously, and records how long it was not served. */
 final class StallProbe implements AutoCloseable {
@@ -81,11 +83,20 @@ final class StallProbe implements AutoCloseable {
   synchronized String report() {
     return "another client: %d writes acknowledged, %d failed; its longest stalls:%n"
             .formatted(acknowledged, failed)
-        + longestByActivity.entrySet().stream()
-            .sorted(Map.Entry.<String, Duration>comparingByValue().reversed())
+        + longestFirst()
             .limit(REPORTED_STALLS)
             .map(stall -> "%7d ms  %s%n".formatted(stall.getValue().toMillis(), stall.getKey()))
             .collect(Collectors.joining());
+  }
+
+  /** The activities so far, by the longest gap that each has caused. */
+  synchronized List<String> activitiesByStall() {
+    return longestFirst().map(Map.Entry::getKey).toList();
+  }
+
+  private Stream<Map.Entry<String, Duration>> longestFirst() {
+    return longestByActivity.entrySet().stream()
+        .sorted(Map.Entry.<String, Duration>comparingByValue().reversed());
   }
 
   @Override

@@ -22,6 +22,8 @@ public final class CaseGenerator {
   /** The longest string that SETRANGE and SETBIT create. */
   private static final long MAX_STRING_BYTES = 128L << 20;
 
+  private static final int MAX_CLIENT_NAME_BYTES = 4096;
+
   private final Scale scale;
   private final Map<String, String> values = new HashMap<>();
 
@@ -33,6 +35,7 @@ public final class CaseGenerator {
     values.put("$hugekey", Case.TAG + scale.huge(0));
     values.put("$slot", "15495");
     values.put("$huge", scale.huge(0));
+    values.put("$name", "n".repeat(MAX_CLIENT_NAME_BYTES));
     values.put("$digits", "1." + "1".repeat(huge));
     values.put("$glob", "*" + "a".repeat(scale.arguments()) + "b*");
     values.put("$class", "*[" + "b".repeat(huge) + "]*");

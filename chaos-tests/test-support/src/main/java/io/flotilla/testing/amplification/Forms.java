@@ -218,7 +218,7 @@ final class Forms {
   static final String NODE =
       """
       PING|ECHO $huge
-      HELLO 2|3 SETNAME $huge
+      HELLO 2|3 SETNAME $huge|$name
       AUTH default $huge
       SELECT 0
       QUIT|RESET|READONLY|READWRITE|ASKING|TIME|ROLE|LASTSAVE|MONITOR|MULTI|UNWATCH|COMMAND
@@ -242,9 +242,9 @@ final class Forms {
       CLIENT PAUSE 1 WRITE
       CLIENT KILL ID $max
       CLIENT UNBLOCK $max
-      CLIENT SETNAME $huge
-      CLIENT SETINFO LIB-NAME $huge
-      CLIENT SETNAME $huge ; CLIENT GETNAME|INFO|LIST
+      CLIENT SETNAME $huge|$name
+      CLIENT SETINFO LIB-NAME $huge|$name
+      CLIENT SETNAME $name ; CLIENT GETNAME|INFO|LIST
       CLIENT LIST ID [ 1# ]
       HELLO 3 ; CLIENT TRACKING ON BCAST PREFIX,$huge|[,PREFIX,p#:,]
       HELLO 3 ; CLIENT TRACKING ON BCAST PREFIX $huge ; CLIENT TRACKINGINFO
