@@ -85,7 +85,8 @@ final class HeapBudgets implements EntryBudgets {
     if (least.admissionBytes() < 0) {
       wasFull = true;
     }
-    return new EntryBudget(least.freeBytes(), least.growthBytes(), least.replyBytes(), EntryBudget.USUAL_STEPS);
+    return new EntryBudget(
+        least.freeBytes(), least.growthBytes(), least.replyBytes(), EntryBudget.USUAL_STEPS);
   }
 
   @Override

@@ -78,9 +78,9 @@ final class ShardReader {
   }
 
   /**
-   * Runs the batch as soon as its index is applied; any thread. If the loop is idle, quick reads run
-   * on the caller's thread, which saves two context switches. Slow reads never do: that thread also
-   * carries the Raft heartbeats of every group of the node.
+   * Runs the batch as soon as its index is applied; any thread. If the loop is idle, quick reads
+   * run on the caller's thread, which saves two context switches. Slow reads never do: that thread
+   * also carries the Raft heartbeats of every group of the node.
    */
   void read(ReadBatch batch) {
     // Decided during the turn: afterwards the loop may take a waiting batch and send it back

@@ -1,8 +1,8 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.SnapshotSupersededException;
 import io.flotilla.node.proposal.LogPosition;
 import io.flotilla.node.proposal.ReplicatedMachine.SnapshotCut;
+import io.flotilla.node.proposal.SnapshotSupersededException;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;

@@ -1,6 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.statemachine.command.Errors;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.resp.Intake;
 import io.flotilla.node.routing.Route;
@@ -11,6 +10,7 @@ import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.CommandRunner.Turn;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.metadata.ShardId;

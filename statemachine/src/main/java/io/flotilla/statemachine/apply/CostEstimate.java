@@ -1,11 +1,11 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -95,9 +95,7 @@ public final class CostEstimate {
         estimate(argv);
       }
     } catch (CommandException refused) {
-      return item instanceof Item.Transaction
-          ? Errors.execAbort(refused.reply())
-          : refused.reply();
+      return item instanceof Item.Transaction ? Errors.execAbort(refused.reply()) : refused.reply();
     }
     account.charge(meter);
     return null;
