@@ -67,10 +67,13 @@ final class RestoreMemoryTest {
             return read();
           }
         };
-    machine.restore(
-        new SequenceInputStream(probe, new ByteArrayInputStream(snapshot.toByteArray())));
-    Reference.reachabilityFence(running);
-    Reference.reachabilityFence(export);
+    try {
+      machine.restore(
+          new SequenceInputStream(probe, new ByteArrayInputStream(snapshot.toByteArray())));
+    } finally {
+      Reference.reachabilityFence(running);
+      Reference.reachabilityFence(export);
+    }
 
     assertThat(atFirstRead.get()).isBetween(0L, (long) ShardMachine.LOOK_AHEAD);
     assertThat(machine.keys()).isEqualTo(KEYS);
