@@ -132,11 +132,7 @@ final class GroupChanges {
 
   CompletableFuture<Void> joinAgain(GroupId group, LogPosition floor) {
     if (host.replica(group) != null) {
-      return close(group)
-          .thenCompose(closed -> {
-            folders.forget(group);
-            return joinEmpty(group);
-          });
+      return reopen(group);
     }
     try {
       folders.of(group).create();
@@ -145,6 +141,21 @@ final class GroupChanges {
       return CompletableFuture.failedFuture(e);
     }
     return joinEmpty(group);
+  }
+
+  CompletableFuture<Void> reopenIfRemoved(GroupId group) {
+    Replica replica = host.replica(group);
+    return replica != null && replica.isRemoved()
+        ? reopen(group)
+        : CompletableFuture.completedFuture(null);
+  }
+
+  private CompletableFuture<Void> reopen(GroupId group) {
+    return close(group)
+        .thenCompose(closed -> {
+          folders.forget(group);
+          return joinEmpty(group);
+        });
   }
 
   CompletableFuture<Void> remove(GroupId group, boolean wipe) {

@@ -372,6 +372,14 @@ public final class RaftHost implements AutoCloseable {
     return changes.joinAgain(group, floor);
   }
 
+  /**
+   * Restarts a replica, with its data, if it has shut down on learning that it is no member. Until
+   * then no leader can add it again.
+   */
+  public CompletableFuture<Void> reopenIfRemoved(GroupId group) {
+    return changes.reopenIfRemoved(group);
+  }
+
   /** Whether the replica has its {@link Floor} on disk, and so outlives a restart. */
   public boolean isFilled(GroupId group) throws IOException {
     GroupStatus status = status(group);

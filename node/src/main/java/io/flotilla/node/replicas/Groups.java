@@ -239,12 +239,15 @@ public final class Groups {
     }
   }
 
-  /** Opens an empty replica for a leader to fill; nothing if there is one. */
+  /** Opens a replica that a leader can add: the existing one, or else an empty one. */
   public void join(GroupId group) throws IOException {
+    HeldGroup.State state = directory.groups().get(group);
     if (raft.groups().contains(group)) {
+      if (state != HeldGroup.State.STATE_LEAVING) {
+        await(group, raft.reopenIfRemoved(group));
+      }
       return;
     }
-    HeldGroup.State state = directory.groups().get(group);
     if (state == HeldGroup.State.STATE_HELD) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW, "lost-replica", "this node has lost its replica of group " + group);
