@@ -4,7 +4,6 @@ import static java.util.Collections.nCopies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.amplification.DrainingClient.Outcome;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.amplification.Case;
 import java.io.IOException;
@@ -85,9 +84,9 @@ final class AmplificationTest {
               .filter(each -> ONLY.matcher(each.name()).find())
               .toList();
 
-      cluster.maxSteps(TABLE_MAX_STEPS);
+      long defaultSteps = cluster.maxSteps(TABLE_MAX_STEPS);
       List<String> gaps = runner.run(cases, PART_TIME_CAP);
-      cluster.maxSteps(Meter.DEFAULT_MAX_STEPS);
+      cluster.maxSteps(defaultSteps);
       runner.repeatSlowest(REPEATED_TRIALS, "with the default limit");
 
       cluster.assertAgreesAndRestarts();

@@ -11,7 +11,6 @@ import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
-import io.flotilla.statemachine.command.Meter;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -28,6 +27,7 @@ import org.awaitility.Awaitility;
 /** Three node processes with one shard and a small heap, none of which may exit. */
 final class SmallHeapCluster implements AutoCloseable {
   private static final int NODES = 3;
+  private static final String MAX_STEPS = "command-max-steps";
   private static final int LOG_TAIL_CHARS = 4000;
 
   /** Timeouts that a busy test machine does not reach. */
@@ -89,10 +89,12 @@ final class SmallHeapCluster implements AutoCloseable {
     }
   }
 
-  /** Sets the limit on the work of one command, script or transaction. */
-  void maxSteps(long steps) throws IOException {
-    assertThat(ask("CONFIG", "SET", Meter.MAX_STEPS_SETTING, Long.toString(steps)))
+  /** Sets the limit on the work of one command, script or transaction; returns the old one. */
+  long maxSteps(long steps) throws IOException {
+    String old = RespValue.text(RespValue.elements(ask("CONFIG", "GET", MAX_STEPS)).getLast());
+    assertThat(ask("CONFIG", "SET", MAX_STEPS, Long.toString(steps)))
         .isEqualTo(new RespValue.Simple("OK"));
+    return Long.parseLong(old);
   }
 
   /** The names of the steps so far, starting with the one that stalled another client longest. */
