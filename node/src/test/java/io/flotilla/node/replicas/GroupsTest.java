@@ -1,5 +1,8 @@
 package io.flotilla.node.replicas;
 
+import io.flotilla.statemachine.metadata.NodeId;
+import java.util.concurrent.CompletionException;
+import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -53,19 +56,22 @@ class GroupsTest {
   }
 
   private void start() throws IOException {
-    raft =
-        RaftHost.open(
-            RaftHostOptions.of(
-                self.node(),
-                self.host(),
-                self.port(),
-                directory.raft(),
-                RaftCluster.quick().withTransport(RaftSettings.Transport.GRPC),
-                null),
-            (group, log, loop) -> new JournalMachine(log, loop),
-            (why, cause) -> {
-              throw new AssertionError(why, cause);
-            });
+    raft = host(self, directory.raft());
+  }
+
+  private static RaftHost host(Peer peer, Path folder) throws IOException {
+    return RaftHost.open(
+        RaftHostOptions.of(
+            peer.node(),
+            peer.host(),
+            peer.port(),
+            folder,
+            RaftCluster.quick().withTransport(RaftSettings.Transport.GRPC),
+            null),
+        (group, log, loop) -> new JournalMachine(log, loop),
+        (why, cause) -> {
+          throw new AssertionError(why, cause);
+        });
   }
 
   @AfterEach
@@ -95,6 +101,37 @@ class GroupsTest {
     start();
     new Groups(directory, raft).open(membership(), plan -> {});
     assertThat(raft.groups()).containsExactlyInAnyOrder(METADATA, SHARD);
+  }
+
+  @Test
+  void aReplicaThatShutDownAsANonMemberCanBeAddedAgain(@TempDir Path leaderFolder)
+      throws Exception {
+    Peer other = new Peer(new NodeId("d".repeat(40)), "127.0.0.1", TestPorts.one());
+    try (RaftHost leader = host(other, leaderFolder)) {
+      leader.createGroup(SHARD, List.of(other), List.of()).join();
+      await().until(Objects.requireNonNull(leader.log(SHARD))::isLeaderReady);
+    }
+    // The restart appends a configuration entry that is newer than this node's empty log.
+    try (RaftHost leader = host(other, leaderFolder)) {
+      await().until(Objects.requireNonNull(leader.log(SHARD))::isLeaderReady);
+      // As after a removal that this node has missed.
+      raft.createGroup(SHARD, List.of(self, other), List.of()).join();
+      directory.mark(SHARD, HeldGroup.State.STATE_HELD);
+      await("the replica shuts down").until(() -> raft.status(SHARD) == null);
+
+      Groups groups = new Groups(directory, raft);
+      await("the leader adds the replica")
+          .ignoreExceptionsInstanceOf(CompletionException.class)
+          .until(() -> {
+            // In this order, or the replica may campaign and shut down once more.
+            CompletableFuture<Void> added = leader.addMembers(SHARD, List.of(self), List.of());
+            groups.join(SHARD);
+            added.join();
+            return true;
+          });
+      assertThat(Objects.requireNonNull(leader.log(SHARD)).voters().current())
+          .containsExactlyInAnyOrder(self.node(), other.node());
+    }
   }
 
   @Test
