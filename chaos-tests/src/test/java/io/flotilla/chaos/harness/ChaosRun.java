@@ -1,5 +1,6 @@
 package io.flotilla.chaos.harness;
 
+import org.awaitility.core.ConditionTimeoutException;
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeContainers;
 import io.flotilla.chaos.cluster.NodeProcesses;
@@ -179,7 +180,13 @@ final class ChaosRun {
     awaitProgress("the start");
     long endMillis = millis() + plan.time().toMillis();
     while (millis() < endMillis) {
-      hurt(stage, random, isDecided);
+      try {
+        hurt(stage, random, isDecided);
+      } catch (ConditionTimeoutException e) {
+        // The history so far must still be checked.
+        violation("the cluster did not reach the state that a fault needs: " + e.getMessage());
+        break;
+      }
       if (isDecided.getAsBoolean()) {
         stop();
         if (archive != null) {
