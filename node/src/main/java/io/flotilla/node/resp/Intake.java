@@ -78,7 +78,8 @@ public final class Intake {
     return held.get() < maxBytes / 2 ? MAX_READ_AHEAD_BYTES : ALWAYS_WELCOME_BYTES;
   }
 
-  void add(long delta) {
+  /** Counts bytes of requests as held, or with a negative amount as released. */
+  public void add(long delta) {
     held.addAndGet(delta);
   }
 }

@@ -8,6 +8,7 @@ import io.flotilla.node.session.CommandBook.Bindings;
 import io.flotilla.node.session.CommandBook.BoundCommand;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.CommandRunner.Turn;
+import io.flotilla.statemachine.access.Denial;
 import io.flotilla.statemachine.access.Rights;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Errors;
@@ -463,7 +464,9 @@ final class Transactions {
     Assembly first = assemblies.element();
     boolean finished = first.runPass();
     if (finished) {
-      assemblies.remove();
+      assemblies.remove().releaseMemory();
+    } else {
+      first.holdMemory();
     }
     WaitReasons waits = session.waits();
     boolean resumes = assemblies.isEmpty() && waits.has(WaitReasons.Reason.EXECUTING);
@@ -496,6 +499,12 @@ final class Transactions {
     private int nextShardReply;
     private int nextCommand;
 
+    /** The rights that the commands were checked against. */
+    private final Rights checkedRights = session.rights();
+
+    /** What it has added to the node's request memory while it waits for another pass. */
+    private long heldBytes;
+
     /**
      * The reply of an EXEC.
      *
@@ -525,11 +534,15 @@ final class Transactions {
       assemblies.add(this);
       if (assemblies.size() == 1) {
         runAssemblies();
+      } else {
+        holdMemory();
       }
     }
 
     /** Continues for about {@link #PASS_NANOS}; returns whether all commands have begun. */
+    @SuppressWarnings("ReferenceEquality") // rights are immutable, and replaced with each change
     boolean runPass() {
+      Rights rights = session.rights();
       long busyNanos = 0;
       while (nextCommand < replies.length && busyNanos < PASS_NANOS) {
         int i = nextCommand++;
@@ -545,12 +558,37 @@ final class Transactions {
           put(i, Reply.NIL);
         } else {
           long begun = front.nanoTime();
-          runOnNode(i, each);
+          Denial denial =
+              rights == checkedRights
+                  ? null
+                  : rights.denial(each.entry().command(), each.arguments());
+          if (denial == null) {
+            runOnNode(i, each);
+          } else {
+            each.entry().refused();
+            put(i, denial.reply());
+          }
           busyNanos += front.nanoTime() - begun;
         }
       }
       session.keptLoopBusy(busyNanos);
       return nextCommand == replies.length;
+    }
+
+    /** Counts its commands for the node, not the connection, because it outlasts a close. */
+    void holdMemory() {
+      if (heldBytes == 0) {
+        for (ClientRequest each : commands) {
+          heldBytes += each.cost() + Intake.REQUEST_OVERHEAD_BYTES;
+        }
+        front.intake().add(heldBytes);
+      }
+    }
+
+    void releaseMemory() {
+      if (heldBytes > 0) {
+        front.intake().add(-heldBytes);
+      }
     }
 
     /** A fast command's reply is no larger than its request, so it is not limited. */

@@ -178,6 +178,31 @@ final class EventLoopWorkTest {
   }
 
   @Test
+  void transactionThatYieldsLosesRightsThatAreRevokedMeanwhile() {
+    logInWith("+@all ~* &*");
+    client.expect("ACL SETUSER bob on >secret +@all ~* resetchannels &c", "OK");
+    CompletableFuture<Integer> unused = slowPublishesInFirstPass();
+    // AUTH changes the connection's rights at a known point; each PUBLISH ends a pass.
+    queue(List.of("AUTH bob secret", "PUBLISH c 1", "PUBLISH secret 2", "PUBLISH c 3"));
+    assertThat(client.call("EXEC")).contains("NOPERM");
+    assertThat(published).containsExactly("1", "3");
+  }
+
+  @Test
+  void transactionThatYieldsStillCountsAsRequestMemory() {
+    List<Long> heldBytes = new CopyOnWriteArrayList<>();
+    onPublish(text -> {
+      node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
+      heldBytes.add(node.front.intake().heldBytes());
+      session.connection().abort();
+    });
+    queue(Collections.nCopies(10, "PUBLISH c " + "m".repeat(100_000)));
+    client.pipeline("EXEC");
+    await().until(() -> heldBytes.size() == 10 && node.front.intake().heldBytes() == 0);
+    assertThat(heldBytes.getLast()).isGreaterThan(1_000_000);
+  }
+
+  @Test
   void pipelineOfSlowPublishesYields() {
     CompletableFuture<Integer> inFirstPass = slowPublishesInFirstPass();
     client.pipeline("PUBLISH c 1", "PUBLISH c 2", "PUBLISH c 3");
