@@ -510,6 +510,9 @@ final class RunningLocalNode implements LocalNode {
 
   @Override
   public void openReplica(GroupId group) {
+    if (group.equals(member().metadata().id())) {
+      return; // It is opened with the node, which keeps a reference to it.
+    }
     try {
       member().groups().join(group);
     } catch (IOException e) {

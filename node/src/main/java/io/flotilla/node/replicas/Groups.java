@@ -50,6 +50,9 @@ public final class Groups {
   private final RaftHost raft;
   private final Set<GroupId> hidden = ConcurrentHashMap.newKeySet();
 
+  /** A replica is briefly unlisted while it opens or closes, so changes to one must not overlap. */
+  private final Map<GroupId, Object> locks = new ConcurrentHashMap<>();
+
   public Groups(DataDirectory directory, RaftHost raft) {
     this.directory = directory;
     this.raft = raft;
@@ -241,19 +244,25 @@ public final class Groups {
 
   /** Opens a replica that a leader can add: the existing one, or else an empty one. */
   public void join(GroupId group) throws IOException {
-    HeldGroup.State state = directory.groups().get(group);
-    if (raft.groups().contains(group)) {
-      if (state != HeldGroup.State.STATE_LEAVING) {
-        await(group, raft.reopenIfRemoved(group));
+    synchronized (lockOf(group)) {
+      HeldGroup.State state = directory.groups().get(group);
+      if (raft.groups().contains(group)) {
+        if (state != HeldGroup.State.STATE_LEAVING) {
+          await(group, raft.reopenIfRemoved(group));
+        }
+        return;
       }
-      return;
+      if (state == HeldGroup.State.STATE_HELD) {
+        throw new AdminException(
+            Kind.FORBIDDEN_NOW, "lost-replica", "this node has lost its replica of group " + group);
+      }
+      directory.mark(group, HeldGroup.State.STATE_CREATING);
+      await(group, raft.joinEmpty(group));
     }
-    if (state == HeldGroup.State.STATE_HELD) {
-      throw new AdminException(
-          Kind.FORBIDDEN_NOW, "lost-replica", "this node has lost its replica of group " + group);
-    }
-    directory.mark(group, HeldGroup.State.STATE_CREATING);
-    await(group, raft.joinEmpty(group));
+  }
+
+  private Object lockOf(GroupId group) {
+    return locks.computeIfAbsent(group, any -> new Object());
   }
 
   /** Sets whether {@link #visible} leaves a replica out. */
@@ -282,43 +291,51 @@ public final class Groups {
    * RaftHost#joinAgain}.
    */
   public void joinAgain(GroupId group, LogPosition floor) throws IOException {
-    if (directory.groups().get(group) == HeldGroup.State.STATE_LEAVING) {
-      discard(group);
+    synchronized (lockOf(group)) {
+      if (directory.groups().get(group) == HeldGroup.State.STATE_LEAVING) {
+        discard(group);
+      }
+      if (!held().contains(group)) {
+        directory.mark(group, HeldGroup.State.STATE_JOINING);
+      }
+      await(group, raft.joinAgain(group, floor));
     }
-    if (!held().contains(group)) {
-      directory.mark(group, HeldGroup.State.STATE_JOINING);
-    }
-    await(group, raft.joinAgain(group, floor));
   }
 
   /** Makes a new group whose only voter is this node; nothing if it is there. */
   public void found(GroupId group, Peer self) throws IOException {
-    if (!raft.groups().contains(group)) {
-      directory.mark(group, HeldGroup.State.STATE_JOINING);
-      await(group, raft.createGroup(group, List.of(self), List.of()));
+    synchronized (lockOf(group)) {
+      if (!raft.groups().contains(group)) {
+        directory.mark(group, HeldGroup.State.STATE_JOINING);
+        await(group, raft.createGroup(group, List.of(self), List.of()));
+      }
     }
   }
 
   /** Closes a replica that its group no longer counts, and removes its files. */
   public void leave(GroupId group) throws IOException {
-    ShardLog log = raft.log(group);
-    if (log != null && log.voters().current().contains(directory.nodeId())) {
-      throw new AdminException(
-          Kind.FORBIDDEN_NOW, "still-member", "group " + group + " still counts this node");
+    synchronized (lockOf(group)) {
+      ShardLog log = raft.log(group);
+      if (log != null && log.voters().current().contains(directory.nodeId())) {
+        throw new AdminException(
+            Kind.FORBIDDEN_NOW, "still-member", "group " + group + " still counts this node");
+      }
+      discard(group);
     }
-    discard(group);
   }
 
   /** The same on the word of the metadata: a replica need not have heard that it was taken out. */
   public void discard(GroupId group) throws IOException {
-    if (directory.groups().containsKey(group)) {
-      directory.mark(group, HeldGroup.State.STATE_LEAVING);
+    synchronized (lockOf(group)) {
+      if (directory.groups().containsKey(group)) {
+        directory.mark(group, HeldGroup.State.STATE_LEAVING);
+      }
+      if (raft.groups().contains(group)) {
+        await(group, raft.removeGroup(group, true));
+      }
+      ApplyMarker.delete(directory.applyMarkers(), group);
+      directory.mark(group, null);
     }
-    if (raft.groups().contains(group)) {
-      await(group, raft.removeGroup(group, true));
-    }
-    ApplyMarker.delete(directory.applyMarkers(), group);
-    directory.mark(group, null);
   }
 
   /** Waits for a change of members or leaders; its failure says what may have happened. */

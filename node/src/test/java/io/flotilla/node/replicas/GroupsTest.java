@@ -1,10 +1,8 @@
 package io.flotilla.node.replicas;
 
-import io.flotilla.statemachine.metadata.NodeId;
-import java.util.concurrent.CompletionException;
-import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.admin.AdminException;
 import io.flotilla.node.metadata.DataDirectory;
@@ -18,15 +16,22 @@ import io.flotilla.node.raft.RaftHostOptions;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
+import io.flotilla.statemachine.metadata.NodeId;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -131,6 +136,21 @@ class GroupsTest {
           });
       assertThat(Objects.requireNonNull(leader.log(SHARD)).voters().current())
           .containsExactlyInAnyOrder(self.node(), other.node());
+    }
+  }
+
+  @Test
+  void concurrentCallsOpenAReplicaOnce() throws Exception {
+    Groups groups = new Groups(directory, raft);
+    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+      Callable<Boolean> join =
+          () -> {
+            groups.join(SHARD);
+            return raft.status(SHARD) != null;
+          };
+      for (Future<Boolean> opened : threads.invokeAll(Collections.nCopies(8, join))) {
+        assertThat(opened.get()).isTrue();
+      }
     }
   }
 
