@@ -1,6 +1,5 @@
 package io.flotilla.chaos.harness;
 
-import org.awaitility.core.ConditionTimeoutException;
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeContainers;
 import io.flotilla.chaos.cluster.NodeProcesses;
@@ -47,6 +46,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
+import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -100,6 +100,9 @@ public final class LocalShards implements AutoCloseable {
   public ShardReplica open(
       ShardLog log, ShardLoop loop, CommandTable table, BiConsumer<GroupId, Check> checks) {
     GroupId group = log.group();
+    if (shards.containsKey(group)) {
+      forget(group); // The replica is reopened; requests still wait in the old one.
+    }
     long seed = group.uuid().getMostSignificantBits() * 31 + group.uuid().getLeastSignificantBits();
     ShardReplica shard =
         new ShardReplica(

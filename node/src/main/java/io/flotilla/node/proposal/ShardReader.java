@@ -85,16 +85,18 @@ final class ShardReader {
   void read(ReadBatch batch) {
     // Decided during the turn: afterwards the loop may take a waiting batch and send it back
     // itself.
-    boolean[] answered = {false};
-    if (!batch.mayBeSlow() && loop.tryRun(() -> answered[0] = run(batch))) {
-      if (answered[0]) {
-        batch.goBack();
-      } else {
-        track(batch);
-      }
+    Attempt[] attempt = {Attempt.NOT_RUN};
+    if (!batch.mayBeSlow()) {
+      boolean unused = loop.tryRun(() -> attempt[0] = runIfQuick(batch));
+    }
+    if (attempt[0] == Attempt.ANSWERED) {
+      batch.goBack();
       return;
     }
     track(batch);
+    if (attempt[0] == Attempt.WAITING) {
+      return;
+    }
     try {
       loop.execute(() -> runAndSendBack(batch));
     } catch (RejectedExecutionException e) {
@@ -102,6 +104,19 @@ final class ShardReader {
         batch.fail(Refusals.failure(Proposal.Refusal.CLOSED, null));
       }
     }
+  }
+
+  private enum Attempt {
+    NOT_RUN,
+    WAITING,
+    ANSWERED
+  }
+
+  private Attempt runIfQuick(ReadBatch batch) {
+    if (machine.mayHideFields(shard.readersNowMillis())) {
+      return Attempt.NOT_RUN;
+    }
+    return run(batch) ? Attempt.ANSWERED : Attempt.WAITING;
   }
 
   /** A closed replica applies nothing and checks no deadlines, so nothing may wait in it. */

@@ -357,11 +357,34 @@ final class ShardReplicaTest {
     home.pass();
     assertThat(quick.made).isEqualTo(1);
 
-    Reader slow = new Reader().read(kind, false, 1, "KEYS", "sm*");
+    for (String command : List.of("KEYS sm*", "RANDOMKEY")) {
+      Reader slow = new Reader().read(kind, false, 1, command.split(" ", -1));
+      home.pass();
+      assertThat(slow.made).as(command).isZero();
+      runLoops();
+      assertThat(slow.heard).singleElement().isIn("[small]", "small", "large");
+    }
+  }
+
+  @Test
+  void readsThatMayHideExpiredFieldsDoNotRunOnTheSocketsThread() {
+    leadWithALargeValue();
+    client()
+        .send(Request.Kind.WRITE, "HSET", "h", "f", "1", "g", "2")
+        .send(Request.Kind.WRITE, "HPEXPIRE", "h", "5", "FIELDS", "1", "f");
     home.pass();
-    assertThat(slow.made).isZero();
+    apply();
     runLoops();
-    assertThat(slow.heard).containsExactly("[small]");
+    Reader before = new Reader().read(Request.Kind.STALE_READ, false, 1, "HGET", "h", "g");
+    home.pass();
+    assertThat(before.made).isEqualTo(1);
+
+    pass(10);
+    Reader after = new Reader().read(Request.Kind.STALE_READ, false, 1, "HGET", "h", "g");
+    home.pass();
+    assertThat(after.made).isZero();
+    runLoops();
+    assertThat(after.heard).containsExactly("2");
   }
 
   @Test
@@ -1424,6 +1447,20 @@ final class ShardReplicaTest {
 
     assertThat(List.of(asking, queued, late))
         .allSatisfy(client -> assertThat(client.heard).containsExactly("GET NotReady"));
+  }
+
+  @Test
+  void replicaReadsFailWhenTheReplicaIsReopened() {
+    lead();
+    log.fall();
+    log.hint = new LeaderHint(9, OTHER);
+    Client waiting = client().send(Request.Kind.REPLICA_READ, "GET", "x");
+    home.pass();
+
+    shard = open();
+    runLoops();
+
+    assertThat(waiting.heard).containsExactly("GET NotReady");
   }
 
   @Test

@@ -555,6 +555,11 @@ public final class ShardMachine {
     return slot >= 0 && slot < HashSlot.COUNT ? keyspace.sizeOfSlot(slot) : 0;
   }
 
+  /** Whether any read at this time may be slow, because it has to skip expired hash fields. */
+  public boolean mayHideFields(long nowMillis) {
+    return keyspace.mayHideFields(Math.max(nowMillis, state.machineTimeMillis));
+  }
+
   /**
    * The earliest deadline of any key, Unix milliseconds, or −1: when the leader's next sweep is
    * due.

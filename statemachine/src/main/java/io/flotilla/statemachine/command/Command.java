@@ -40,7 +40,6 @@ public final class Command {
   private final boolean writes;
   private final boolean runsScript;
   private final boolean quick;
-  private final boolean administrative;
   private final int onlyKeyPlace;
   private final @Nullable KeyFinder keyFinder;
 
@@ -64,7 +63,6 @@ public final class Command {
     this.writes = body instanceof Body.Write;
     this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
     this.quick = flags.contains(Flag.FAST) || complexity.equals("O(1)");
-    this.administrative = flags.contains(Flag.ADMIN);
     this.onlyKeyPlace =
         keySpecs.size() == 1
                 && keySpecs.get(0).begin() instanceof Begin.Index index
@@ -163,9 +161,12 @@ public final class Command {
     return quick;
   }
 
-  /** Whether a call with this many arguments can take long enough to delay other clients. */
+  /**
+   * Whether a call with this many arguments can take long enough to delay other clients. A command
+   * without keys may depend on the whole shard: RANDOMKEY skips all expired keys.
+   */
   public boolean mayBeSlow(int argumentCount) {
-    return argumentCount > FEW_ARGUMENTS || !quick || administrative;
+    return argumentCount > FEW_ARGUMENTS || !quick || keySpecs.isEmpty();
   }
 
   /** Redis's tips for routers, such as {@code request_policy:all_shards}. */

@@ -89,6 +89,7 @@ public final class Keyspace {
   private SlotSet hidden = SlotSet.NONE;
   private long hiddenBytes;
   private int keysWithDeadline;
+  private boolean hasHadFieldTtls;
 
   private boolean writing;
   private long now;
@@ -593,6 +594,12 @@ public final class Keyspace {
     deadlines.due(nowMillis, limit).forEach(entry -> visitor.accept(entry.key));
   }
 
+  /** Whether a lookup at this time may have to copy a hash to hide its expired fields. */
+  public boolean mayHideFields(long nowMillis) {
+    long first = firstDeadlineMillis();
+    return hasHadFieldTtls && first != Expirable.NEVER && first <= nowMillis;
+  }
+
   /** The earliest deadline of all, or {@link Expirable#NEVER}. */
   public long firstDeadlineMillis() {
     return deadlines.firstMillis();
@@ -988,6 +995,7 @@ public final class Keyspace {
     keysWithDeadline += more;
     table.keysWithDeadline += more;
     if (fieldDeadline != Expirable.NEVER) {
+      hasHadFieldTtls = true;
       Entry.ExpiringFields expiring =
           entry instanceof Entry.ExpiringFields already ? already : entry.expiringFields();
       become(key, entry, expiring);
