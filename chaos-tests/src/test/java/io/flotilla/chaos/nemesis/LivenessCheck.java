@@ -1,5 +1,6 @@
 package io.flotilla.chaos.nemesis;
 
+import java.util.Comparator;
 import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.history.Ending;
@@ -155,9 +156,15 @@ public final class LivenessCheck {
         .isPresent();
   }
 
-  /** Tries each live node, in another slot each time because a slot may be moving. */
+  /**
+   * Tries each live node, the last known leader first, so that redirections do not use up the
+   * limit. Each attempt is in another slot, because a slot may be moving.
+   */
   private boolean write(ShardStatus shard, List<Integer> live) {
-    for (int node : live) {
+    String leader = shard.getGroup().getLeaderName();
+    Comparator<Integer> leaderFirst =
+        Comparator.comparing(node -> !Cluster.nameOf(node).equals(leader));
+    for (int node : live.stream().sorted(leaderFirst).toList()) {
       try (RawClient client = stage.clientOf(node, ATTEMPT)) {
         if (client.say("SET", ShardKeys.next(shard), "1") instanceof Ending.Ok<RespValue> ok
             && ok.result() instanceof RespValue.Simple) {
