@@ -70,7 +70,10 @@ final class Watchdog implements AutoCloseable {
    * How long a closed division may take to say that it was closed because this node is no member
    * any more.
    */
-  private static final long OVER_MILLIS_MAX = 2_000;
+  static final long OVER_MILLIS_MAX = 2_000;
+
+  /** How long a removed replica may take to apply its remaining entries before it closes. */
+  private static final long DRAIN_MILLIS_MAX = 600_000;
 
   /** How long a leader may not commit what a majority holds; it takes less than a millisecond. */
   private static final long WITHHELD_MILLIS_MIN = 2_000;
@@ -160,7 +163,10 @@ final class Watchdog implements AutoCloseable {
     }
     LifeCycle.State state = d.getInfo().getLifeCycleState();
     if (isOver(state) && isStillMember(replica)) {
-      if (elapsedMillis(overSince, replica) > OVER_MILLIS_MAX) {
+      // A candidate that learns of its removal applies its committed entries, and only then
+      // reports why it has closed.
+      boolean draining = state == LifeCycle.State.CLOSING && d.getInfo().isCandidate();
+      if (elapsedMillis(overSince, replica) > (draining ? DRAIN_MILLIS_MAX : OVER_MILLIS_MAX)) {
         replica.stopFor("Ratis has closed it (" + state + ")", null);
       }
       return;

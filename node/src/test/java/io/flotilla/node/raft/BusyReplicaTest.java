@@ -1,5 +1,8 @@
 package io.flotilla.node.raft;
 
+import java.util.List;
+import java.time.Duration;
+import org.apache.ratis.util.LifeCycle;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -127,6 +130,40 @@ class BusyReplicaTest {
       assertThat(queued.join()).as("entries of 256 KiB in the loop's queue").isBetween(1, 17);
       cluster.awaitApplied(node, group, last);
       assertThat(journal.entries()).hasSize(entries + 1);
+    }
+  }
+
+  /** Ratis applies all committed entries before it closes a replica and reports the reason. */
+  @Test
+  void aBusyReplicaThatLearnsOfItsRemovalDoesNotHaltItsNode() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.others(cluster.leader(group)).getFirst();
+      List<NodeId> others = cluster.others(node);
+      RaftServer.Division division = cluster.division(node, group);
+      CompletableFuture<Void> release = new CompletableFuture<>();
+      cluster.journal(node, group).loop().execute(release::join);
+      try {
+        long last = cluster.write(group, "unapplied").index();
+        await().until(() -> division.getRaftLog().getLastCommittedIndex() >= last);
+        cluster.firewall().isolate(node, others);
+        cluster.changing(
+            group,
+            leader ->
+                leader
+                    .changeMembers(group, cluster.voters(cluster.nodes()), cluster.voters(others))
+                    .join());
+        cluster.firewall().heal();
+        await().until(() -> division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING);
+        await("the watchdog leaves it alone")
+            .during(Duration.ofMillis(2 * Watchdog.OVER_MILLIS_MAX))
+            .failFast(() -> !cluster.halts().isEmpty())
+            .until(() -> cluster.halts().isEmpty());
+      } finally {
+        release.complete(null);
+      }
+      await().until(() -> cluster.host(node).status(group) == null);
+      assertThat(cluster.halts()).isEmpty();
     }
   }
 
