@@ -1,6 +1,5 @@
 package io.flotilla.chaos.nemesis;
 
-import java.util.Comparator;
 import io.flotilla.chaos.check.Liveness;
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.history.Ending;
@@ -13,6 +12,7 @@ import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
