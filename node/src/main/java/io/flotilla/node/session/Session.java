@@ -162,8 +162,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   private void countMemory() {
+    // Unread replies count in full, as in Redis and in tot-mem, even if they share their bytes.
     if (!memory.holds(
-        connection.requestBytes() + connection.heldOutputBytes() + features.heldBytes())) {
+        connection.requestBytes() + connection.outputBytes() + features.heldBytes())) {
       waits.begin(Reason.LEAVING);
     }
   }

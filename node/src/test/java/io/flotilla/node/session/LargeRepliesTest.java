@@ -81,6 +81,14 @@ final class LargeRepliesTest {
   }
 
   @Test
+  void maxmemoryClientsCountsARepeatedValueInFull() {
+    connect().expect("CONFIG SET maxmemory-clients 30mb", "OK");
+    Session session = sessionOf(connect());
+    push(session, Reply.array(Collections.nCopies(100, Reply.bulk(new byte[MIB]))));
+    await().until(() -> node.front.counters().evictedClients.sum() == 1);
+  }
+
+  @Test
   void subscribersShareAMessageAndAreNotClosedForIt() {
     memory.limit(2L * LARGE_BYTES, 2L * LARGE_BYTES);
     List<RespClient> subscribers = new ArrayList<>();
