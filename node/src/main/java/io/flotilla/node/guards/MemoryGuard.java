@@ -61,6 +61,14 @@ final class MemoryGuard {
   /** … and at least so many times as long as the last one took: on a large heap that is seconds. */
   static final int ASK_EVERY_SO_MANY_TIMES_ITS_LENGTH = 100;
 
+  /**
+   * The shortest interval, also as a multiple of the last pause, while writes are refused although
+   * the last forced collection freed enough. The heap is then probably full of garbage.
+   */
+  private static final Duration UNCONFIRMED_INTERVAL = Duration.ofSeconds(1);
+
+  private static final int UNCONFIRMED_PAUSE_MULTIPLE = 20;
+
   private final long heapBytes;
   private final int refusePercent;
   private final BooleanSupplier isBoundedCache;
@@ -135,6 +143,11 @@ final class MemoryGuard {
   }
 
   private boolean mayAsk() {
+    if (refusing && !helpless && liveBytes >= markBytes()) {
+      return !collecting
+          && sinceCollected()
+              >= Math.max(UNCONFIRMED_INTERVAL.toNanos(), UNCONFIRMED_PAUSE_MULTIPLE * tookNanos);
+    }
     Duration least = refusing && others ? ASK_EVERY_OF_BUSY : ASK_EVERY;
     return !collecting
         && !(helpless && !refusing)

@@ -117,6 +117,23 @@ final class MemoryGuardTest {
   }
 
   @Test
+  void garbageThatReturnsAfterAHelpfulCollectionIsCollectedWithinSeconds() {
+    pauseNanos = SECOND / 10;
+    memory.left(82_000);
+    collect(5_000);
+    pass(1);
+
+    memory.left(90_000);
+    assertThat(memory.isFull()).isTrue();
+    assertThat(asked).isEmpty();
+    pass(1);
+
+    assertThat(asked).hasSize(1);
+    collect(5_000);
+    assertThat(memory.isFull()).isFalse();
+  }
+
+  @Test
   void writesAreTakenAgainWithAMargin() {
     fill();
     memory.left(76_500);
