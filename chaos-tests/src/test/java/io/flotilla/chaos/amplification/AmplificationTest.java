@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * No legal request ends a node with a small heap, or keeps it from restarting.
  *
  * <p>For the soak tests, {@code -Damplification.only=REGEX} selects cases by name, {@code
- * -Damplification.parts} splits them, and {@code -Damplification.seconds} caps each part.
+ * -Damplification.parts} splits them, {@code -Damplification.first} skips the parts before that
+ * number, and {@code -Damplification.seconds} caps each part.
  */
 @Tag("cluster")
 final class AmplificationTest {
@@ -69,7 +70,7 @@ final class AmplificationTest {
   }
 
   static IntStream parts() {
-    return IntStream.range(0, PARTS);
+    return IntStream.range(Integer.getInteger("amplification.first", 0), PARTS);
   }
 
   @ParameterizedTest

@@ -16,9 +16,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A connection that reads RESP2 and RESP3 replies of any size, and keeps only their errors. */
+/** A connection that reads RESP2 and RESP3 replies up to 1 GiB, and keeps only their errors. */
 final class DrainingClient implements Closeable {
   private static final String END_MARKER = "end of the exchange";
+
+  /** Shared values let a small node send terabytes. This is four times its heap. */
+  private static final long MAX_BULK_BYTES = 1L << 30;
 
   private final Socket socket = new Socket();
   private final InputStream in;
@@ -85,7 +88,7 @@ final class DrainingClient implements Closeable {
         replies++;
       }
     } catch (EOFException | SocketException closed) {
-      if (replies == 0 && firstError == null) {
+      if (replies == 0 && firstError == null && bulkBytes <= MAX_BULK_BYTES) {
         firstError = "the connection was closed";
       }
     }
@@ -123,6 +126,9 @@ final class DrainingClient implements Closeable {
     if (length >= 0) {
       in.skipNBytes(length + 2L);
       bulkBytes += length;
+      if (bulkBytes > MAX_BULK_BYTES) {
+        socket.close(); // The next read ends the exchange.
+      }
     }
     return false;
   }
