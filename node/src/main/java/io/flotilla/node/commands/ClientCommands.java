@@ -12,6 +12,7 @@ import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** CLIENT: connections, one's own and others'. */
 final class ClientCommands {
@@ -84,13 +85,13 @@ final class ClientCommands {
               "Unblocks a client blocked by a blocking command from a different connection."),
           admin("CLIENT UNPAUSE", "6.2.0", "Resumes processing commands from paused clients."));
 
-  static final Reply BAD_NAME =
+  private static final Reply BAD_NAME =
       Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
 
   /** ACL LOG, SLOWLOG and CLIENT LIST copy a client's name and library for each entry. */
-  static final int MAX_NAME_BYTES = 4096;
+  private static final int MAX_NAME_BYTES = 4096;
 
-  static final Reply NAME_TOO_LONG =
+  private static final Reply NAME_TOO_LONG =
       Reply.error(
           "ERR a client name, lib-name or lib-ver may have at most " + MAX_NAME_BYTES + " bytes");
 
@@ -134,7 +135,7 @@ final class ClientCommands {
   }
 
   /** Redis's rule: printable ASCII without spaces. */
-  static boolean isName(byte[] name) {
+  private static boolean isName(byte[] name) {
     for (byte b : name) {
       if (b < '!' || b > '~') {
         return false;
@@ -154,12 +155,18 @@ final class ClientCommands {
     return Reply.OK;
   }
 
-  private static Reply setName(Session session, byte[][] argv) {
-    if (argv[2].length > MAX_NAME_BYTES) {
+  /** The error for this client name; null if it is valid. */
+  static @Nullable Reply nameError(byte[] name) {
+    if (name.length > MAX_NAME_BYTES) {
       return NAME_TOO_LONG;
     }
-    if (!isName(argv[2])) {
-      return BAD_NAME;
+    return isName(name) ? null : BAD_NAME;
+  }
+
+  private static Reply setName(Session session, byte[][] argv) {
+    Reply error = nameError(argv[2]);
+    if (error != null) {
+      return error;
     }
     session.client().name(argv[2]);
     return Reply.OK;

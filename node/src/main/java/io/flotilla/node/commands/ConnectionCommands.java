@@ -185,11 +185,9 @@ final class ConnectionCommands {
         password = argv[++i];
       } else if (option.equals("SETNAME") && i + 1 < argv.length) {
         name = argv[++i];
-        if (name.length > ClientCommands.MAX_NAME_BYTES) {
-          return ClientCommands.NAME_TOO_LONG;
-        }
-        if (!ClientCommands.isName(name)) {
-          return ClientCommands.BAD_NAME;
+        Reply error = ClientCommands.nameError(name);
+        if (error != null) {
+          return error;
         }
       } else {
         return Reply.error("ERR Syntax error in HELLO option '" + Ascii.text(argv[i]) + "'");

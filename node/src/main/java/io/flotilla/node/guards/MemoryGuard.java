@@ -143,16 +143,15 @@ final class MemoryGuard {
   }
 
   private boolean mayAsk() {
+    return !collecting && !(helpless && !refusing) && sinceCollected() >= minIntervalNanos();
+  }
+
+  private long minIntervalNanos() {
     if (refusing && !helpless && liveBytes >= markBytes()) {
-      return !collecting
-          && sinceCollected()
-              >= Math.max(UNCONFIRMED_INTERVAL.toNanos(), UNCONFIRMED_PAUSE_MULTIPLE * tookNanos);
+      return Math.max(UNCONFIRMED_INTERVAL.toNanos(), UNCONFIRMED_PAUSE_MULTIPLE * tookNanos);
     }
     Duration least = refusing && others ? ASK_EVERY_OF_BUSY : ASK_EVERY;
-    return !collecting
-        && !(helpless && !refusing)
-        && sinceCollected()
-            >= Math.max(least.toNanos(), ASK_EVERY_SO_MANY_TIMES_ITS_LENGTH * tookNanos);
+    return Math.max(least.toNanos(), ASK_EVERY_SO_MANY_TIMES_ITS_LENGTH * tookNanos);
   }
 
   private synchronized void collected(long pauseNanos) {

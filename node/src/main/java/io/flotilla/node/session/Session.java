@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Threads: everything on the connection's loop, but for what says "any thread".
  */
 public final class Session implements ConnectionHandler, ConnectionListener {
-  private static final long MAX_BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+  /** How long a connection's commands run before the loop serves its other sockets. */
+  static final long MAX_BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   private final Front front;
   private final Connection connection;

@@ -52,9 +52,6 @@ final class Transactions {
               + MAX_NODE_REPLY_BYTES
               + " bytes");
 
-  /** How long the node commands of a transaction run before the loop serves its other sockets. */
-  private static final long PASS_NANOS = 10_000_000;
-
   /** These would register a closed connection, and nothing would remove it again. */
   private static final Set<String> NEED_OPEN_CONNECTION =
       Set.of("subscribe", "psubscribe", "ssubscribe", "client|tracking", "monitor");
@@ -539,12 +536,14 @@ final class Transactions {
       }
     }
 
-    /** Continues for about {@link #PASS_NANOS}; returns whether all commands have begun. */
+    /**
+     * Continues for about {@link Session#MAX_BUSY_NANOS}; returns whether all commands have begun.
+     */
     @SuppressWarnings("ReferenceEquality") // rights are immutable, and replaced with each change
     boolean runPass() {
       Rights rights = session.rights();
       long busyNanos = 0;
-      while (nextCommand < replies.length && busyNanos < PASS_NANOS) {
+      while (nextCommand < replies.length && busyNanos < Session.MAX_BUSY_NANOS) {
         int i = nextCommand++;
         ClientRequest each = commands.get(i);
         Reply refusal = refused[i];
