@@ -89,6 +89,17 @@ final class LargeRepliesTest {
   }
 
   @Test
+  void outputBufferLimitClosesAClientBeforeAnyIsEvicted() {
+    RespClient admin = connect().expect("CONFIG SET maxmemory-clients 2mb", "OK");
+    admin.expect("SETRANGE k " + (8 * MIB - 1) + " x", Integer.toString(8 * MIB));
+    admin.raw("CONFIG SET client-output-buffer-limit \"normal 3mb 0 0\"\r\n");
+    admin.expectNext("OK");
+    connect().pipeline("GET k");
+    await().until(() -> disconnections() == 1);
+    assertThat(node.front.counters().evictedClients.sum()).isZero();
+  }
+
+  @Test
   void subscribersShareAMessageAndAreNotClosedForIt() {
     memory.limit(2L * LARGE_BYTES, 2L * LARGE_BYTES);
     List<RespClient> subscribers = new ArrayList<>();
