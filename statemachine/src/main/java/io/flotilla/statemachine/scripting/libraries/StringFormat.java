@@ -75,7 +75,7 @@ final class StringFormat {
     if (at - start > 5) {
       throw call.error("invalid format (repeated flags)");
     }
-    flags = Ascii.text(format.bytes()).substring(start, at);
+    flags = Ascii.text(Arrays.copyOfRange(format.bytes(), start, at));
     width = Math.max(0, digits());
     precision = -1;
     if (peek() == '.') {
