@@ -31,8 +31,13 @@ public final class Scripts {
 
   /** The same within a budget. */
   public static String run(String script, Budget budget) {
+    return run(ENGINE, script, budget);
+  }
+
+  /** The same on an engine with other libraries. */
+  static String run(LuaEngine engine, String script, Budget budget) {
     try {
-      return text(results(script, budget));
+      return text(results(engine, script, budget));
     } catch (LuaError error) {
       return "error: " + error.getMessage();
     } catch (Overrun overrun) {
@@ -42,8 +47,12 @@ public final class Scripts {
 
   /** What a script returns within a budget. */
   public static @Nullable Object[] results(String script, Budget budget) {
-    Interpreter call = ENGINE.start(budget, new NoCommands());
-    return call.run(call.load(ENGINE.compile("user_script", Ascii.bytes(script))));
+    return results(ENGINE, script, budget);
+  }
+
+  private static @Nullable Object[] results(LuaEngine engine, String script, Budget budget) {
+    Interpreter call = engine.start(budget, new NoCommands());
+    return call.run(call.load(engine.compile("user_script", Ascii.bytes(script))));
   }
 
   private static String text(@Nullable Object[] results) {

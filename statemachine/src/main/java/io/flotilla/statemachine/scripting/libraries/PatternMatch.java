@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
-import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import java.util.Arrays;
 
@@ -304,22 +303,13 @@ final class PatternMatch {
       p++;
     }
     do {
-      if (p >= pattern.length) {
-        throw missingBracket();
-      }
-      int c = pattern[p++];
-      if (c == '%') {
-        if (p >= pattern.length) {
-          throw missingBracket();
-        }
-        p++;
-      }
-    } while (p >= pattern.length || pattern[p] != ']');
+      p += p < pattern.length && pattern[p] == '%' ? 2 : 1;
+    } while (p < pattern.length && pattern[p] != ']');
+    call.budget().scanOverhead(p - from);
+    if (p >= pattern.length) {
+      throw call.error("malformed pattern (missing ']')");
+    }
     return p + 1;
-  }
-
-  private LuaError missingBracket() {
-    return call.error("malformed pattern (missing ']')");
   }
 
   private boolean single(int c, int p, int end) {

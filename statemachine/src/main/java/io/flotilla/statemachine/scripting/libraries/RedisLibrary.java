@@ -217,11 +217,19 @@ public final class RedisLibrary {
     call.give(LuaString.of(Sha1.hex(bytes)));
   }
 
+  private static @Nullable Double firstAsNumber(Call call) {
+    Object value = call.value(1);
+    if (value instanceof LuaString text) {
+      call.budget().scanOverhead(text.length());
+    }
+    return Values.toNumber(value);
+  }
+
   private static void log(Call call) {
     if (call.count() < 2) {
       throw refusal(call, "redis.log() requires two arguments or more.");
     }
-    Double level = Values.toNumber(call.value(1));
+    Double level = firstAsNumber(call);
     if (level == null) {
       throw refusal(call, "First argument must be a number (log level).");
     }
@@ -234,7 +242,7 @@ public final class RedisLibrary {
     if (call.count() != 1) {
       throw refusal(call, "redis.setresp() requires one argument.");
     }
-    Double version = Values.toNumber(call.value(1));
+    Double version = firstAsNumber(call);
     if (version == null || (version != 2 && version != 3)) {
       throw refusal(call, "RESP version must be 2 or 3.");
     }
@@ -245,7 +253,7 @@ public final class RedisLibrary {
     if (call.count() != 1) {
       throw refusal(call, "redis.set_repl() requires two arguments.");
     }
-    Double flags = Values.toNumber(call.value(1));
+    Double flags = firstAsNumber(call);
     if (flags != null && (flags.longValue() & ~REPL_ALL) != 0) {
       throw refusal(
           call, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");

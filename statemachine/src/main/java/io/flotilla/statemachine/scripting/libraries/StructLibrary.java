@@ -78,12 +78,14 @@ public final class StructLibrary {
       if (!isDigit()) {
         return otherwise;
       }
+      int start = at;
       long number = 0;
-      while (isDigit()) {
+      while (isDigit() && number <= Integer.MAX_VALUE) {
         number = number * 10 + letters[at++] - '0';
-        if (number > Integer.MAX_VALUE) {
-          throw call.error("integral size overflow");
-        }
+      }
+      call.budget().scanOverhead(at - start);
+      if (number > Integer.MAX_VALUE) {
+        throw call.error("integral size overflow");
       }
       return (int) number;
     }

@@ -30,6 +30,9 @@ public final class Budget {
   /** For a power, a sine and whatever else is computed by many operations. */
   public static final int SERIES_STEPS = 12;
 
+  /** How many bytes are parsed for a step. */
+  private static final int SCANNED_BYTES_A_STEP = 8;
+
   /** The overhead of allocating an object and collecting it again. */
   private static final int ALLOCATION_STEPS = 3;
 
@@ -100,6 +103,11 @@ public final class Budget {
     if (metered) {
       stepsLeft -= count;
     }
+  }
+
+  /** Pays the {@link #overhead} of parsing a number of bytes one by one. */
+  public void scanOverhead(long count) {
+    overhead(count / SCANNED_BYTES_A_STEP);
   }
 
   /** Pays for work that grows with a number of bytes; a few are free. */
