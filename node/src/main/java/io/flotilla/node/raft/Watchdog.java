@@ -66,15 +66,6 @@ final class Watchdog implements AutoCloseable {
    */
   private static final long PAUSED_MILLIS_MAX = 600_000;
 
-  /**
-   * How long a closed division may take to say that it was closed because this node is no member
-   * any more.
-   */
-  static final long OVER_MILLIS_MAX = 2_000;
-
-  /** How long a removed replica may take to apply its remaining entries before it closes. */
-  private static final long DRAIN_MILLIS_MAX = 600_000;
-
   /** How long a leader may not commit what a majority holds; it takes less than a millisecond. */
   private static final long WITHHELD_MILLIS_MIN = 2_000;
 
@@ -90,7 +81,7 @@ final class Watchdog implements AutoCloseable {
   private final Map<Replica, Integer> forgetfulTicks = new ConcurrentHashMap<>();
   private final Map<Replica, CommitWatch> commits = new ConcurrentHashMap<>();
   private final Map<Replica, Asked> asked = new ConcurrentHashMap<>();
-  private final Map<Replica, Long> overSince = new ConcurrentHashMap<>();
+  private final Map<Replica, CloseTimer> closing = new ConcurrentHashMap<>();
   private final Map<Replica, Long> pausedSince = new ConcurrentHashMap<>();
   private final Map<Replica, Long> termsOnDisk = new ConcurrentHashMap<>();
   private long lastTick;
@@ -141,7 +132,7 @@ final class Watchdog implements AutoCloseable {
       }
       for (Map<Replica, ?> known :
           List.of(
-              isolatedTicks, forgetfulTicks, commits, asked, overSince, pausedSince, termsOnDisk)) {
+              isolatedTicks, forgetfulTicks, commits, asked, closing, pausedSince, termsOnDisk)) {
         known.keySet().retainAll(host.replicas());
       }
     } catch (RuntimeException e) {
@@ -166,12 +157,14 @@ final class Watchdog implements AutoCloseable {
       // A candidate that learns of its removal applies its committed entries, and only then
       // reports why it has closed.
       boolean draining = state == LifeCycle.State.CLOSING && d.getInfo().isCandidate();
-      if (elapsedMillis(overSince, replica) > (draining ? DRAIN_MILLIS_MAX : OVER_MILLIS_MAX)) {
+      long nowMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+      CloseTimer timer = closing.computeIfAbsent(replica, r -> new CloseTimer(draining, nowMillis));
+      if (timer.isOverdue(draining, nowMillis)) {
         replica.stopFor("Ratis has closed it (" + state + ")", null);
       }
       return;
     }
-    overSince.remove(replica);
+    closing.remove(replica);
     if (d.getStateMachine().getLifeCycleState() == LifeCycle.State.PAUSED) {
       if (elapsedMillis(pausedSince, replica) > PAUSED_MILLIS_MAX) {
         replica.stopFor("a received snapshot was not put in place", null);

@@ -156,7 +156,7 @@ class BusyReplicaTest {
         cluster.firewall().heal();
         await().until(() -> division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING);
         await("the watchdog leaves it alone")
-            .during(Duration.ofMillis(2 * Watchdog.OVER_MILLIS_MAX))
+            .during(Duration.ofMillis(2 * CloseTimer.REPORT_MILLIS_MAX))
             .failFast(() -> !cluster.halts().isEmpty())
             .until(() -> cluster.halts().isEmpty());
       } finally {
