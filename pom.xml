@@ -9,7 +9,7 @@
   <packaging>pom</packaging>
 
   <name>Flotilla</name>
-  <description>Redis Cluster where an acknowledged write is never lost.</description>
+  <description>A sharded in-memory datastore that speaks the Redis Cluster protocol and replicates every shard with Raft.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -17,7 +17,7 @@
     </license>
   </licenses>
 
-  <!-- The edges between the modules are those of docs/architecture.md; each module's pom bans the others. -->
+  <!-- docs/architecture.md lists the allowed dependencies between modules; each module's pom bans all others. -->
   <modules>
     <module>proto</module>
     <module>chaos-tests/test-support</module>
@@ -34,7 +34,7 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>21</maven.compiler.release>
 
-    <!-- What runs. Why each of these was chosen: docs/decisions/0002-libraries.md -->
+    <!-- Runtime libraries. docs/decisions/0002-libraries.md explains each choice. -->
     <grpc.version>1.83.1</grpc.version>
     <jackson.version>3.2.4</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -48,7 +48,7 @@
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
 
-    <!-- What tests and measures. -->
+    <!-- Test and benchmark libraries. -->
     <archunit.version>1.5.0</archunit.version>
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
@@ -60,7 +60,7 @@
     <lettuce.version>7.7.0.RELEASE</lettuce.version>
     <testcontainers.version>2.0.5</testcontainers.version>
 
-    <!-- What builds. -->
+    <!-- Build tools. -->
     <errorprone.version>2.52.0</errorprone.version>
     <google-java-format.version>2.0.0</google-java-format.version>
     <nullaway.version>0.14.3</nullaway.version>
@@ -388,12 +388,12 @@
             <environmentVariables>
               <!-- bin/flotilla, if a test calls it, takes the jars that this build has just packaged. -->
               <FLOTILLA_PACKAGED>true</FLOTILLA_PACKAGED>
-              <!-- A test's node processes end before the second compiler has earned its cost. Those in containers keep it. -->
+              <!-- Node processes in tests exit too soon to benefit from C2. Nodes in containers still use it. -->
               <FLOTILLA_NODE_OPTS>-XX:TieredStopAtLevel=1 -XX:-UsePerfData</FLOTILLA_NODE_OPTS>
               <FLOTILLA_CLI_OPTS>-XX:-UsePerfData</FLOTILLA_CLI_OPTS>
-              <!-- Tests with containers remove what they made; the reaper of Testcontainers is an image that not everybody can get. -->
+              <!-- Container tests clean up after themselves; the Testcontainers reaper needs an image that is not available everywhere. -->
               <TESTCONTAINERS_RYUK_DISABLED>true</TESTCONTAINERS_RYUK_DISABLED>
-              <!-- The engine has no other address for us; to find it out, Testcontainers would want an image too. -->
+              <!-- The engine is always reached at this address; Testcontainers would need another image to detect it. -->
               <TESTCONTAINERS_HOST_OVERRIDE>localhost</TESTCONTAINERS_HOST_OVERRIDE>
             </environmentVariables>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
@@ -454,7 +454,7 @@
         </executions>
       </plugin>
 
-      <!-- A library that nothing uses is shipped all the same, and looked for in vain. -->
+      <!-- Rejects unused dependencies, which would otherwise be shipped and searched on the class path. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
@@ -467,14 +467,14 @@
             </goals>
             <configuration>
               <failOnWarning>true</failOnWarning>
-              <!-- Tests get theirs from the parent; run-time libraries are named by nobody. -->
+              <!-- Test dependencies come from the parent, and no code references runtime dependencies directly. -->
               <ignoreNonCompile>true</ignoreNonCompile>
-              <!-- What a library of ours brings along may be used; versions are managed here. -->
+              <!-- Transitive dependencies may be used directly; their versions are managed here. -->
               <ignoredUsedUndeclaredDependencies>
                 <dependency>*</dependency>
               </ignoredUsedUndeclaredDependencies>
               <ignoredUnusedDeclaredDependencies>
-                <!-- Where it only marks packages, their classes hold it and no other does. -->
+                <!-- In some modules, only package-info classes reference these annotations. -->
                 <dependency>org.jspecify:jspecify</dependency>
               </ignoredUnusedDeclaredDependencies>
             </configuration>
@@ -526,15 +526,15 @@
                 <fork>true</fork>
                 <showWarnings>true</showWarnings>
                 <compilerArgs>
-                  <!-- processing: JUnit's and JMH's annotations are claimed by no processor, which is as it should be. -->
-                  <!-- path: Maven names target/classes also where a module has nothing but tests. -->
+                  <!-- processing: no annotation processor claims JUnit's and JMH's annotations, which is expected. -->
+                  <!-- path: Maven lists target/classes even for a module that has only tests. -->
                   <arg>-Xlint:all,-processing,-path</arg>
                   <arg>-Werror</arg>
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
                   <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
                   <arg>-Xplugin:ErrorProne ${errorprone.checks} ${errorprone.nullness}</arg>
-                  <!-- A compilation is over before the second compiler and a parallel collector have earned their cost. -->
+                  <!-- Compilation finishes too soon to benefit from C2 or a parallel collector. -->
                   <arg>-J-XX:TieredStopAtLevel=1</arg>
                   <arg>-J-XX:+UseSerialGC</arg>
                   <arg>-J-XX:-UsePerfData</arg>
@@ -617,7 +617,7 @@
       </build>
     </profile>
 
-    <!-- The formatter parses the sources with the JDK that Maven runs on. ./mvnw takes the newest; a Maven on 17 leaves it out. -->
+    <!-- The formatter parses the sources with Maven's own JDK. ./mvnw selects the newest; on JDK 17 the formatter is skipped. -->
     <profile>
       <id>format</id>
       <activation>

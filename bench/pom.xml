@@ -10,7 +10,7 @@
 
   <artifactId>bench</artifactId>
   <name>Flotilla bench</name>
-  <description>JMH for structures and codecs, and a load harness.</description>
+  <description>JMH benchmarks of data structures and codecs, and a load generator.</description>
 
   <dependencies>
     <dependency>
@@ -46,7 +46,7 @@
 
   <build>
     <plugins>
-      <!-- The jar and, beside it, lib/ with all that it needs: bin/bench runs them. -->
+      <!-- Builds the jar and copies its dependencies to lib/, for bin/bench. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
@@ -105,7 +105,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>bench measures node and what it stands on, nothing else.</message>
+                  <message>bench may depend only on node and node's dependencies.</message>
                   <excludes>
                     <exclude>io.flotilla:cli</exclude>
                     <exclude>io.flotilla:chaos-tests</exclude>

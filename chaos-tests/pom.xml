@@ -10,7 +10,7 @@
 
   <artifactId>chaos-tests</artifactId>
   <name>Flotilla chaos-tests</name>
-  <description>Clusters in containers, faults, histories, checkers: black box, never imports node.</description>
+  <description>Black-box tests: clusters in containers, fault injection and history checkers. Never imports node.</description>
 
   <dependencies>
     <dependency>
@@ -84,7 +84,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>chaos-tests is a black box: it may know the messages (proto), never the code under test.</message>
+                  <message>chaos-tests is a black-box suite: it may depend on proto, but not on the code under test.</message>
                   <excludes>
                     <exclude>io.flotilla:statemachine</exclude>
                     <exclude>io.flotilla:node</exclude>

@@ -10,7 +10,7 @@
 
   <artifactId>cli</artifactId>
   <name>Flotilla cli</name>
-  <description>The operator's hand, over the admin gRPC API only.</description>
+  <description>Command-line tool for operators. Uses only the admin gRPC API.</description>
 
   <dependencies>
     <dependency>
@@ -52,7 +52,7 @@
 
   <build>
     <plugins>
-      <!-- The jar and, beside it, lib/ with all that it needs, named in its manifest: bin/lib/distribution.sh puts them together. -->
+      <!-- Builds the jar and copies the dependencies in its manifest to lib/, for bin/lib/distribution.sh. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
@@ -99,7 +99,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>cli knows a cluster by its admin API only: proto, never node or statemachine.</message>
+                  <message>cli uses only the admin API: it may depend on proto, but not on node or statemachine.</message>
                   <excludes>
                     <exclude>io.flotilla:statemachine</exclude>
                     <exclude>io.flotilla:node</exclude>

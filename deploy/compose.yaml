@@ -1,4 +1,4 @@
-# Three nodes on one Docker engine, and a fourth to grow by: docs/scaling.md#compose.
+# Three nodes on one Docker engine, and an optional fourth for scaling out. See docs/deployment.md and docs/scaling.md.
 name: flotilla
 
 x-settings: &settings

@@ -1,4 +1,4 @@
-# A cluster of three nodes that can grow: docs/scaling.md#kubernetes.
+# A three-node cluster that can be scaled out. See docs/deployment.md and docs/scaling.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +9,7 @@ spec:
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: flotilla }
 ---
-# Where clients begin; they learn the nodes' own names from there.
+# Seed address for clients, which then discover the addresses of the individual nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,9 +35,9 @@ metadata:
 spec:
   serviceName: flotilla-nodes
   replicas: 3
-  # The first pod is not ready before the others are there.
+  # The first pod cannot become ready until the others are running.
   podManagementPolicy: Parallel
-  # One at a time: SIGTERM hands leaderships over, and a pod is ready when its replicas have caught up.
+  # One pod at a time: SIGTERM triggers leadership transfers, and a pod is ready once its replicas have caught up.
   updateStrategy: { type: RollingUpdate }
   minReadySeconds: 10
   selector:

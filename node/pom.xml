@@ -10,7 +10,7 @@
 
   <artifactId>node</artifactId>
   <name>Flotilla node</name>
-  <description>Sockets, threads, Raft, slots: everything that can fail.</description>
+  <description>The server process: networking, threads, Raft replication and slot management.</description>
 
   <dependencies>
     <dependency>
@@ -53,7 +53,7 @@
       <classifier>linux-aarch_64</classifier>
       <scope>runtime</scope>
     </dependency>
-    <!-- What the messages' services were generated against; no class of ours names it. -->
+    <!-- Required by the generated gRPC services; no Flotilla class references it directly. -->
     <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-protobuf</artifactId>
@@ -124,7 +124,7 @@
           </annotationProcessorPaths>
         </configuration>
       </plugin>
-      <!-- The jar and, beside it, lib/ with all that it needs, named in its manifest: bin/lib/distribution.sh puts them together. -->
+      <!-- Builds the jar and copies the dependencies in its manifest to lib/, for bin/lib/distribution.sh. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
@@ -141,7 +141,7 @@
           </archive>
         </configuration>
       </plugin>
-      <!-- A library of an earlier build must not reach the distribution. -->
+      <!-- Keeps stale libraries from earlier builds out of the distribution. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-clean-plugin</artifactId>
@@ -193,7 +193,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>node stands on statemachine and proto only.</message>
+                  <message>node may depend only on the statemachine and proto modules.</message>
                   <excludes>
                     <exclude>io.flotilla:cli</exclude>
                     <exclude>io.flotilla:chaos-tests</exclude>
@@ -201,7 +201,7 @@
                   </excludes>
                 </bannedDependencies>
                 <bannedDependencies>
-                  <message>Depend on ratis-server-patched instead (docs/ratis.md).</message>
+                  <message>Depend on ratis-server-patched instead (docs/internals/ratis.md).</message>
                   <excludes>
                     <exclude>org.apache.ratis:ratis-server</exclude>
                   </excludes>
@@ -215,7 +215,7 @@
   </build>
 
   <profiles>
-    <!-- Not where tests are left out altogether (bin/flotilla, bin/bench): then there is no jar of tests to depend on. -->
+    <!-- Inactive when tests are not compiled (bin/flotilla, bin/bench), because there is then no test jar to depend on. -->
     <profile>
       <id>the-machines-transcripts</id>
       <activation>

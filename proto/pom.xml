@@ -10,7 +10,7 @@
 
   <artifactId>proto</artifactId>
   <name>Flotilla proto</name>
-  <description>Messages on wire, log and disk; no behaviour.</description>
+  <description>Protobuf messages for the network, the Raft log and the disk. Contains no logic.</description>
 
   <dependencies>
     <dependency>
@@ -65,7 +65,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>proto holds messages only: it depends on no other module and on no transport.</message>
+                  <message>proto contains only messages: it must not depend on another module or on a transport.</message>
                   <excludes>
                     <exclude>io.flotilla:*</exclude>
                     <exclude>org.apache.ratis:*</exclude>

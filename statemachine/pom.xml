@@ -10,7 +10,7 @@
 
   <artifactId>statemachine</artifactId>
   <name>Flotilla statemachine</name>
-  <description>What the replicas agree on: pure, deterministic, single-threaded.</description>
+  <description>The replicated state machines: deterministic, single-threaded and free of I/O.</description>
 
   <dependencies>
     <dependency>
@@ -48,7 +48,7 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>statemachine is pure: no Raft, no network, no logger, no metrics.</message>
+                  <message>statemachine must not depend on Raft, network, logging or metrics libraries.</message>
                   <excludes>
                     <exclude>io.flotilla:node</exclude>
                     <exclude>io.flotilla:cli</exclude>
@@ -68,7 +68,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- The transcripts' runner, with which node runs them against a node. -->
+      <!-- Exports the transcript runner, which the node module uses to run the transcripts against a node. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>

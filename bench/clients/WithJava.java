@@ -16,20 +16,22 @@ import java.util.stream.Stream;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 
-/** Lettuce and Jedis as an application uses them; compare.py says what it does and prints. */
+/**
+ * Drives Lettuce and Jedis as an application would. See compare.py for the behavior and output format.
+ */
 final class WithJava {
   private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
   private record Calls(Supplier<Long> incr, Supplier<String> get) {}
 
-  public static void main(String[] words) throws InterruptedException {
-    String mode = words[1];
-    String key = words[2];
-    List<Integer> ports = Stream.of(words).skip(3).map(Integer::valueOf).toList();
-    Calls calls = words[0].equals("Jedis") ? jedis(mode, key, ports) : lettuce(mode, key, ports);
+  public static void main(String[] args) throws InterruptedException {
+    String mode = args[1];
+    String key = args[2];
+    List<Integer> ports = Stream.of(args).skip(3).map(Integer::valueOf).toList();
+    Calls calls = args[0].equals("Jedis") ? jedis(mode, key, ports) : lettuce(mode, key, ports);
     while (true) {
-      tell("incr", calls.incr());
-      tell("get", calls.get());
+      printResult("incr", calls.incr());
+      printResult("get", calls.get());
       Thread.sleep(50);
     }
   }
@@ -58,7 +60,9 @@ final class WithJava {
     return new Calls(() -> connection.sync().incr(key), () -> connection.sync().get(key));
   }
 
-  /** A cold JVM on a busy machine needs longer for its first connection than the URI allows. */
+  /**
+   * Retries, because a cold JVM on a busy host can exceed the URI's timeout on its first connection.
+   */
   private static StatefulRedisClusterConnection<String, String> connect(RedisClusterClient client) {
     while (true) {
       try {
@@ -86,7 +90,7 @@ final class WithJava {
     return new Calls(() -> client.incr(key), () -> client.get(key));
   }
 
-  private static void tell(String name, Supplier<?> call) {
+  private static void printResult(String name, Supplier<?> call) {
     try {
       System.out.println(name + " " + Objects.toString(call.get(), "nil"));
     } catch (RuntimeException e) {

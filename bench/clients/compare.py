@@ -1,8 +1,8 @@
-"""What applications see when a leader is killed and brought back, on Flotilla and on Redis Cluster. Started by `run`.
+"""Measures what applications see when a leader is killed and restarted, on Flotilla and on Redis Cluster. Started by `run`.
 
 An application is a program with the arguments LIBRARY MODE KEY PORT…. Every 50 ms it sends INCR and GET of its key, and prints a line for
-each: `incr N`, `get VALUE`, `get nil` or `error WHAT`. Modes: `leaders` and `replicas` say where it reads; with `once` its library is told
-to repeat nothing. All keys are of one slot, and all applications run at once, so all meet the same failure.
+each: `incr N`, `get VALUE`, `get nil` or `error MESSAGE`. The modes `leaders` and `replicas` select where it reads; `once` disables the
+library's retries. All keys are in one slot and all applications run concurrently, so they all see the same failure.
 """
 import argparse
 import collections
@@ -44,7 +44,7 @@ def wait_until(what, condition):
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not (result := condition()):
         if time.monotonic() > deadline:
-            sys.exit(f"waited in vain until {what}")
+            sys.exit(f"timed out waiting until {what}")
         time.sleep(0.2)
     return result
 
@@ -70,7 +70,7 @@ class Flotilla:
 
 
 class RedisCluster:
-    """Three masters with two replicas each. Its default of 15 s until a node counts as failed is cut to 2 s."""
+    """Three masters with two replicas each. The node timeout is lowered from the default 15 s to 2 s."""
 
     def __init__(self, directory, port):
         self.directory = directory
@@ -81,7 +81,7 @@ class RedisCluster:
         for port in self.ports:
             self.revive(port)
         ask(self.ports[0], "--cluster", "create", *(f"127.0.0.1:{port}" for port in self.ports), "--cluster-replicas", "2", "--cluster-yes")
-        wait_until("all nodes name all", lambda: all(ask(port, "CLUSTER", "SLOTS").count("127.0.0.1") == 9 for port in self.ports))
+        wait_until("every node lists all nodes", lambda: all(ask(port, "CLUSTER", "SLOTS").count("127.0.0.1") == 9 for port in self.ports))
 
     def revive(self, port):
         directory = self.directory / str(port)
@@ -89,7 +89,7 @@ class RedisCluster:
         options = f"""--bind 127.0.0.1 --port {port} --cluster-port {port + 100} --cluster-enabled yes --cluster-node-timeout 2000
             --cluster-require-full-coverage no --appendonly yes --repl-diskless-sync-delay 0 --repl-ping-replica-period 1"""
         self.servers.append(subprocess.Popen(["redis-server", *options.split()], cwd=directory, stdout=subprocess.DEVNULL))
-        wait_until("redis-server answers", lambda: ask(port, "PING") == "PONG")
+        wait_until("redis-server responds", lambda: ask(port, "PING") == "PONG")
 
     def close(self):
         for server in self.servers:
@@ -98,7 +98,7 @@ class RedisCluster:
 
 
 class Application:
-    """One program, and the lines that it has printed, as (time, first word, rest)."""
+    """One client process and its output lines, as (time, first word, rest)."""
 
     def __init__(self, library, mode, ports):
         self.name = f"{library}, {mode}"
@@ -115,14 +115,14 @@ class Application:
 
     def is_warm(self):
         if self.process.poll() is not None:
-            sys.exit(f"{self.name} has ended: its log is in {BUILT}")
+            sys.exit(f"{self.name} exited; see its log in {BUILT}")
         return len(self.since(0, "incr")) >= 20
 
     def since(self, began, word):
         return [(at, rest) for at, first, rest in self.lines if at >= began and first == word]
 
     def figures(self, began):
-        """Errors, reads that missed the key, and the longest time without a write."""
+        """Returns the number of errors, the number of reads that missed the key, and the longest time without a write."""
         times = [began, *(at for at, _ in self.since(began, "incr")), time.monotonic()]
         pause = max(later - earlier for earlier, later in zip(times, times[1:]))
         return [len(self.since(began, "error")), sum(value == "nil" for _, value in self.since(began, "get")), f"{pause:.1f} s"]
@@ -145,7 +145,7 @@ def kill_and_revive(cluster):
 
 
 def close_with_writes_unanswered(cluster):
-    """An application that sees no error by this has a library that sends such a write again."""
+    """Closes connections with writes in flight. If an application sees no error, its library resends such writes."""
     port = leader_of(cluster)
     ask(port, "CLIENT", "PAUSE", "5000", "WRITE")
     time.sleep(1.5)
@@ -170,7 +170,7 @@ def measure(cluster, libraries):
         errors = collections.Counter((each.name, what[:120]) for each in applications for _, what in each.since(killed, "error"))
         closed = time.monotonic()
         close_with_writes_unanswered(cluster)
-        print(f"\n# {type(cluster).__name__}\n\n| application | errors | reads without the key | longest pause | sends a write again |")
+        print(f"\n# {type(cluster).__name__}\n\n| application | errors | reads that missed the key | longest pause | resends writes |")
         for row, each in zip(rows, applications):
             again = "no" if each.since(closed, "error") else "yes" if each.since(time.monotonic() - 2, "incr") else "hangs"
             print("|", " | ".join(map(str, [*row, again])), "|")
@@ -180,8 +180,8 @@ def measure(cluster, libraries):
 
 def main():
     parser = argparse.ArgumentParser(prog="bench/clients/run", description=__doc__)
-    parser.add_argument("--port", type=int, default=23500, help="the first of 500 ports on loopback that it may use")
-    parser.add_argument("--library", action="append", choices=LIBRARIES, help="only this one; may be repeated")
+    parser.add_argument("--port", type=int, default=23500, help="first of the 500 loopback ports to use")
+    parser.add_argument("--library", action="append", choices=LIBRARIES, help="test only this library; may be repeated")
     arguments = parser.parse_args()
     for kind in Flotilla, RedisCluster:
         with tempfile.TemporaryDirectory(prefix="flotilla-clients-") as directory:

@@ -1,4 +1,4 @@
-// go-redis as an application uses it; compare.py says what it does and prints.
+// Test application for go-redis; compare.py describes its behavior and output.
 package main
 
 import (

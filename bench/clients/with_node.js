@@ -1,4 +1,4 @@
-// ioredis and node-redis as an application uses them; compare.py says what it does and prints.
+// Test application for ioredis and node-redis; compare.py describes its behavior and output.
 const { setTimeout: pause } = require('node:timers/promises');
 
 const [library, mode, key, ...ports] = process.argv.slice(2);

@@ -1,4 +1,4 @@
-"""redis-py as an application uses it; compare.py says what it does and prints."""
+"""Test application for redis-py; compare.py describes its behavior and output."""
 import sys
 import time
 
@@ -17,6 +17,6 @@ while True:
     for name, call in ("incr", client.incr), ("get", client.get):
         try:
             print(name, call(key) or "nil", flush=True)
-        except Exception as error:  # whatever reaches the application counts
+        except Exception as error:  # count every error that reaches the application
             print("error", repr(error), flush=True)
     time.sleep(0.05)

@@ -1,32 +1,32 @@
-# Runs Redis's test suite with a client that follows MOVED, so that a cluster of several shards can be judged by it.
+# Runs Redis's test suite with a client that follows MOVED, so that the suite can test a cluster with several shards.
 #
 #   tclsh follow-moved.tcl ARGUMENTS...      in the suite's directory; the arguments are those of tests/test_helper.tcl
 #
-# Nothing of the suite is edited: its files are sourced as they are, and once its client is there, the procedure through which every
-# command goes is wrapped. What a cluster's client does is added, and no more:
-# - a command that is answered MOVED is sent to the node that is named, over a further connection of the same client;
-# - a client that reads raw lines reads the rest of a reply where it has read the first of them;
-# - FLUSHALL, FLUSHDB, FUNCTION FLUSH, CONFIG SET and HELLO go to all shards' leaders; DBSIZE is summed, KEYS are put together.
-# Clients that read their replies later, and transactions, stay with the node that they are connected to: tests that use them on keys of
-# other shards fail here, and say nothing of the server.
+# The suite is not modified: its files are sourced as they are, and once its client is loaded, the client's dispatch procedure is
+# wrapped. The wrapper adds only what a cluster client does:
+# - after a MOVED reply, it resends the command to the named node, over an additional connection of the same client;
+# - a client in raw mode reads the rest of a reply from the connection that delivered the first line;
+# - FLUSHALL, FLUSHDB, FUNCTION FLUSH, CONFIG SET and HELLO go to every shard leader; DBSIZE is summed and KEYS is concatenated.
+# Deferred clients and transactions stay on the node that they are connected to. Tests that use them with keys of other shards fail
+# here, which does not indicate a server bug.
 
 namespace eval follow {
     variable driver [file normalize [info script]]
-    # id,host:port -> the client that client id has there
+    # id,host:port -> the additional connection of client id to that address
     variable links
     array set links {}
-    # ids of such clients: they are told where to go, and are not wrapped
+    # ids of the additional connections, whose commands are not redirected
     variable own
     array set own {}
-    # id -> its protocol
+    # id -> its protocol version
     variable protocol
     array set protocol {}
-    # id -> the client from which the raw reply of its last command comes, if that is another
+    # id -> the additional connection, if any, that delivers the raw reply to its last command
     variable raw
     array set raw {}
 }
 
-# The addresses of the shards' leaders, as the node of this client knows them.
+# Returns the addresses of the shard leaders, as reported by this client's node.
 proc ::follow::leaders {id} {
     set leaders {}
     foreach range [::redis::__dispatch_here__ $id cluster slots] {
@@ -70,7 +70,7 @@ proc ::follow::close {id} {
     unset -nocomplain raw($id)
 }
 
-# A command, or a read, of a client that reads raw lines.
+# Dispatches a command or a read for a client in raw mode.
 proc ::follow::dispatch_raw {id method arguments} {
     variable raw
     if {[info commands ::redis::__method__$method] ne {}} {
@@ -88,7 +88,7 @@ proc ::follow::dispatch_raw {id method arguments} {
     return $line
 }
 
-# The replies of the other leaders.
+# Sends the command to the other leaders and returns their replies.
 proc ::follow::others {id method arguments} {
     lassign $::redis::addr($id) host port
     set replies {}
@@ -113,7 +113,7 @@ proc ::follow::dispatch {id method arguments} {
     if {$::redis::readraw($id)} {
         return [dispatch_raw $id $method $arguments]
     }
-    # What is no command, a read of what was written past the client, is answered by the node that it stands at.
+    # Client methods that are not commands, such as a read after a direct write to the socket, use the client's own connection.
     if {[info commands ::redis::__method__$method] ne {}} {
         return [::redis::__dispatch_here__ $id $method {*}$arguments]
     }
@@ -150,7 +150,7 @@ proc source {args} {
             }
             return $reply
         }
-        # The suite starts itself once more by the name of its script: that is this file.
+        # The suite starts its test clients by running its own script name, which must be this file.
         info script $::follow::driver
     }
     return $result

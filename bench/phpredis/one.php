@@ -1,9 +1,9 @@
 <?php
 /*
- * Runs one test of phpredis' RedisCluster class, in a process of its own, since what one of them dies of must not end the rest; without
- * a name, tells the names. It stands beside the suite's files while it runs (bench/phpredis/run puts it there).
+ * Runs one test of the phpredis RedisCluster class in its own process, so that a crash does not abort the other tests. Without an
+ * argument, lists the test names. bench/phpredis/run copies this file into the suite's directory.
  *
- * Prints PASSED, SKIPPED, or FAILED with the reasons behind it, a line each.
+ * Prints PASSED, SKIPPED, or FAILED followed by the reasons, one per line.
  */
 define('PHPREDIS_TESTRUN', true);
 foreach (['TestSuite', 'RedisTest', 'RedisClusterTest'] as $file) {
@@ -19,7 +19,7 @@ if ($argc < 2) {
     exit(0);
 }
 
-/* The suite's own errors, which it keeps to itself. */
+/* Exposes the suite's list of errors, which is not public. */
 class One extends Redis_Cluster_Test {
     public static function reasons() {
         return self::$errors;

@@ -1,6 +1,6 @@
-# The bench module's jar, which bin/bench and bin/conformance run. Sourced by them, after build.sh.
+# Builds the bench module's jar. Sourced by bin/bench and bin/conformance, after build.sh.
 
-# bench_jar ROOT: prints the jar's path, and builds it first if a source is newer. So does the launcher for the nodes' distribution.
+# bench_jar ROOT: prints the jar's path, rebuilding it first if a source is newer. Also brings the node distribution up to date.
 bench_jar() {
   local root="$1" output="$1/bench/target/launcher" jars
   local sources=("$1/bench/pom.xml" "$1/bench/src/main" "$1/chaos-tests/test-support/src/main" "$1/target/dist/current/.built")

@@ -15,7 +15,7 @@ launcher_build() {
     done
   ); then
     grep -v '^\[INFO\]' "$3" >&2
-    echo "flotilla: the build failed; Maven's whole output is in $3" >&2
+    echo "flotilla: the build failed; Maven's full output is in $3" >&2
     return 1
   fi
 }

@@ -1,20 +1,20 @@
-# The runnable distribution: where it is, whether it is as new as the sources, and how it is made. Sourced by bin/flotilla.
+# Locates the runnable distribution, checks whether it is up to date, and builds it. Sourced by bin/flotilla.
 #
 #   target/dist/current -> target/dist/<time>-<pid>/
-#     bin/             the launcher again, so that the directory can be copied anywhere and run there; nothing that only a source
-#                      tree needs, as an image puts this directory on its PATH
-#     docs/            what an operator reads
+#     bin/             a copy of the launcher, so that the directory runs wherever it is copied; no development scripts,
+#                      because the container image puts this directory on its PATH
+#     docs/            operator documentation
 #     deploy/          alert rules and a dashboard
-#     flotilla-node.jar  flotilla-cli.jar     their manifests name what they need of lib/
+#     flotilla-node.jar  flotilla-cli.jar     their manifests list their dependencies in lib/
 #     lib/
-#     aot/             start-up caches for the JDK that built it (aot.sh)
-#     .built           as old as the beginning of the build that made it
-#     .commit          what it was built from, where that is known
+#     aot/             startup caches for the JDK that built it (aot.sh)
+#     .built           its modification time is the start of the build
+#     .commit          the source commit, if known
 #
-# A distribution never changes once it is there: running nodes have its jars open. A new build makes a new directory and turns
-# the link; directories that no process names any more are removed.
+# A distribution is immutable, because running nodes have its jars open. Each build creates a new directory and switches the
+# symlink; directories that no running process refers to are removed.
 
-# What goes into a distribution. Directories count too, so that a file that was removed is noticed.
+# Prints the inputs of a distribution. Directories are included so that a deleted file is detected.
 distribution_sources() {
   printf '%s\n' "$1/pom.xml" "$1/bin"
   for module in proto statemachine node/ratis node cli; do
@@ -22,7 +22,7 @@ distribution_sources() {
   done
 }
 
-# newer_than FILE ROOT: true if anything that goes into a distribution is newer than FILE.
+# newer_than FILE ROOT: succeeds if any input of the distribution is newer than FILE.
 newer_than() {
   local sources=() source
   while IFS= read -r source; do
@@ -44,7 +44,7 @@ distribution_is_current() {
   fi
 }
 
-# has_packaged_jars ROOT: whether the current distribution has the same jars of ours as the last Maven build.
+# has_packaged_jars ROOT: succeeds if Flotilla's jars in the current distribution equal those of the last Maven build.
 has_packaged_jars() {
   local dist="$1/target/dist/current" module jar
   for module in node cli; do
@@ -55,7 +55,7 @@ has_packaged_jars() {
   done
 }
 
-# make_distribution ROOT: builds the jars, unless a Maven build has just done it, and puts a distribution together.
+# make_distribution ROOT: builds the jars, unless a Maven build has just packaged them, and assembles a distribution.
 make_distribution() {
   local root="$1" started made=0 output=target
   mkdir -p "$root/target/dist"
@@ -65,7 +65,7 @@ make_distribution() {
     : >"$started"
     if [ -n "${FLOTILLA_PACKAGED-}" ]; then
       if ! ls "$root"/node/target/node-*.jar "$root"/cli/target/cli-*.jar >/dev/null 2>&1; then
-        echo 'flotilla: FLOTILLA_PACKAGED says that a Maven build has packaged node and cli, but their jars are not there' >&2
+        echo 'flotilla: FLOTILLA_PACKAGED is set, but the node and cli jars are missing; package them with Maven or unset it' >&2
         made=1
       fi
     else
@@ -79,7 +79,7 @@ make_distribution() {
 }
 
 # assemble_distribution ROOT STAMP OUTPUT: OUTPUT is the build directory within each module.
-# The link is turned last, so that a distribution that could not be made whole is never run. One without start-up caches is whole.
+# The symlink is switched last, so an incomplete distribution never runs. The startup caches are optional.
 assemble_distribution() {
   local root="$1" started="$2" output="$3" name place previous
   previous="$(readlink "$root/target/dist/current")" || previous=''
@@ -102,18 +102,18 @@ assemble_distribution() {
     && remove_old_distributions "$root/target/dist" "$name" "$previous"
 }
 
-# train_new_distribution DIST: makes its start-up caches, where the JDK can; what cannot be had is told by the first node that starts.
+# train_new_distribution DIST: creates the startup caches if the JDK supports them. A node reports a missing cache when it starts.
 train_new_distribution() {
   local java_home version
   java_home="$(newest_jdk)" && version="$(jdk_feature_version "$java_home")" || return 0
   if [ "$version" -ge "$FLOTILLA_AOT_OLDEST_JDK" ] && [ "${FLOTILLA_AOT-}" != off ]; then
-    echo 'flotilla: training the start-up caches (about 30 s; FLOTILLA_AOT=off skips this) …' >&2
+    echo 'flotilla: training the startup caches (about 30 s; FLOTILLA_AOT=off skips this) …' >&2
     train_distribution "$1" "$java_home" || :
   fi
 }
 
-# remove_old_distributions DIRECTORY KEEP KEEP: removes what no running process has in its command line; nodes are started with the
-# full path of their jar. The one before is kept too: a launcher that has just chosen it may not have become its JVM yet.
+# remove_old_distributions DIRECTORY KEEP KEEP: removes distributions that appear in no running process's command line (nodes are started
+# with the full path of their jar). The previous one is kept too: a launcher may have selected it and not yet started its JVM.
 remove_old_distributions() {
   local place running
   running="$(ps -A -ww -o args= 2>/dev/null)" || return 0
@@ -128,7 +128,7 @@ remove_old_distributions() {
   done
 }
 
-# A lock that outlives nobody: it names its holder, and one whose holder is gone is taken over.
+# The lock file holds its owner's PID, so a lock whose owner has exited can be taken over.
 lock_distribution() {
   local holder
   until (set -o noclobber && echo "$$" >"$1/.lock") 2>/dev/null; do

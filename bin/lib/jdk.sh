@@ -1,13 +1,13 @@
-# Finds the JDK that builds and runs Flotilla: the newest one on this machine, 21 or later.
-# Sourced by mvnw (a POSIX shell), bin/test and bin/flotilla; it runs no java, so it costs a few milliseconds.
-# FLOTILLA_JAVA_HOME names a JDK that is to be used whatever else is installed.
+# Finds the JDK that builds and runs Flotilla: the newest one on this host, version 21 or later.
+# Sourced by mvnw (a POSIX shell), bin/test and bin/flotilla. It does not run java, so it takes only a few milliseconds.
+# FLOTILLA_JAVA_HOME overrides the search.
 
 FLOTILLA_OLDEST_JDK=21
 
-# The program that a JDK must have to be one. Where nothing is built a run-time without a compiler does: bin/flotilla says java there.
+# The executable that identifies a usable JDK. When nothing has to be built, a JRE is enough, and bin/flotilla sets this to java.
 jdk_mark=javac
 
-# jdk_feature_version HOME: prints the feature version (21, 25, ...) of the JDK at HOME, fails where there is none, or without its mark.
+# jdk_feature_version HOME: prints the feature version (21, 25, ...) of the JDK at HOME. Fails if there is none or it lacks $jdk_mark.
 jdk_feature_version() {
   [ -x "$1/bin/java" ] && [ -x "$1/bin/$jdk_mark" ] && [ -r "$1/release" ] || return 1
   while IFS='=' read -r jdk_key jdk_value; do
@@ -21,7 +21,7 @@ jdk_feature_version() {
   return 1
 }
 
-# jdk_candidates: prints one directory a line where a JDK may be, the most explicit first. Some may not exist.
+# jdk_candidates: prints possible JDK directories, one per line, the most explicit first. Some may not exist.
 jdk_candidates() {
   [ -z "${JAVA_HOME-}" ] || printf '%s\n' "$JAVA_HOME"
   jdk_on_path="$(command -v "$jdk_mark" 2>/dev/null)" || jdk_on_path=''
@@ -41,7 +41,7 @@ jdk_candidates() {
   [ ! -x /usr/libexec/java_home ] || /usr/libexec/java_home 2>/dev/null || :
 }
 
-# newest_jdk: prints the home of the newest JDK, or fails if none is new enough. Of equals the first candidate wins.
+# newest_jdk: prints the home of the newest JDK, or fails if none is new enough. On a tie, the first candidate wins.
 newest_jdk() {
   if [ -n "${FLOTILLA_JAVA_HOME-}" ]; then
     jdk_version="$(jdk_feature_version "$FLOTILLA_JAVA_HOME")" || return 1
@@ -61,7 +61,7 @@ newest_jdk() {
   }
 }
 
-# explain_missing_jdk: says on standard error what to install where newest_jdk failed.
+# explain_missing_jdk: prints installation advice to standard error after newest_jdk has failed.
 explain_missing_jdk() {
   if [ -n "${FLOTILLA_JAVA_HOME-}" ]; then
     printf 'flotilla: FLOTILLA_JAVA_HOME=%s is not a JDK %s or later (it must have bin/%s and a release file).\n' \
@@ -69,11 +69,11 @@ explain_missing_jdk() {
     return 0
   fi
   cat >&2 <<END
-flotilla: no JDK $FLOTILLA_OLDEST_JDK or later was found (to build, a JRE is not enough). JDK 25 is what Flotilla is developed on.
+flotilla: no JDK $FLOTILLA_OLDEST_JDK or later was found (to build, a JRE is not enough). Flotilla is developed on JDK 25.
   Debian, Ubuntu:  apt-get install openjdk-25-jdk-headless   (or temurin-25-jdk, or openjdk-21-jdk-headless)
   macOS:           brew install openjdk
   anywhere:        sdk install java 25-tem   (SDKMAN)
-Looked in JAVA_HOME, PATH, /usr/lib/jvm, /usr/java, /opt, SDKMAN, ~/.jdks and macOS's java_home.
-To name one: FLOTILLA_JAVA_HOME=<directory of the JDK>.
+Searched JAVA_HOME, PATH, /usr/lib/jvm, /usr/java, /opt, SDKMAN, ~/.jdks and macOS's java_home.
+To select a JDK, set FLOTILLA_JAVA_HOME=<directory of the JDK>.
 END
 }

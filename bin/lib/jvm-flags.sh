@@ -1,54 +1,54 @@
-# The JVM flags of Flotilla's processes, one reason each. Sourced by bin/flotilla.
-# What an operator adds goes into FLOTILLA_NODE_OPTS and FLOTILLA_CLI_OPTS, which come last and so win.
+# JVM flags for Flotilla's processes, each with its reason. Sourced by bin/flotilla.
+# Operators add flags through FLOTILLA_NODE_OPTS and FLOTILLA_CLI_OPTS, which come last and therefore take precedence.
 
-# jvm_flags ROLE FEATURE_VERSION: prints the flags of a node or of the cli on that JDK, one a line.
+# jvm_flags ROLE FEATURE_VERSION: prints the flags for a node or the CLI on that JDK, one per line.
 jvm_flags() {
-  # Netty's epoll transport and its buffers are native code, and allowed to be.
+  # Netty's epoll transport and its buffers use native code.
   echo '--enable-native-access=ALL-UNNAMED'
   if [ "$2" -ge 23 ]; then
-    # Netty, protobuf and Ratis still use sun.misc.Unsafe; without this the JDK warns of it on standard error at each start.
+    # Netty, protobuf and Ratis still use sun.misc.Unsafe; without this flag the JDK prints a warning at every start.
     echo '--sun-misc-unsafe-memory-access=allow'
   fi
   case "$1" in
     node)
-      # A node that has run out of memory has lost a thread somewhere and is not to be trusted: it ends, and its log is whole.
+      # After an OutOfMemoryError a thread may have died, so the node cannot be trusted. It exits; its Raft log remains intact.
       echo '-XX:+ExitOnOutOfMemoryError'
-      # The fatal error log of a crash goes to standard error, where the node's other words are, not into the working directory.
+      # Write the JVM's crash report to standard error with the node's other output, not to the working directory.
       echo '-XX:+ErrorFileToStderr'
-      # The heap begins small and grows with the data. By default it begins with a 64th of the machine's memory, and G1 lets all of
-      # that, and more, fill with garbage before it first collects. Measured in one idle cluster on a machine of 24 GB, some minutes
-      # after the start: 640 MB resident by default, 250 MB with this; the collector itself (Serial: 220 MB) matters less.
+      # Start with a small heap that grows with the data. The default initial size is 1/64 of the host's memory, and G1 lets all of
+      # that, and more, fill with garbage before its first collection. Measured in one idle cluster on a 24 GB host, a few minutes
+      # after startup: 640 MB resident by default, 250 MB with this flag. The choice of collector matters less (Serial: 220 MB).
       echo '-Xms64m'
       # Pauses must stay well below the election timeout of 500 ms. While data is loaded, the whole young generation survives and is
       # copied, and G1 keeps it at 5 % of the heap or more unless it is given another minimum.
       echo '-XX:NewSize=16m'
       echo '-XX:MaxGCPauseMillis=100'
-      # Netty follows one buffer in 4096 to find leaks, not one in 128: each one followed costs two traces of the stack, together
-      # 2 to 3 % of the thread that serves the sockets at GET with a pipeline of 16.
+      # Netty's leak detector samples one buffer in 4096 instead of one in 128. Each sample costs two stack traces, which at the
+      # default rate take 2 to 3% of the socket thread's time for GET with a pipeline of 16.
       echo '-Dio.netty.leakDetection.samplingInterval=4096'
-      # The second compiler copies less of what is called into its callers. That saves a quarter to a half of its work, which takes
-      # the processors from the first seconds of a load; warm SET and GET are within 0.05 of what they are without.
+      # Reduce C2 inlining. This saves a quarter to a half of C2's work, which competes for CPU during the first seconds of load.
+      # Warm SET and GET results are within 0.05 of those with the defaults.
       echo '-XX:InlineSmallCode=800'
       echo '-XX:FreqInlineSize=150'
       echo '-XX:MaxInlineLevel=9'
-      # It gets a method after 8192 calls, not 2048: what runs for each command comes before what runs for each log entry.
+      # Queue a method for C2 after 8192 calls instead of 2048, so per-command code is compiled before per-log-entry code.
       echo '-XX:Tier2InvokeNotifyFreqLog=13'
       if grep -qs '\[madvise\]' /sys/kernel/mm/transparent_hugepage/enabled; then
-        # Pages of 2 MB for the heap where Linux gives them on request. The heap grows under load, and each page that is touched
-        # for the first time costs a fault. Measured at SET with a pipeline of 64 on a virtual machine: 4000 to 7000 faults a second
-        # on each node without, below 30 with, and 0.9 us less of the kernel's time for each SET on a follower.
+        # Use 2 MB pages for the heap when Linux provides them on request. The heap grows under load, and the first access to each
+        # page causes a fault. Measured for SET with a pipeline of 64 on a VM: page faults per node drop from 4,000-7,000 a second
+        # to below 30, and a follower spends 0.9 us less kernel time per SET.
         echo '-XX:+UseTransparentHugePages'
       fi
       if [ "$2" -ge 25 ]; then
-        # Object headers of 8 bytes instead of 12: small values are mostly headers. A product feature from JDK 25 on.
+        # 8-byte object headers instead of 12: headers dominate the size of small values. A product feature since JDK 25.
         echo '-XX:+UseCompactObjectHeaders'
       fi
       ;;
     cli)
-      # What the JVM itself has to say must not stand in the results, which are on standard output.
+      # Keep JVM warnings out of the command's results, which go to standard output.
       echo '-Xlog:disable'
       echo '-Xlog:all=warning:stderr'
-      # A command lives for a second: no second compiler, no collector threads.
+      # A CLI command runs for about a second, so it needs neither C2 nor GC threads.
       echo '-XX:TieredStopAtLevel=1'
       echo '-XX:+UseSerialGC'
       ;;

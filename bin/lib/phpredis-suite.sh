@@ -1,17 +1,17 @@
-# The test suite of phpredis, PHP's client: gets it, and PHP with the client. Sourced by bench/phpredis/run, behind bin/lib/apt.sh.
+# Fetches the test suite of phpredis, the PHP client, and installs PHP with it. Sourced by bench/phpredis/run, after bin/lib/apt.sh.
 #
-# Where it comes from: the directory that FLOTILLA_PHPREDIS_SUITE names (phpredis' own "tests"), else the source package of php-redis
-# that Debian or Ubuntu has.
+# The suite comes from the directory in FLOTILLA_PHPREDIS_SUITE (the "tests" directory of phpredis) if that is set, and otherwise from
+# the Debian or Ubuntu source package php-redis.
 
 phpredis_explain() {
   cat >&2 <<'END_OF_TEXT'
-phpredis: its test suite cannot be run here.
-  Debian, Ubuntu:  all of it comes by itself, as root, where apt-get reaches its mirrors
-  elsewhere:       php with the extension redis on the PATH, and FLOTILLA_PHPREDIS_SUITE=<the directory "tests" of phpredis' sources>
+phpredis: the test suite is not available on this host.
+  Debian, Ubuntu:  run as root with access to an apt mirror, and everything is installed automatically
+  elsewhere:       put php with the redis extension on the PATH and set FLOTILLA_PHPREDIS_SUITE=<the "tests" directory of phpredis>
 END_OF_TEXT
 }
 
-# phpredis_tools: php with its extension redis; installs them where it may.
+# phpredis_tools: checks for php with the redis extension and for redis-cli, and installs them if allowed.
 phpredis_tools() {
   if ! { command -v php && php -m | grep -qx redis && command -v redis-cli && command -v xz; } >/dev/null 2>&1; then
     if apt_may_install; then
@@ -27,11 +27,11 @@ phpredis_source() {
   local source
   source="$(apt_source "$1" php-redis)" || return 1
   (cd "$source" && tar -xf php-redis_*.orig.tar.*) || return 1
-  # The package has two versions of the client side by side: the one of the PHP of today is the greater.
+  # The package contains two versions of the client; the higher one supports current PHP.
   find "$source" -path '*/tests/RedisClusterTest.php' | sort -V | tail -n 1 | sed 's,/RedisClusterTest.php$,,'
 }
 
-# phpredis_suite DIR: prints the directory of a suite that can be run. DIR is kept between runs.
+# phpredis_suite DIR: prints the directory of a runnable suite. DIR is reused between runs.
 phpredis_suite() {
   local work="$1" named="${FLOTILLA_PHPREDIS_SUITE-}"
   mkdir -p "$work" || return 1

@@ -1,25 +1,25 @@
-# Redis's own test suite: gets it, and lays it out so that it can be run. Sourced by bin/conformance, behind bin/lib/apt.sh.
+# Fetches Redis's own test suite and prepares it to run. Sourced by bin/conformance, after bin/lib/apt.sh.
 #
 #   DIR/suite-<version>/
-#     runtest  tests/  utils/     as they are in Redis's source: nothing of it is edited
-#     src/version.h               tells which Redis the suite is of
-#     src/redis-cli …             links to what is installed: the suite calls them there
+#     runtest  tests/  utils/     unmodified from the Redis source
+#     src/version.h               identifies the suite's Redis version
+#     src/redis-cli …             symlinks to the installed programs, where the suite expects them
 #
-# Where it comes from: the directory or archive that FLOTILLA_REDIS_SUITE names, else the source package of the redis that Debian or
-# Ubuntu has.
+# The suite comes from the directory, archive or URL in FLOTILLA_REDIS_SUITE if that is set, and otherwise from the Debian or Ubuntu
+# source package redis.
 
 redis_suite_explain() {
   cat >&2 <<'END'
-conformance: Redis's test suite cannot be had here.
-  Debian, Ubuntu:  it is downloaded as a source package, which needs dpkg-dev and a mirror that apt-get reaches
-  elsewhere:       unpack a source archive of Redis 7.0.15 and name its directory, or the archive itself:
+conformance: Redis's test suite is not available on this host.
+  Debian, Ubuntu:  it is downloaded as a source package, which requires dpkg-dev and access to an apt mirror
+  elsewhere:       download the source of Redis 7.0.15 and point to the archive or its unpacked directory:
                    FLOTILLA_REDIS_SUITE=<directory, .tar.gz or URL of one> bin/conformance
 It also needs tclsh, and redis-cli for some of its files: packages tcl and redis-tools of Debian and Ubuntu, tcl-tk and redis of Homebrew.
 As root on Debian or Ubuntu, bin/test --integration --install installs them.
 END
 }
 
-# redis_suite_tools: tclsh and Redis's own programs; installs them where it may. Fails without tclsh.
+# redis_suite_tools: installs tclsh and the Redis programs if they are missing and installation is allowed. Fails without tclsh.
 redis_suite_tools() {
   if ! { command -v tclsh && command -v redis-cli && command -v redis-server && command -v dpkg-source; } >/dev/null; then
     if apt_may_install; then
@@ -30,7 +30,7 @@ redis_suite_tools() {
   command -v tclsh >/dev/null
 }
 
-# redis_suite_package DIR: prints the directory, within DIR, of the unpacked source package, with Debian's patches: they bring tests too.
+# redis_suite_package DIR: unpacks the source package inside DIR and prints its directory. Applies Debian's patches, which add tests.
 redis_suite_package() {
   local source
   source="$(apt_source "$1" redis)" || return 1
@@ -41,7 +41,7 @@ redis_suite_package() {
   printf '%s\n' "$source/redis"
 }
 
-# redis_suite DIR: prints the directory of a suite that can be run. DIR is kept between runs.
+# redis_suite DIR: prints the directory of a runnable suite. DIR is reused between runs.
 redis_suite() {
   local work="$1" named="${FLOTILLA_REDIS_SUITE-}" place tool source version
   mkdir -p "$work" || return 1
@@ -67,7 +67,7 @@ redis_suite() {
     cp -R "$named/runtest" "$named/tests" "$named/utils" "$source/" && mkdir "$source/src" && cp "$named/src/version.h" "$source/src/" || return 1
   else
     tar -xzf "$named" -C "$source" --strip-components=1 || return 1
-    # Only the suite is kept, none of Redis's code.
+    # Keep only the test suite, not Redis's source code.
     find "$source" -mindepth 1 -maxdepth 1 ! -name runtest ! -name tests ! -name utils ! -name src -exec rm -rf {} + || return 1
     find "$source/src" -mindepth 1 ! -name version.h -delete || return 1
   fi

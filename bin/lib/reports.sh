@@ -1,11 +1,11 @@
-# Sums up the XML reports that Surefire and Failsafe leave behind. Sourced by bin/test, which runs in the repository's root.
+# Summarizes the XML reports of Surefire and Failsafe. Sourced by bin/test, which runs in the repository root.
 
 report_files() {
   find . -path ./.git -prune -o \
     \( -path '*/target/surefire-reports/TEST-*.xml' -o -path '*/target/failsafe-reports/TEST-*.xml' \) -type f -print
 }
 
-# remove_reports: forgets earlier runs, so that only this one is counted.
+# remove_reports: deletes the reports of earlier runs, so that only this run is counted.
 remove_reports() {
   find . -path ./.git -prune -o \
     \( -path '*/target/surefire-reports/*' -o -path '*/target/failsafe-reports/*' \) -type f -exec rm -f {} +
@@ -22,7 +22,7 @@ summarise_reports() {
   done < <(report_files | sort)
   [ ${#files[@]} -gt 0 ] || return 0
   summary="$(awk '
-    # The writer puts each of these tags at the beginning of a line, and nothing of it is wrapped but the text of messages.
+    # Each of these tags starts a line, and only message text spans several lines.
     function attribute(name,    start, rest) {
       start = index($0, " " name "=\"")
       if (!start) return ""
@@ -34,7 +34,7 @@ summarise_reports() {
       gsub(/&#10;/, " ", text); gsub(/&amp;/, "\\&", text)
       return text
     }
-    # Surefire gives the reason as an attribute, or, of an assumption, as the first line of the text.
+    # Surefire gives the reason as an attribute or, for a failed assumption, as the first line of the text.
     function reason(    text) {
       text = attribute("message")
       if (text == "" && match($0, /<!\[CDATA\[/)) {

@@ -1,4 +1,4 @@
-# Programs and data of other projects that tests use. Sourced by bin/test and .ci/run, after bin/lib/apt.sh.
+# Third-party programs and data that tests use. Sourced by bin/test and .ci/run, after bin/lib/apt.sh.
 
 # require_redis: succeeds if Redis's programs are on the PATH, and installs them first if that is allowed.
 require_redis() {

@@ -12,9 +12,9 @@
 
   <artifactId>test-support</artifactId>
   <name>Flotilla test-support</name>
-  <description>Ports, seed and timeouts for the tests of all modules.</description>
+  <description>Port allocation, random seed and timeouts for the tests of all modules.</description>
 
-  <!-- Provided: tests have these anyway, and bench uses only the port allocator. -->
+  <!-- Provided scope: tests already have these, and bench uses only the port allocator. -->
   <dependencies>
     <dependency>
       <groupId>org.junit.platform</groupId>

@@ -12,11 +12,11 @@
 
   <artifactId>ratis-server-patched</artifactId>
   <name>Flotilla ratis</name>
-  <description>Apache Ratis's ratis-server, built from its sources jar with the patches in src/main/patches (docs/ratis.md).</description>
+  <description>Apache Ratis's ratis-server, built from its sources jar with the patches in src/main/patches (docs/internals/ratis.md).</description>
 
   <properties>
     <ratis.sources.sha256>81e013410aa646a9aafe8442d510dbc2ce83c84cdd9c7cbf0fd76af7a52e9b41</ratis.sources.sha256>
-    <!-- Patches to leave out, as file name patterns separated by commas. Shows that a patch's test fails without it. -->
+    <!-- Patches to skip, as comma-separated file name patterns. Use it to verify that a patch's test fails without the patch. -->
     <ratis.patches.skip>none</ratis.patches.skip>
     <spotless.skip>true</spotless.skip>
     <ratis.sources.jar>${project.build.directory}/upstream/ratis-server-${ratis.version}-sources.jar</ratis.sources.jar>
@@ -24,7 +24,7 @@
     <ratis.patched>${project.build.directory}/generated-sources/ratis</ratis.patched>
   </properties>
 
-  <!-- The same as ratis-server's. -->
+  <!-- The same dependencies as ratis-server. -->
   <dependencies>
     <dependency>
       <groupId>org.apache.ratis</groupId>
@@ -102,7 +102,7 @@
             <configuration>
               <target>
                 <checksum file="${ratis.sources.jar}" algorithm="SHA-256" property="actual.sha256"/>
-                <fail message="${ratis.sources.jar} has SHA-256 ${actual.sha256}, expected ${ratis.sources.sha256}. See docs/ratis.md.">
+                <fail message="${ratis.sources.jar} has SHA-256 ${actual.sha256}, expected ${ratis.sources.sha256}. See docs/internals/ratis.md.">
                   <condition>
                     <not>
                       <equals arg1="${actual.sha256}" arg2="${ratis.sources.sha256}"/>

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  What a node says aloud: one line a change of state, on standard output, for whoever runs it to keep. Another file is taken with
-  -Dlogback.configurationFile=FILE.
+  Logs one line per state change to standard output; storing the output is up to the process supervisor. To use another
+  configuration, pass -Dlogback.configurationFile=FILE.
 -->
 <configuration>
   <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
@@ -10,16 +10,16 @@
     </encoder>
   </appender>
 
-  <!-- Ordinary changes of leaders, which Ratis calls warnings. -->
-  <turboFilter class="io.flotilla.node.raft.ExpectedOfRatis"/>
+  <!-- Filters routine leader changes, which Ratis logs as warnings. -->
+  <turboFilter class="io.flotilla.node.raft.RatisLogFilter"/>
 
   <root level="INFO">
     <appender-ref ref="OUT"/>
   </root>
 
-  <!-- Ratis tells each step of each election and each segment of each log; what matters of it Flotilla says itself. -->
+  <!-- At INFO, Ratis logs every election step and every log segment. Flotilla logs the important events itself. -->
   <logger name="org.apache.ratis" level="WARN"/>
-  <!-- A line for each message to a node that is down or was replaced, several a second; that it is gone Flotilla says once. -->
+  <!-- Logs every failed message to a node that is down or was replaced, several per second. Flotilla logs the outage once. -->
   <logger name="org.apache.ratis.grpc.server" level="ERROR"/>
   <logger name="io.netty" level="WARN"/>
   <logger name="io.grpc" level="WARN"/>

@@ -1,4 +1,4 @@
-<!-- Ratis logs each lost message of a cut link as an error with its stack: silent unless asked for. -->
+<!-- Ratis logs every message lost in a partition as an error with a stack trace, so it is off unless ratis.log is set. -->
 <configuration>
   <appender name="out" class="ch.qos.logback.core.ConsoleAppender">
     <encoder>
@@ -7,8 +7,8 @@
   </appender>
   <logger name="org.apache.ratis" level="${ratis.log:-OFF}"/>
   <logger name="io.flotilla" level="${flotilla.log:-WARN}"/>
-  <!-- A simulation sets clocks by the thousand, and each is warned of. -->
-  <logger name="io.flotilla.node.proposal.ShardReplica" level="${flotilla.log:-ERROR}"/>
+  <!-- Simulations change clocks thousands of times, and each change logs a warning. -->
+  <logger name="io.flotilla.node.shard.ShardReplica" level="${flotilla.log:-ERROR}"/>
   <root level="WARN">
     <appender-ref ref="out"/>
   </root>

@@ -1,5 +1,5 @@
-// An application on BullMQ, for BullMqTest: node jobs.js PORT...
-// Says "working" when jobs of every kind are under way, adds more until its input ends, and then judges what became of each.
+// BullMQ application for BullMqTest: node jobs.js PORT...
+// Prints "working" once jobs of every kind are in flight, adds more until standard input closes, then checks each job's outcome.
 const assert = require('node:assert/strict');
 const { setTimeout: pause } = require('node:timers/promises');
 const { FlowProducer, Queue, Worker } = require('bullmq');
@@ -10,8 +10,8 @@ const ROUNDS = 20; // before the fault, and again after it
 const DELAY_MILLIS = 500;
 
 const nodes = process.argv.slice(2).map((port) => ({ host: '127.0.0.1', port: Number(port) }));
-const tell = (error) => console.log(`told: ${error.message}`);
-// By default ioredis gives up after 16 tries, 100 ms apart. BullMQ then counts a job as failed whose end it could not report.
+const tell = (error) => console.log(`error: ${error.message}`);
+// By default ioredis gives up after 16 attempts, 100 ms apart. BullMQ then marks a job as failed if it could not report completion.
 const patient = { maxRedirections: 1000, slotsRefreshTimeout: 10000, redisOptions: { maxRetriesPerRequest: null } };
 const options = () => ({
   prefix: '{b}',
@@ -39,7 +39,7 @@ async function work(job) {
   }
 }
 
-// Jobs have ids of their own, so that adding one again after an unknown outcome adds nothing.
+// Jobs have explicit IDs, so adding one again after an unknown outcome is idempotent.
 async function persistently(action) {
   for (;;) {
     try {
@@ -67,7 +67,7 @@ async function until(condition) {
   }
 }
 
-// BullMQ runs a job again only if it has stalled: if its worker lost the lock, or never heard that it had got the job.
+// BullMQ reruns a job only if it stalled: its worker lost the lock, or never received the reply that assigned the job.
 async function judge() {
   for (const [id, result] of expected) {
     const job = await persistently(() => queue.getJob(id));
@@ -75,7 +75,7 @@ async function judge() {
     assert.ok(runs.get(id) <= 1 + job.stalledCounter, `${id} ran ${runs.get(id)} times and stalled ${job.stalledCounter} times`);
   }
   const twice = [...runs.values()].filter((count) => count > 1).length;
-  console.log(`judged: ${expected.size} jobs and ${ticks} ticks, none lost, ${twice} run again after a stall`);
+  console.log(`checked: ${expected.size} jobs and ${ticks} ticks, none lost, ${twice} run again after a stall`);
 }
 
 async function main() {

@@ -1,5 +1,13 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.load.PairedRatios;
+import io.flotilla.bench.load.Sample;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Workspace;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,15 +22,16 @@ import picocli.CommandLine.Parameters;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * What a change costs or gains: this build's rates over another's.
+ * A/B benchmark that reports the ratio of this build's throughput to another build's.
  *
- * <p>Both clusters are up the whole time, the resting one idle, and are measured by short rounds in
- * turn; who begins changes from pair to pair. On a machine with neighbours two whole runs differ by
- * a tenth and more, the median of a dozen pairs by some hundredths.
+ * <p>Both clusters stay up throughout and are measured in short alternating rounds, with the other
+ * one idle. The order flips after each pair. On a shared host two full runs differ by 10% or more;
+ * the median of a dozen pairs varies by only a few percent.
  */
 @Command(
     name = "against",
-    description = "This build beside another one, by short rounds in turn: the ratio of each pair.")
+    description =
+        "Compare this build's throughput with another build's, in short alternating rounds.")
 final class AgainstBenchmark implements Callable<Integer> {
   private static final int KEYS = 100_000;
 
@@ -39,40 +48,44 @@ final class AgainstBenchmark implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "DIR",
-      description = "The other build: a source tree, or a distribution that was unpacked.")
+      description = "Build to compare with: a source tree or an unpacked distribution.")
   private Path other = Path.of("");
 
   @Option(
       names = "--pairs",
       paramLabel = "N",
-      description = "How many pairs of rounds each load gets. Default: 12, with --quick 2.")
+      description = "Pairs of rounds per load. Default: 12, or 2 with --quick.")
   private int pairs;
 
   @Option(
       names = "--shards",
       paramLabel = "N",
-      description = "How many shards each cluster has. Default: ${DEFAULT-VALUE}.",
+      description = "Number of shards in each cluster. Default: ${DEFAULT-VALUE}.",
       defaultValue = "1")
   private int shards = 1;
 
   @Option(
       names = "--only",
       paramLabel = "REGEX",
-      description = "Only the loads in whose name this is found, such as 'SET c=50 P=16'.")
+      description = "Run only loads whose name matches REGEX, for example 'SET c=50 P=16'.")
   private Pattern only = Pattern.compile("");
 
   @Override
   public Integer call() {
     Path launcher = other.resolve("bin/flotilla").toAbsolutePath().normalize();
     if (!Files.isExecutable(launcher)) {
-      throw new BenchException("there is no " + launcher + ": name a source tree or distribution");
+      throw new BenchException(
+          "cannot find executable "
+              + launcher
+              + "; DIR must be a source tree or an unpacked distribution");
     }
-    if (!Commands.isInstalled("redis-benchmark")) {
-      throw new BenchException("redis-benchmark is needed: apt-get install redis-tools");
+    if (!Subprocesses.isInstalled("redis-benchmark")) {
+      throw new BenchException(
+          "redis-benchmark not found; install it with: apt-get install redis-tools");
     }
     List<Load> loads = LOADS.stream().filter(load -> only.matcher(load.toString()).find()).toList();
     if (loads.isEmpty()) {
-      throw new BenchException("--only: " + only + " is found in no load's name");
+      throw new BenchException("--only: " + only + " does not match any load");
     }
     Report report = new Report("against", options.flags());
     List<List<String>> table = new ArrayList<>();
@@ -81,14 +94,14 @@ final class AgainstBenchmark implements Callable<Integer> {
         FlotillaTarget theirs = FlotillaTarget.start(workspace, shards, "other", launcher);
         FlotillaTarget ours =
             FlotillaTarget.start(workspace, shards, "this", FlotillaTarget.launcher())) {
-      Meter meter = new Meter();
+      LoadRunner runner = new LoadRunner();
       for (FlotillaTarget target : List.of(ours, theirs)) {
         target.awaitHealthy();
-        Meter.fill(target, KEYS);
-        meter.warmUp(target, loads, options.warmUp());
+        LoadRunner.fill(target, KEYS);
+        runner.warmUp(target, loads, options.warmUp());
       }
       for (Load load : loads) {
-        measure(meter, load, ours, theirs, report, table);
+        measure(runner, load, ours, theirs, report, table);
       }
     }
     System.out.println();
@@ -98,24 +111,24 @@ final class AgainstBenchmark implements Callable<Integer> {
   }
 
   private void measure(
-      Meter meter,
+      LoadRunner runner,
       Load load,
       FlotillaTarget ours,
       FlotillaTarget theirs,
       Report report,
       List<List<String>> table) {
-    meter.warmUp(ours, List.of(load), options.warmUpOfRow());
-    meter.warmUp(theirs, List.of(load), options.warmUpOfRow());
+    runner.warmUp(ours, List.of(load), options.rowWarmUp());
+    runner.warmUp(theirs, List.of(load), options.rowWarmUp());
     PairedRatios ratios = new PairedRatios();
     List<Sample> our = new ArrayList<>();
     List<Sample> their = new ArrayList<>();
     for (int pair = 0; pair < pairs(); pair++) {
       if (pair % 2 == 0) {
-        our.add(meter.measure(ours, load, round()));
-        their.add(meter.measure(theirs, load, round()));
+        our.add(runner.measure(ours, load, round()));
+        their.add(runner.measure(theirs, load, round()));
       } else {
-        their.add(meter.measure(theirs, load, round()));
-        our.add(meter.measure(ours, load, round()));
+        their.add(runner.measure(theirs, load, round()));
+        our.add(runner.measure(ours, load, round()));
       }
       ratios.add(our.getLast().perSecond(), their.getLast().perSecond());
     }
@@ -148,7 +161,7 @@ final class AgainstBenchmark implements Callable<Integer> {
     return pairs > 0 ? pairs : options.quick() ? 2 : 12;
   }
 
-  /** Short, so that both rounds of a pair meet the same weather. */
+  /** Rounds are short so that both rounds of a pair see the same background load. */
   private Duration round() {
     return options.quick() ? Duration.ofSeconds(1) : Duration.ofSeconds(3);
   }

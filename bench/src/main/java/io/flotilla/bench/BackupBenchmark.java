@@ -1,5 +1,13 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.DataSet;
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.RedisBenchmark;
+import io.flotilla.bench.load.Sample;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,11 +21,12 @@ import java.util.function.BooleanSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** A gigabyte of all types: backed up while clients write, then restored beside redis-server. */
+/** Backs up 1 GB of mixed types under write load, then compares the restore with redis-server. */
 @Command(
     name = "backup",
     description =
-        "A backup of 1 GB under load, and its restore beside redis-server loading the file.")
+        "Back up 1 GB under load, then compare the restore time with redis-server's"
+            + " load time.")
 final class BackupBenchmark implements Callable<Integer> {
   private static final List<DataSet> DATA =
       List.of(
@@ -29,7 +38,7 @@ final class BackupBenchmark implements Callable<Integer> {
           DataSet.STREAM);
   private static final Load WRITES = new Load(Load.Kind.SET, 50, 1, 100_000);
 
-  /** Of one round of writes: some seconds. */
+  /** Requests per round of writes, enough for a few seconds. */
   private static final long REQUESTS = 50_000;
 
   private static final String PEER = "redis-server";
@@ -45,13 +54,13 @@ final class BackupBenchmark implements Callable<Integer> {
         backUp(source, file, report);
       }
       double megabytes = Files.size(file) / 1e6;
-      report.figure("file", "megabytes", megabytes);
+      report.addResult("file", "megabytes", megabytes);
       try (FlotillaTarget empty = FlotillaTarget.start(workspace, 3)) {
-        double took = seconds(() -> empty.flotilla("restore", file.toString()));
-        report.figure(empty.name(), "restore_seconds", took);
-        report.figure(empty.name(), "restore_megabytes_per_second", megabytes / took);
+        double elapsed = seconds(() -> empty.flotilla("restore", file.toString()));
+        report.addResult(empty.name(), "restore_seconds", elapsed);
+        report.addResult(empty.name(), "restore_megabytes_per_second", megabytes / elapsed);
       }
-      report.figure(
+      report.addResult(
           PEER, "load_seconds", seconds(() -> RedisTarget.loaded(workspace, PEER).close()));
     }
     report.write(options.results());
@@ -61,14 +70,14 @@ final class BackupBenchmark implements Callable<Integer> {
   private void backUp(FlotillaTarget source, Path file, Report report) {
     source.awaitHealthy();
     DATA.forEach(data -> data.fill(source.port(), data.elements(options.quick())));
-    source.snapshot(); // So that none is due while writes are measured in peace.
-    writeFor(source, options.warmUpOfRow());
-    tell(report, source, "in_peace", writeFor(source, options.warmUpOfRow()));
+    source.snapshot(); // Keeps automatic snapshots out of the baseline.
+    writeFor(source, options.rowWarmUp());
+    reportWrites(report, source, "in_peace", writeFor(source, options.rowWarmUp()));
     CompletableFuture<Double> backup =
         CompletableFuture.supplyAsync(
             () -> seconds(() -> source.flotilla("backup", file.toString())));
-    tell(report, source, "meanwhile", writeUntil(source, backup::isDone));
-    report.figure(source.name(), "backup_seconds", backup.join());
+    reportWrites(report, source, "meanwhile", writeUntil(source, backup::isDone));
+    report.addResult(source.name(), "backup_seconds", backup.join());
   }
 
   private static List<Sample> writeFor(Target target, Duration duration) {
@@ -84,11 +93,14 @@ final class BackupBenchmark implements Callable<Integer> {
     return rounds;
   }
 
-  private static void tell(Report report, Target target, String when, List<Sample> rounds) {
+  private static void reportWrites(
+      Report report, Target target, String phase, List<Sample> rounds) {
     List<Double> p99 = rounds.stream().map(Sample::p99Millis).toList();
-    report.figure(target.name(), "set_" + when + "_per_second", Sample.median(rounds).perSecond());
-    report.figure(target.name(), "set_" + when + "_p99_millis", Report.median(p99));
-    report.figure(target.name(), "set_" + when + "_worst_round_p99_millis", Collections.max(p99));
+    report.addResult(
+        target.name(), "set_" + phase + "_per_second", Sample.median(rounds).perSecond());
+    report.addResult(target.name(), "set_" + phase + "_p99_millis", Report.median(p99));
+    report.addResult(
+        target.name(), "set_" + phase + "_worst_round_p99_millis", Collections.max(p99));
   }
 
   private static double seconds(Runnable work) {

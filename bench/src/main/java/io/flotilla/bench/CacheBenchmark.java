@@ -1,5 +1,12 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.CacheLoad;
+import io.flotilla.bench.load.LookupStats;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -9,23 +16,24 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** A cache on one shard of three nodes whose clients ask for twice as much as it may hold. */
+/** Cache workload on one three-node shard, with a working set twice the size of maxmemory. */
 @Command(
     name = "cache",
     description =
-        "Hit rate and speed of a cache with twice as much data as maxmemory, by policy, beside redis-server, AOF always.")
+        "Measure cache hit rate and throughput per eviction policy, with a working set"
+            + " of twice maxmemory. Compares with redis-server (appendfsync always).")
 final class CacheBenchmark implements Callable<Integer> {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final List<String> POLICIES =
       List.of("allkeys-lru", "allkeys-lfu", "allkeys-random");
 
-  /** About what a key takes with its value, on both servers. */
+  /** Approximate memory per key and value, on both servers. */
   private static final int KEY_BYTES = CacheLoad.VALUE_BYTES + 100;
 
-  /** Reads for each key before anything is measured: the cache is full after some three. */
+  /** Warm-up reads per key. The cache is full after about three. */
   private static final int WARM_READS = 6;
 
-  /** Reads for each key that are measured. */
+  /** Measured reads per key. */
   private static final int READS = 4;
 
   @Mixin private Options options = new Options();
@@ -59,15 +67,15 @@ final class CacheBenchmark implements Callable<Integer> {
         Target aof = RedisTarget.aofAlways(workspace);
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
       flotilla.awaitHealthy();
-      fill(flotilla, POLICIES.getFirst()); // for the compiler
+      fill(flotilla, POLICIES.getFirst()); // JIT warm-up
       for (String policy : POLICIES) {
         CacheLoad.Outcome ours = measure(flotilla, policy, report);
         CacheLoad.Outcome theirs = measure(aof, policy, report);
-        report.figure(
+        report.addResult(
             flotilla.name(),
             policy + "_hit_points_above_redis",
             ours.hitPercent() - theirs.hitPercent());
-        report.figure(
+        report.addResult(
             flotilla.name(),
             policy + "_reads_over_redis",
             ours.readsPerSecond() / theirs.readsPerSecond());
@@ -78,10 +86,10 @@ final class CacheBenchmark implements Callable<Integer> {
   }
 
   private void fill(Target target, String policy) throws IOException, InterruptedException {
-    CacheLoad.expect("+OK", ask(target, "FLUSHALL"));
+    CacheLoad.expect("+OK", query(target, "FLUSHALL"));
     CacheLoad.expect(
         "+OK",
-        ask(target, "CONFIG", "SET", "maxmemory", "" + maxBytes(), "maxmemory-policy", policy));
+        query(target, "CONFIG", "SET", "maxmemory", "" + maxBytes(), "maxmemory-policy", policy));
     new CacheLoad(keys()).run(target.port(), WARM_READS * keys(), 1);
   }
 
@@ -89,22 +97,22 @@ final class CacheBenchmark implements Callable<Integer> {
       throws IOException, InterruptedException {
     fill(target, policy);
     CacheLoad.Outcome outcome = new CacheLoad(keys()).run(target.port(), READS * keys(), 2);
-    report.figure(target.name(), policy + "_hit_percent", outcome.hitPercent());
-    report.figure(target.name(), policy + "_reads_per_second", outcome.readsPerSecond());
-    report.figure(
+    report.addResult(target.name(), policy + "_hit_percent", outcome.hitPercent());
+    report.addResult(target.name(), policy + "_reads_per_second", outcome.readsPerSecond());
+    report.addResult(
         target.name(),
         policy + "_keys_held",
-        Double.parseDouble(ask(target, "DBSIZE").substring(1)));
-    report.figure(
+        Double.parseDouble(query(target, "DBSIZE").substring(1)));
+    report.addResult(
         target.name(),
         policy + "_used_percent",
-        100.0 * Lookups.number(ask(target, "INFO", "memory"), "used_memory:") / maxBytes());
+        100.0 * LookupStats.number(query(target, "INFO", "memory"), "used_memory:") / maxBytes());
     return outcome;
   }
 
-  private static String ask(Target target, String... words) throws IOException {
-    try (RespConnection connection = new RespConnection(target.port(), PATIENCE)) {
-      return connection.call(words);
+  private static String query(Target target, String... args) throws IOException {
+    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
+      return connection.call(args);
     }
   }
 }

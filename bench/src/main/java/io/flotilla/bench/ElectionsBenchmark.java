@@ -1,5 +1,12 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,19 +19,20 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
 /**
- * Both sides of the election time-out: it must not end while a leader is only short of a processor,
- * and must end soon where one is silent. SIGSTOP stands for a machine that is lost without a word:
- * its connections stay open and nothing comes.
+ * Measures both sides of the election timeout trade-off: it must not fire when a leader is merely
+ * starved of CPU, and must fire quickly when a leader is unresponsive. SIGSTOP simulates a host
+ * that fails silently: its connections stay open but carry no traffic.
  */
 @Command(
     name = "elections",
     description =
-        "Elections on a machine that is overloaded, and the time until a silent leader is replaced.")
+        "Count elections under CPU overload, and measure the time to replace an"
+            + " unresponsive leader.")
 final class ElectionsBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
-  private static final int SPINNERS_PER_PROCESSOR = 4;
-  private static final int SILENCES = 10;
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final int SPINNERS_PER_CPU = 4;
+  private static final int LEADER_FREEZES = 10;
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   @Mixin private Options options = new Options();
 
@@ -36,14 +44,14 @@ final class ElectionsBenchmark implements Callable<Integer> {
       flotilla.awaitHealthy();
       int before = terms(flotilla);
       overload(flotilla);
-      report.figure(flotilla.name(), "elections_while_overloaded", terms(flotilla) - before);
+      report.addResult(flotilla.name(), "elections_while_overloaded", terms(flotilla) - before);
       List<Double> gaps = new ArrayList<>();
-      for (int i = 0; i < (options.quick() ? 2 : SILENCES); i++) {
+      for (int i = 0; i < (options.quick() ? 2 : LEADER_FREEZES); i++) {
         flotilla.awaitHealthy();
-        gaps.add(silence(flotilla, i % SHARDS));
+        gaps.add(freezeLeader(flotilla, i % SHARDS));
       }
-      report.figure(flotilla.name(), "silent_leader_median_seconds", Report.median(gaps));
-      report.figure(flotilla.name(), "silent_leader_worst_seconds", Collections.max(gaps));
+      report.addResult(flotilla.name(), "silent_leader_median_seconds", Report.median(gaps));
+      report.addResult(flotilla.name(), "silent_leader_worst_seconds", Collections.max(gaps));
     }
     report.write(options.results());
     return 0;
@@ -55,57 +63,59 @@ final class ElectionsBenchmark implements Callable<Integer> {
         .sum();
   }
 
-  /** Writes to nodes that still compile, beside threads that want all processors. */
+  /** Writes to nodes that are still JIT-compiling while spinning threads saturate all CPUs. */
   private void overload(FlotillaTarget flotilla) {
-    AtomicBoolean over = new AtomicBoolean();
-    for (int i = 0; i < SPINNERS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors(); i++) {
+    AtomicBoolean done = new AtomicBoolean();
+    for (int i = 0; i < SPINNERS_PER_CPU * Runtime.getRuntime().availableProcessors(); i++) {
       Thread.ofPlatform()
           .daemon()
           .start(() -> {
-            while (!over.get()) {
+            while (!done.get()) {
               Thread.onSpinWait();
             }
           });
     }
     try {
       Load writes = new Load(Load.Kind.SET, 50, 16, 100_000);
-      Meter.overAllSlots().warmUp(flotilla, List.of(writes), options.warmUp());
+      LoadRunner.overAllSlots().warmUp(flotilla, List.of(writes), options.warmUp());
     } finally {
-      over.set(true);
+      done.set(true);
     }
   }
 
-  /** Seconds from the leader's stop until another node takes a write to its shard. */
-  private static double silence(FlotillaTarget flotilla, int shard) {
+  /**
+   * Returns the seconds from stopping the leader until another node accepts a write to its shard.
+   */
+  private static double freezeLeader(FlotillaTarget flotilla, int shard) {
     String key = FailoverBenchmark.keyOfSlot(flotilla.slotOf(shard));
     int leader = flotilla.leaderOf(shard);
     ProcessHandle process = flotilla.process(leader);
-    long began = System.nanoTime();
+    long startNanos = System.nanoTime();
     signal(process, "STOP");
     try {
-      for (int turn = 0; System.nanoTime() - began < PATIENCE.toNanos(); turn++) {
-        int node = turn % flotilla.nodes();
-        if (node != leader && takesWrite(flotilla.clientPort(node), key)) {
-          return (System.nanoTime() - began) / 1e9;
+      for (int attempt = 0; System.nanoTime() - startNanos < TIMEOUT.toNanos(); attempt++) {
+        int node = attempt % flotilla.nodes();
+        if (node != leader && acceptsWrite(flotilla.clientPort(node), key)) {
+          return (System.nanoTime() - startNanos) / 1e9;
         }
         Workspace.pause(Duration.ofMillis(5));
       }
-      throw new BenchException("shard " + shard + " has no leader after " + PATIENCE);
+      throw new BenchException("shard " + shard + " has no leader after " + TIMEOUT);
     } finally {
       signal(process, "CONT");
     }
   }
 
-  private static boolean takesWrite(int port, String key) {
-    try (RespConnection connection = new RespConnection(port, PATIENCE)) {
+  private static boolean acceptsWrite(int port, String key) {
+    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
       return connection.call("SET", key, "x").equals("+OK");
     } catch (IOException e) {
-      throw new BenchException("a node that runs does not answer: " + e, e);
+      throw new BenchException("no reply from a running node: " + e, e);
     }
   }
 
   private static void signal(ProcessHandle process, String name) {
-    Commands.run(
-        PATIENCE, Path.of("."), List.of("sh", "-c", "kill -" + name + " " + process.pid()));
+    Subprocesses.run(
+        TIMEOUT, Path.of("."), List.of("sh", "-c", "kill -" + name + " " + process.pid()));
   }
 }

@@ -1,5 +1,9 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import java.io.IOException;
@@ -19,27 +23,29 @@ import picocli.CommandLine.Option;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * How long writes to a shard stop when its leader is killed.
+ * Measures how long a shard is unavailable for writes after its leader is killed.
  *
- * <p>Clients write all the time to keys of every shard. The gap is measured at one of them that
- * writes to the victim's shard alone: from the SIGKILL to the first write that succeeds. Then the
- * node is started again, and the next kill waits until the cluster is whole.
+ * <p>Clients write continuously to every shard. One client that writes only to the affected shard
+ * measures the gap from SIGKILL to the first successful write. The node is then restarted, and the
+ * next kill waits until the cluster is healthy.
  */
 @Command(
     name = "failover",
-    description = "SIGKILL of a leader under load: how long until writes to its slots succeed.")
-final class FailoverBenchmark implements Callable<Integer> {
+    description =
+        "Kill a leader (SIGKILL) under load and measure the time until writes to its"
+            + " slots succeed.")
+public final class FailoverBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
   private static final int WRITERS = 12;
-  private static final double MEDIAN_AT_MOST_SECONDS = 0.4;
-  private static final double WORST_AT_MOST_SECONDS = 1.5;
+  private static final double MAX_MEDIAN_SECONDS = 0.4;
+  private static final double MAX_WORST_SECONDS = 1.5;
 
   @Mixin private Options options = new Options();
 
   @Option(
       names = "--kills",
       paramLabel = "N",
-      description = "How many kills. Default: 50, quick: 3.")
+      description = "Number of kills. Default: 50, or 3 with --quick.")
   private int kills;
 
   @Override
@@ -67,7 +73,7 @@ final class FailoverBenchmark implements Callable<Integer> {
           gaps.add(gap);
           System.out.printf(
               Locale.ROOT,
-              "kill %d: shard %d was without writes for %.3f s%n",
+              "kill %d: shard %d was unavailable for writes for %.3f s%n",
               kill + 1,
               shard,
               gap);
@@ -78,7 +84,7 @@ final class FailoverBenchmark implements Callable<Integer> {
           flotilla.up();
         }
       } finally {
-        writers.forEach(Writer::end);
+        writers.forEach(Writer::stop);
       }
     }
     double median = Report.median(gaps);
@@ -88,11 +94,11 @@ final class FailoverBenchmark implements Callable<Integer> {
         "%n%d kills: median %.3f s (at most %.1f: %s), worst %.3f s (at most %.1f: %s)%n",
         gaps.size(),
         median,
-        MEDIAN_AT_MOST_SECONDS,
-        median <= MEDIAN_AT_MOST_SECONDS ? "met" : "MISSED",
+        MAX_MEDIAN_SECONDS,
+        median <= MAX_MEDIAN_SECONDS ? "met" : "MISSED",
         worst,
-        WORST_AT_MOST_SECONDS,
-        worst <= WORST_AT_MOST_SECONDS ? "met" : "MISSED");
+        MAX_WORST_SECONDS,
+        worst <= MAX_WORST_SECONDS ? "met" : "MISSED");
     ObjectNode node = report.row();
     node.put("median_seconds", median);
     node.put("worst_seconds", worst);
@@ -105,17 +111,17 @@ final class FailoverBenchmark implements Callable<Integer> {
     Writer probe = writers.get(shard);
     long at = System.nanoTime();
     leader.destroyForcibly();
-    // It is only set when a write succeeds after one that failed, so that no answer of the killed
-    // leader can be meant.
+    // Only a success that follows a failure sets this, so a reply from the killed leader cannot
+    // count.
     Workspace.await(
-        "shard " + shard + " is written to again",
+        "shard " + shard + " accepts writes again",
         Duration.ofMinutes(2),
-        () -> probe.succeededAgainAt.get() > at);
-    return (probe.succeededAgainAt.get() - at) / 1e9;
+        () -> probe.recoveredAtNanos.get() > at);
+    return (probe.recoveredAtNanos.get() - at) / 1e9;
   }
 
-  /** A key of this very slot: tags are tried until one fits. */
-  static String keyOfSlot(int slot) {
+  /** Returns a key in the given slot, found by trying hash tags. */
+  public static String keyOfSlot(int slot) {
     for (int i = 0; ; i++) {
       String tag = "{" + i + "}";
       if (HashSlot.of(Ascii.bytes(tag)) == slot) {
@@ -124,9 +130,9 @@ final class FailoverBenchmark implements Callable<Integer> {
     }
   }
 
-  /** A client that writes one key over and over, and finds its leader by itself. */
+  /** A client that writes one key repeatedly and follows leader changes. */
   private static final class Writer {
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final Duration PAUSE = Duration.ofMillis(2);
 
     private final FlotillaTarget flotilla;
@@ -134,10 +140,10 @@ final class FailoverBenchmark implements Callable<Integer> {
     private final String value = "x".repeat(Load.VALUE_BYTES);
     private final Thread thread;
 
-    /** When the last gap ended: the first success after a failure, by nanoTime. */
-    final AtomicLong succeededAgainAt = new AtomicLong();
+    /** The nanoTime at which the last gap ended, that is, of the first success after a failure. */
+    final AtomicLong recoveredAtNanos = new AtomicLong();
 
-    private volatile boolean ending;
+    private volatile boolean stopping;
 
     Writer(FlotillaTarget flotilla, String key) {
       this.flotilla = flotilla;
@@ -149,10 +155,10 @@ final class FailoverBenchmark implements Callable<Integer> {
       thread.start();
     }
 
-    void end() {
-      ending = true;
+    void stop() {
+      stopping = true;
       try {
-        thread.join(PATIENCE.multipliedBy(2));
+        thread.join(TIMEOUT.multipliedBy(2));
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -162,23 +168,23 @@ final class FailoverBenchmark implements Callable<Integer> {
       int node = 0;
       boolean failed = true;
       @Nullable RespConnection connection = null;
-      while (!ending) {
+      while (!stopping) {
         try {
           if (connection == null) {
-            connection = new RespConnection(flotilla.clientPort(node), PATIENCE);
+            connection = new RespConnection(flotilla.clientPort(node), TIMEOUT);
           }
-          String answer = connection.call("SET", key, value);
-          if (answer.equals("+OK")) {
+          String reply = connection.call("SET", key, value);
+          if (reply.equals("+OK")) {
             if (failed) {
-              succeededAgainAt.set(System.nanoTime());
+              recoveredAtNanos.set(System.nanoTime());
               failed = false;
             }
             continue;
           }
           failed = true;
           int next =
-              answer.startsWith("-MOVED")
-                  ? Integer.parseInt(answer.substring(answer.lastIndexOf(':') + 1))
+              reply.startsWith("-MOVED")
+                  ? Integer.parseInt(reply.substring(reply.lastIndexOf(':') + 1))
                       - flotilla.clientPort(0)
                   : (node + 1) % flotilla.nodes();
           if (next != node) {
@@ -202,7 +208,7 @@ final class FailoverBenchmark implements Callable<Integer> {
         try {
           connection.close();
         } catch (IOException e) {
-          System.err.println("bench: a socket does not close: " + e);
+          System.err.println("bench: cannot close socket: " + e);
         }
       }
     }

@@ -1,5 +1,13 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.load.Sample;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,16 +22,18 @@ import picocli.CommandLine.Option;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Whether an operation costs the same when there is more: from ten thousand to ten million keys in
- * one shard, and while snapshots are written.
+ * Checks that the cost of an operation stays flat from ten thousand to ten million keys in one
+ * shard, and while snapshots are written.
  */
 @Command(
     name = "growth",
-    description = "Rates and latencies as keys grow, and p99 while snapshots are written.")
+    description =
+        "Measure throughput and latency as the key count grows, and p99 latency during"
+            + " snapshots.")
 final class GrowthBenchmark implements Callable<Integer> {
   private static final int CLIENTS = 50;
   private static final int FILL_DEPTH = 256;
-  private static final double SNAPSHOT_ADDS_AT_MOST_MILLIS = 20;
+  private static final double MAX_SNAPSHOT_OVERHEAD_MILLIS = 20;
 
   @Mixin private Options options = new Options();
 
@@ -31,7 +41,7 @@ final class GrowthBenchmark implements Callable<Integer> {
       names = "--snapshots-of",
       paramLabel = "KEYS",
       description =
-          "Only what snapshots of so many keys in one shard add to the latency of writes.")
+          "Measure only the write latency added by snapshots of a shard with this many keys.")
   private int snapshotsOf;
 
   @Override
@@ -61,19 +71,19 @@ final class GrowthBenchmark implements Callable<Integer> {
     }
     System.out.println("\nOne shard:");
     Report.print(keysTable);
-    System.out.println("SET, c=50, P=1, beside snapshots (at most 20 ms more):");
+    System.out.println("SET, c=50, P=1, during snapshots (limit: 20 ms added):");
     Report.print(snapshotTable);
     report.write(options.results());
     return 0;
   }
 
   private void snapshotsOnly(Workspace workspace, Report report, List<List<String>> snapshotTable) {
-    Meter meter = new Meter();
+    LoadRunner runner = new LoadRunner();
     try (FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
       flotilla.awaitHealthy();
       fill(flotilla, 0, snapshotsOf);
-      meter.warmUp(flotilla, loads(snapshotsOf).subList(0, 1), options.warmUp().dividedBy(2));
-      snapshots(meter, flotilla, snapshotsOf, report, snapshotTable);
+      runner.warmUp(flotilla, loads(snapshotsOf).subList(0, 1), options.warmUp().dividedBy(2));
+      snapshots(runner, flotilla, snapshotsOf, report, snapshotTable);
     }
   }
 
@@ -86,16 +96,16 @@ final class GrowthBenchmark implements Callable<Integer> {
         options.quick()
             ? List.of(10_000, 100_000)
             : List.of(10_000, 100_000, 1_000_000, 10_000_000);
-    Meter meter = new Meter();
+    LoadRunner runner = new LoadRunner();
     try (FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
       flotilla.awaitHealthy();
       int filled = sizes.getFirst();
       fill(flotilla, 0, filled);
-      meter.warmUp(flotilla, loads(filled), options.warmUp());
+      runner.warmUp(flotilla, loads(filled), options.warmUp());
       for (int size : sizes) {
         fill(flotilla, filled, size);
         filled = size;
-        List<Sample> samples = measure(meter, flotilla, loads(size));
+        List<Sample> samples = measure(runner, flotilla, loads(size));
         double mebibytes =
             flotilla.processes().stream().mapToLong(ProcessStats::residentBytes).max().orElse(0)
                 / 1048576.0;
@@ -109,9 +119,9 @@ final class GrowthBenchmark implements Callable<Integer> {
                 Report.rate(samples.get(2).perSecond()),
                 Report.rate(samples.get(3).perSecond()),
                 String.format(Locale.ROOT, "%.0f", mebibytes)));
-        file(report, size, loads(size), samples);
+        addRows(report, size, loads(size), samples);
         report.row().put("keys", size).put("largest_resident_mebibytes", mebibytes);
-        snapshots(meter, flotilla, size, report, snapshotTable);
+        snapshots(runner, flotilla, size, report, snapshotTable);
       }
     }
   }
@@ -124,20 +134,20 @@ final class GrowthBenchmark implements Callable<Integer> {
         new Load(Load.Kind.GET, CLIENTS, 16, keys));
   }
 
-  private List<Sample> measure(Meter meter, FlotillaTarget flotilla, List<Load> loads) {
+  private List<Sample> measure(LoadRunner runner, FlotillaTarget flotilla, List<Load> loads) {
     List<Sample> medians = new ArrayList<>();
     for (Load load : loads) {
       List<Sample> samples = new ArrayList<>();
-      meter.warmUp(flotilla, List.of(load), options.warmUpOfRow());
+      runner.warmUp(flotilla, List.of(load), options.rowWarmUp());
       for (int round = 0; round < options.rounds(); round++) {
-        samples.add(meter.measure(flotilla, load, options.measure()));
+        samples.add(runner.measure(flotilla, load, options.measure()));
       }
       medians.add(Sample.median(samples));
       System.out.println(
           flotilla.name()
               + " "
               + load
-              + " of "
+              + " with "
               + load.keys()
               + " keys: "
               + Report.rate(medians.getLast().perSecond())
@@ -146,7 +156,7 @@ final class GrowthBenchmark implements Callable<Integer> {
     return medians;
   }
 
-  private static void file(Report report, int keys, List<Load> loads, List<Sample> samples) {
+  private static void addRows(Report report, int keys, List<Load> loads, List<Sample> samples) {
     for (int i = 0; i < loads.size(); i++) {
       ObjectNode node = report.row();
       node.put("keys", keys);
@@ -158,15 +168,19 @@ final class GrowthBenchmark implements Callable<Integer> {
     }
   }
 
-  /** The same load without and with snapshots, which are taken one after another meanwhile. */
+  /** Measures the same load without snapshots and with back-to-back snapshots. */
   private void snapshots(
-      Meter meter, FlotillaTarget flotilla, int keys, Report report, List<List<String>> table) {
+      LoadRunner runner,
+      FlotillaTarget flotilla,
+      int keys,
+      Report report,
+      List<List<String>> table) {
     Load load = new Load(Load.Kind.SET, CLIENTS, 1, keys);
     List<Double> without = new ArrayList<>();
     List<Double> with = new ArrayList<>();
     AtomicInteger taken = new AtomicInteger();
     for (int round = 0; round < options.rounds(); round++) {
-      without.add(meter.measure(flotilla, load, options.measure()).p99Millis());
+      without.add(runner.measure(flotilla, load, options.measure()).p99Millis());
       AtomicBoolean measured = new AtomicBoolean();
       Thread snapshots =
           Thread.ofPlatform()
@@ -177,19 +191,19 @@ final class GrowthBenchmark implements Callable<Integer> {
                   taken.incrementAndGet();
                 }
               });
-      with.add(meter.measure(flotilla, load, options.measure()).p99Millis());
+      with.add(runner.measure(flotilla, load, options.measure()).p99Millis());
       measured.set(true);
       join(snapshots);
     }
-    double adds = Report.median(with) - Report.median(without);
+    double addedMillis = Report.median(with) - Report.median(without);
     table.add(
         List.of(
             String.format(Locale.ROOT, "%,d", keys),
             Report.millis(Report.median(without)),
             Report.millis(Report.median(with)),
-            Report.millis(adds),
+            Report.millis(addedMillis),
             Integer.toString(taken.get()),
-            adds <= SNAPSHOT_ADDS_AT_MOST_MILLIS ? "met" : "MISSED"));
+            addedMillis <= MAX_SNAPSHOT_OVERHEAD_MILLIS ? "met" : "MISSED"));
     ObjectNode node = report.row();
     node.put("keys", keys);
     node.put("p99_millis_without_snapshots", Report.median(without));
@@ -205,11 +219,11 @@ final class GrowthBenchmark implements Callable<Integer> {
       throw new BenchException("interrupted", e);
     }
     if (thread.isAlive()) {
-      throw new BenchException("a snapshot does not end");
+      throw new BenchException("timed out waiting for a snapshot");
     }
   }
 
-  /** Writes the keys that redis-benchmark will ask for, from one number to another. */
+  /** Writes the keys that redis-benchmark will request, numbered {@code from} up to {@code to}. */
   private static void fill(FlotillaTarget flotilla, int from, int to) {
     String value = "x".repeat(Load.VALUE_BYTES);
     try (RespConnection connection = new RespConnection(flotilla.port(), Duration.ofSeconds(60))) {
@@ -220,14 +234,14 @@ final class GrowthBenchmark implements Callable<Integer> {
         }
         connection.flush();
         for (int i = next; i < end; i++) {
-          String answer = connection.read();
-          if (!answer.equals("+OK")) {
-            throw new BenchException("SET was answered by " + answer);
+          String reply = connection.read();
+          if (!reply.equals("+OK")) {
+            throw new BenchException("SET failed: " + reply);
           }
         }
       }
     } catch (IOException e) {
-      throw new BenchException("filling broke off: " + e, e);
+      throw new BenchException("cannot write the initial keys: " + e, e);
     }
   }
 }

@@ -1,5 +1,8 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.Workspace;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,14 +12,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What an empty cluster costs while nobody asks for anything. */
+/** Measures the resource usage of an empty, idle cluster. */
 @Command(
     name = "idle",
-    description = "CPU and resident memory of three idle nodes with three shards.")
+    description = "Measure CPU and resident memory of three idle nodes with three shards.")
 final class IdleBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
-  private static final double CPU_PERCENT_AT_MOST = 15;
-  private static final double NODE_MEBIBYTES_AT_MOST = 250;
+  private static final double MAX_CPU_PERCENT = 15;
+  private static final double MAX_NODE_MEBIBYTES = 250;
 
   @Mixin private Options options = new Options();
 
@@ -31,18 +34,18 @@ final class IdleBenchmark implements Callable<Integer> {
       List<ProcessHandle> nodes = flotilla.processes();
       Workspace.pause(settle);
       List<Double> before = nodes.stream().map(ProcessStats::cpuSeconds).toList();
-      long began = System.nanoTime();
+      long startNanos = System.nanoTime();
       Workspace.pause(watch);
-      double seconds = (System.nanoTime() - began) / 1e9;
+      double seconds = (System.nanoTime() - startNanos) / 1e9;
       List<List<String>> table = new ArrayList<>();
       table.add(List.of("node", "CPU %", "resident MiB"));
-      double allPercent = 0;
-      double mostMebibytes = 0;
+      double totalPercent = 0;
+      double maxMebibytes = 0;
       for (int i = 0; i < nodes.size(); i++) {
         double percent = 100 * (ProcessStats.cpuSeconds(nodes.get(i)) - before.get(i)) / seconds;
         double mebibytes = ProcessStats.residentBytes(nodes.get(i)) / 1048576.0;
-        allPercent += percent;
-        mostMebibytes = Math.max(mostMebibytes, mebibytes);
+        totalPercent += percent;
+        maxMebibytes = Math.max(maxMebibytes, mebibytes);
         table.add(
             List.of(
                 "n" + (i + 1),
@@ -56,16 +59,17 @@ final class IdleBenchmark implements Callable<Integer> {
       Report.print(table);
       System.out.printf(
           Locale.ROOT,
-          "CPU of all: %.1f %% of one core (at most %.0f: %s); the largest node: %.0f MiB (at most %.0f: %s)%n",
-          allPercent,
-          CPU_PERCENT_AT_MOST,
-          allPercent <= CPU_PERCENT_AT_MOST ? "met" : "MISSED",
-          mostMebibytes,
-          NODE_MEBIBYTES_AT_MOST,
-          mostMebibytes <= NODE_MEBIBYTES_AT_MOST ? "met" : "MISSED");
+          "Total CPU: %.1f %% of one core (at most %.0f: %s); largest node: %.0f MiB (at"
+              + " most %.0f: %s)%n",
+          totalPercent,
+          MAX_CPU_PERCENT,
+          totalPercent <= MAX_CPU_PERCENT ? "met" : "MISSED",
+          maxMebibytes,
+          MAX_NODE_MEBIBYTES,
+          maxMebibytes <= MAX_NODE_MEBIBYTES ? "met" : "MISSED");
       ObjectNode node = report.row();
-      node.put("all_cpu_percent", allPercent);
-      node.put("largest_resident_mebibytes", mostMebibytes);
+      node.put("all_cpu_percent", totalPercent);
+      node.put("largest_resident_mebibytes", maxMebibytes);
     }
     report.write(options.results());
     return 0;

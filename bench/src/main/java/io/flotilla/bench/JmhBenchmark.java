@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.BenchException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -21,18 +22,21 @@ import picocli.CommandLine.Parameters;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Runs what is in {@code io.flotilla.bench.jmh}, each benchmark in a JVM of its own: a profile that
- * another one has left behind would be measured too.
+ * Runs the benchmarks in {@code io.flotilla.bench.jmh}. Each gets its own JVM so that one
+ * benchmark's JIT profile cannot affect the next.
  */
 @Command(
     name = "jmh",
     description =
-        "Structures and codecs by themselves, by JMH: nanoseconds for one request, key or number.")
+        "Run the JMH microbenchmarks of data structures and codecs (ns per request, key"
+            + " or number).")
 final class JmhBenchmark implements Callable<Integer> {
   private static final String PACKAGE = "io.flotilla.bench.jmh.";
 
-  /** What bin/bench tells this JVM, and the heap whole from the start: its growth is no figure. */
-  private static final String[] MORE_FOR_THE_JVM = {"-Xms512m"};
+  /**
+   * Added to the flags from bin/bench. Preallocates the heap so that heap growth is not measured.
+   */
+  private static final String[] EXTRA_JVM_ARGS = {"-Xms512m"};
 
   @Mixin private Options options = new Options();
 
@@ -41,7 +45,8 @@ final class JmhBenchmark implements Callable<Integer> {
       arity = "0..1",
       paramLabel = "PATTERN",
       description =
-          "A regular expression: the benchmarks in whose names it is found, as ShardEntries. Default: all.",
+          "Run only benchmarks whose name matches this regular expression, for example"
+              + " ShardEntries. Default: all.",
       defaultValue = ".")
   private String pattern = ".";
 
@@ -61,7 +66,7 @@ final class JmhBenchmark implements Callable<Integer> {
       Result<?> result = run.getPrimaryResult();
       String name = run.getParams().getBenchmark().substring(PACKAGE.length());
       double nanos = result.getScore();
-      double error = result.getScoreError(); // NaN where there are too few measurements to say
+      double error = result.getScoreError(); // NaN if there are too few measurements
       table.add(List.of(name, nanos(nanos), Double.isNaN(error) ? "" : nanos(error)));
       ObjectNode row = report.row();
       row.put("benchmark", name).put("nanos", nanos);
@@ -88,7 +93,7 @@ final class JmhBenchmark implements Callable<Integer> {
               new OptionsBuilder()
                   .include(PACKAGE.replace(".", "\\.") + ".*(" + pattern + ")")
                   .forks(1)
-                  .jvmArgsAppend(MORE_FOR_THE_JVM)
+                  .jvmArgsAppend(EXTRA_JVM_ARGS)
                   .warmupIterations(iterations())
                   .warmupTime(iteration())
                   .measurementIterations(iterations())
@@ -98,7 +103,7 @@ final class JmhBenchmark implements Callable<Integer> {
                   .build())
           .run();
     } catch (NoBenchmarksException none) {
-      throw new BenchException("no benchmark's name has " + pattern + " in it", none);
+      throw new BenchException("no benchmark matches " + pattern, none);
     } catch (RunnerException failed) {
       throw new BenchException("JMH: " + failed.getMessage(), failed);
     }

@@ -1,5 +1,11 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -14,11 +20,12 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** The largest values, and what the buffers for entries cost a node that has none. */
+/** Measures the largest values, and the memory that entry buffers use on an empty node. */
 @Command(
     name = "large",
     description =
-        "SET and GET of 100 MB and 512 MB beside redis-server; memory of an empty node with 1 to 64 shards.")
+        "Compare SET and GET of 100 MB and 512 MB with redis-server, and measure the"
+            + " memory of an empty node with 1 to 64 shards.")
 final class LargeValuesBenchmark implements Callable<Integer> {
   private static final int MIB = 1 << 20;
 
@@ -38,7 +45,7 @@ final class LargeValuesBenchmark implements Callable<Integer> {
     for (int shards : options.quick() ? List.of(1) : List.of(1, 3, 16, 64)) {
       try (Workspace workspace = new Workspace();
           FlotillaTarget empty = FlotillaTarget.start(workspace, shards)) {
-        report.figure(empty.name(), "empty_resident_mebibytes", residentMebibytes(empty));
+        report.addResult(empty.name(), "empty_resident_mebibytes", residentMebibytes(empty));
       }
     }
     report.write(options.results());
@@ -52,8 +59,8 @@ final class LargeValuesBenchmark implements Callable<Integer> {
   }
 
   private void values(Target target, Report report) throws IOException {
-    byte[] piece = new byte[MIB];
-    new Random(1).nextBytes(piece);
+    byte[] chunk = new byte[MIB];
+    new Random(1).nextBytes(chunk);
     for (int mebibytes : options.quick() ? List.of(10) : List.of(100, 512)) {
       try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), target.port())) {
         socket.setSoTimeout(120_000);
@@ -62,7 +69,7 @@ final class LargeValuesBenchmark implements Callable<Integer> {
         long begin = System.nanoTime();
         out.write(Ascii.bytes("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$" + mebibytes * MIB + "\r\n"));
         for (int i = 0; i < mebibytes; i++) {
-          out.write(piece);
+          out.write(chunk);
         }
         out.write(Ascii.bytes("\r\n"));
         expect(in, Ascii.bytes("+OK\r\n"));
@@ -70,12 +77,12 @@ final class LargeValuesBenchmark implements Callable<Integer> {
         out.write(Ascii.bytes("GET k\r\n"));
         expect(in, Ascii.bytes("$" + mebibytes * MIB + "\r\n"));
         for (int i = 0; i < mebibytes; i++) {
-          expect(in, piece);
+          expect(in, chunk);
         }
-        report.figure(
+        report.addResult(
             target.name(), "get_" + mebibytes + "_seconds", (System.nanoTime() - set) / 1e9);
-        report.figure(target.name(), "set_" + mebibytes + "_seconds", (set - begin) / 1e9);
-        report.figure(
+        report.addResult(target.name(), "set_" + mebibytes + "_seconds", (set - begin) / 1e9);
+        report.addResult(
             target.name(), "after_" + mebibytes + "_resident_mebibytes", residentMebibytes(target));
       }
     }
@@ -85,10 +92,10 @@ final class LargeValuesBenchmark implements Callable<Integer> {
     byte[] read = in.readNBytes(expected.length);
     if (!Arrays.equals(read, expected)) {
       throw new BenchException(
-          "an unexpected reply: "
+          "unexpected reply: "
               + (read.length < MIB
                   ? Ascii.text(read) + Ascii.text(in.readNBytes(in.available()))
-                  : "another value"));
+                  : "value differs"));
     }
   }
 }

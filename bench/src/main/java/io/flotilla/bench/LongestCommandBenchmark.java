@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.GrowingStructure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -7,10 +8,13 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** The longest single command while each structure grows and shrinks, without nodes. */
+/**
+ * Finds the slowest single command while each data structure grows and shrinks. Runs in process.
+ */
 @Command(
     name = "longest",
-    description = "The longest O(1) or O(log N) command while a structure grows and shrinks.")
+    description =
+        "Find the slowest O(1) or O(log N) command while a data structure grows and shrinks.")
 final class LongestCommandBenchmark implements Callable<Integer> {
   @Mixin private Options options = new Options();
 

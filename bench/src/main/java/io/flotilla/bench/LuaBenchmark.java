@@ -1,6 +1,11 @@
 package io.flotilla.bench;
 
-import io.flotilla.statemachine.command.Dice;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Workspace;
+import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
@@ -20,17 +25,17 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Lua by itself, without a command: processor time of our engine beside that of Redis. */
-@Command(
-    name = "lua",
-    description = "Processor time of scripts in the Lua engine, beside redis-server.")
+/**
+ * Compares the CPU time of Flotilla's Lua engine with Redis's, on scripts that call no commands.
+ */
+@Command(name = "lua", description = "Compare the CPU time of Lua scripts with redis-server.")
 final class LuaBenchmark implements Callable<Integer> {
-  private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final int ROUNDS = 15;
   private static final int QUICK_ROUNDS = 3;
 
-  /** A script, and how much of Redis's processor time it may take. */
-  private record Script(String name, double atMost, String text) {}
+  /** A script and the maximum allowed ratio of Flotilla's CPU time to Redis's. */
+  private record Script(String name, double maxRatio, String text) {}
 
   private static final List<Script> SCRIPTS =
       List.of(
@@ -88,10 +93,10 @@ final class LuaBenchmark implements Callable<Integer> {
     long steps = 0;
     for (int i = 0; i < (options.quick() ? QUICK_ROUNDS : ROUNDS); i++) {
       Budget budget = new Budget(Long.MAX_VALUE / 2, 1L << 30);
-      long began = threads.getCurrentThreadCpuTime();
+      long startNanos = threads.getCurrentThreadCpuTime();
       Interpreter call = engine.start(budget, new NoCommands());
       call.run(call.load(code));
-      ours = Math.min(ours, (threads.getCurrentThreadCpuTime() - began) / 1e6);
+      ours = Math.min(ours, (threads.getCurrentThreadCpuTime() - startNanos) / 1e6);
       steps = budget.stepsUsed();
       theirs = Math.min(theirs, redisMillis(redis, script.text()));
     }
@@ -105,37 +110,37 @@ final class LuaBenchmark implements Callable<Integer> {
         Report.millis(ours),
         Report.millis(theirs),
         Report.ratio(ours / theirs),
-        Report.ratio(script.atMost()),
+        Report.ratio(script.maxRatio()),
         String.format(Locale.ROOT, "%.1f", nanosPerStep));
   }
 
-  /** The kernel counts a process by hundredths of a second: so the script runs several times. */
+  /** Runs the script several times, because the kernel reports process CPU time in 10 ms units. */
   private static double redisMillis(RedisTarget redis, String script) {
     int times = 10;
     ProcessHandle server = redis.processes().getFirst();
     double before = ProcessStats.cpuSeconds(server);
-    try (RespConnection connection = new RespConnection(redis.port(), PATIENCE)) {
+    try (RespConnection connection = new RespConnection(redis.port(), TIMEOUT)) {
       for (int i = 0; i < times; i++) {
         connection.call("EVAL", script, "0");
       }
     } catch (IOException e) {
-      throw new BenchException("redis-server does not answer EVAL: " + e, e);
+      throw new BenchException("no reply to EVAL from redis-server: " + e, e);
     }
     return (ProcessStats.cpuSeconds(server) - before) * 1000 / times;
   }
 
-  /** The engine alone. */
+  /** A host that supports no commands. */
   private static final class NoCommands implements Host {
-    private final Dice dice = new Dice(1);
+    private final DeterministicRandom random = new DeterministicRandom(1);
 
     @Override
     public Reply call(byte[][] arguments) {
-      throw new IllegalStateException("these scripts call no command");
+      throw new IllegalStateException("benchmark scripts must not call commands");
     }
 
     @Override
-    public Dice dice() {
-      return dice;
+    public DeterministicRandom random() {
+      return random;
     }
   }
 }

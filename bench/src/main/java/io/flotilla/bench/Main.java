@@ -1,14 +1,15 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.BenchException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code bin/bench}: without a word the table, else the benchmark that is named. */
+/** Entry point of {@code bin/bench}. Runs the named benchmark, or the main table by default. */
 @Command(
     name = "bench",
-    description = "Measures Flotilla beside redis-server on this machine, in the same run.",
+    description = "Benchmark Flotilla against redis-server on this host, in the same run.",
     mixinStandardHelpOptions = true,
     subcommands = {
       AgainstBenchmark.class,
@@ -19,16 +20,16 @@ import picocli.CommandLine.Mixin;
       IdleBenchmark.class,
       GrowthBenchmark.class,
       ShardsBenchmark.class,
-      WalkBenchmark.class,
+      SnapshotStallBenchmark.class,
       LongestCommandBenchmark.class,
-      FamiliesBenchmark.class,
-      WaitingBenchmark.class,
+      CommandGroupsBenchmark.class,
+      BlockingBenchmark.class,
       MemoryBenchmark.class,
       LuaBenchmark.class,
       ScriptsBenchmark.class,
       BackupBenchmark.class,
-      MovesBenchmark.class,
-      NodesBenchmark.class,
+      SlotMoveBenchmark.class,
+      TopologyBenchmark.class,
       ValuesBenchmark.class,
       LargeValuesBenchmark.class,
       TlsBenchmark.class,
@@ -45,7 +46,7 @@ public final class Main implements Callable<Integer> {
     return table.call();
   }
 
-  /** Runs one benchmark; exit code 0 if it could be measured, whatever the figures are. */
+  /** Runs one benchmark. Exits with 0 if the measurement completed, whatever the results. */
   public static void main(String[] arguments) {
     CommandLine line = new CommandLine(new Main());
     line.setExecutionExceptionHandler((e, at, parsed) -> {

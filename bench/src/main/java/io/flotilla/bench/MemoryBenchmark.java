@@ -1,5 +1,13 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.DataSet;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.ProcessStats;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,46 +25,46 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * What a key, or an element, costs in memory beside redis-server: the same commands to a fresh
- * server of each kind, for each data set.
+ * Compares memory per key or element with redis-server. Each data set is written with the same
+ * commands to a fresh server of each kind.
  *
- * <p>Three figures for each element:
+ * <p>Reports three numbers per element:
  *
  * <ul>
- *   <li><i>grown</i>: resident memory after the load less that before it. A JVM keeps what it has
- *       collected for the next allocations, so it is told to keep nothing (MinHeapFreeRatio 0,
- *       MaxHeapFreeRatio 0) and collects as a whole, before and after. What it needs once, as
- *       compiled code, buffers and the log's cache, is there before: the same load, FLUSHALL and a
- *       snapshot. Redis is measured as it is, fresh.
- *   <li><i>resident</i>: all resident memory after the load, what a server needs without data
- *       included.
- *   <li><i>live</i>: the bytes of live objects in the JVM's heap after the load less those before,
- *       by the class histogram; for Redis its used_memory likewise.
+ *   <li><i>grown</i>: resident memory after the load minus before. A JVM keeps freed heap for
+ *       reuse, so it is configured to keep none (MinHeapFreeRatio 0, MaxHeapFreeRatio 0) and runs a
+ *       full GC before and after. One-time costs such as compiled code, buffers and the log cache
+ *       are paid up front by running the same load, FLUSHALL and a snapshot. Redis is measured
+ *       fresh, with no preparation.
+ *   <li><i>resident</i>: total resident memory after the load, including the empty server's
+ *       footprint.
+ *   <li><i>live</i>: bytes of live heap objects after the load minus before, from the class
+ *       histogram. For Redis, the change in used_memory.
  * </ul>
  *
- * <p>The cluster is one node with one shard: each further replica costs the same once more, as each
- * replica of Redis does.
+ * <p>The cluster has one node and one shard. As in Redis, each additional replica costs the same
+ * again.
  */
 @Command(
     name = "memory",
-    description = "Bytes per key and element beside redis-server, by resident memory after a load.")
+    description = "Compare resident memory per key and per element with redis-server.")
 final class MemoryBenchmark implements Callable<Integer> {
-  private static final double RATIO_AT_MOST = 1.0;
+  private static final double MAX_RATIO = 1.0;
 
   /**
-   * A node's memory without data differs by so much from one look to the next: the log keeps two
-   * files of 20 MB in memory, more or less full. A smaller growth tells nothing.
+   * An empty node's memory varies by this much between samples, because the log caches two 20 MB
+   * segments of varying fill. Smaller growth is noise.
    */
   private static final long NOISE_BYTES = 40_000_000;
 
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-  /** What the kernel needs to take back what a process gave up. */
+  /** Time for the kernel to reclaim memory that a process has released. */
   private static final Duration SETTLE = Duration.ofSeconds(2);
 
   /**
-   * A node's heap begins with 64 MB and never becomes less; without data most of it is empty, and
-   * what fills it then would not be seen to grow.
+   * By default a node's heap starts at 64 MB and never shrinks below that. Most of it is unused
+   * without data, which would hide the growth.
    */
   private static final String SMALLEST_HEAP = "-Xms8m";
 
@@ -67,16 +75,17 @@ final class MemoryBenchmark implements Callable<Integer> {
   @Option(
       names = "--only",
       paramLabel = "DATA",
-      description = "Only this data set (${COMPLETION-CANDIDATES}); may be repeated. Default: all.")
+      description =
+          "Measure only this data set (${COMPLETION-CANDIDATES}). Repeatable. Default: all.")
   private Set<DataSet> only = EnumSet.noneOf(DataSet.class);
 
-  @Option(names = "--histogram", description = "Print which classes the live heap consists of.")
+  @Option(names = "--histogram", description = "Print a class histogram of the live heap.")
   private boolean histogram;
 
-  /** A server's memory at a moment. */
+  /** A sample of a server's memory use. */
   private record Memory(long residentBytes, long liveBytes) {}
 
-  /** What a load made of it. */
+  /** Memory use before and after a load. */
   private record Growth(Memory before, Memory after, int elements) {
     double grown() {
       return (double) (after.residentBytes - before.residentBytes) / elements;
@@ -117,23 +126,23 @@ final class MemoryBenchmark implements Callable<Integer> {
       Growth redis = redis(data, elements);
       ObjectNode row = report.row();
       Growth flotilla = flotilla(data, elements, row);
-      row.put("data", data.words());
+      row.put("data", data.description());
       row.put("elements", elements);
       put(row, "redis", redis);
       put(row, "flotilla", flotilla);
       double ratio = flotilla.grown() / redis.grown();
-      System.out.println(data.words() + ": " + Report.ratio(ratio));
+      System.out.println(data.description() + ": " + Report.ratio(ratio));
       row.put("grown_ratio", ratio);
       row.put("live_to_used_ratio", flotilla.live() / redis.live());
       row.put("resident_ratio", flotilla.resident() / redis.resident());
       if (redis.grown() * elements < NOISE_BYTES || flotilla.grown() <= 0) {
-        unresolved.add(data.words());
-      } else if (ratio > RATIO_AT_MOST) {
-        missed.add(data.words());
+        unresolved.add(data.description());
+      } else if (ratio > MAX_RATIO) {
+        missed.add(data.description());
       }
       table.add(
           List.of(
-              data.words(),
+              data.description(),
               bytes(redis.grown()),
               bytes(redis.live()),
               bytes(redis.resident()),
@@ -147,10 +156,10 @@ final class MemoryBenchmark implements Callable<Integer> {
     Report.print(table);
     System.out.printf(
         Locale.ROOT,
-        "Growth at most that of Redis: %s%n",
+        "Memory growth no higher than Redis: %s%n",
         missed.isEmpty() ? "met" : "MISSED for " + String.join(", ", missed));
     if (!unresolved.isEmpty()) {
-      System.out.println("Too small to be told from noise: " + String.join(", ", unresolved));
+      System.out.println("Too small to distinguish from noise: " + String.join(", ", unresolved));
     }
     report.write(options.results());
     return 0;
@@ -160,12 +169,12 @@ final class MemoryBenchmark implements Callable<Integer> {
     return String.format(Locale.ROOT, "%.1f", bytes);
   }
 
-  private static void put(ObjectNode row, String who, Growth growth) {
-    row.put(who + "_grown_bytes_per_element", growth.grown());
-    row.put(who + "_live_bytes_per_element", growth.live());
-    row.put(who + "_resident_bytes_per_element", growth.resident());
-    row.put(who + "_resident_bytes_before", growth.before.residentBytes);
-    row.put(who + "_resident_bytes_after", growth.after.residentBytes);
+  private static void put(ObjectNode row, String prefix, Growth growth) {
+    row.put(prefix + "_grown_bytes_per_element", growth.grown());
+    row.put(prefix + "_live_bytes_per_element", growth.live());
+    row.put(prefix + "_resident_bytes_per_element", growth.resident());
+    row.put(prefix + "_resident_bytes_before", growth.before.residentBytes);
+    row.put(prefix + "_resident_bytes_after", growth.after.residentBytes);
   }
 
   // ---------------------------------------------------------------- redis
@@ -182,8 +191,8 @@ final class MemoryBenchmark implements Callable<Integer> {
 
   private static Memory memoryOf(RedisTarget redis) {
     String info =
-        Commands.run(
-            PATIENCE,
+        Subprocesses.run(
+            TIMEOUT,
             Path.of("."),
             List.of("redis-cli", "-p", Integer.toString(redis.port()), "INFO", "memory"));
     for (String line : info.lines().toList()) {
@@ -193,52 +202,52 @@ final class MemoryBenchmark implements Callable<Integer> {
             Long.parseLong(line.substring("used_memory:".length()).strip()));
       }
     }
-    throw new BenchException("redis-server tells no used_memory: " + info);
+    throw new BenchException("no used_memory in INFO from redis-server: " + info);
   }
 
   // ---------------------------------------------------------------- flotilla
 
   private Growth flotilla(DataSet data, int elements, ObjectNode row) {
     try (Workspace workspace = new Workspace();
-        FlotillaTarget flotilla = FlotillaTarget.alone(workspace, SMALLEST_HEAP)) {
+        FlotillaTarget flotilla = FlotillaTarget.startSingleNode(workspace, SMALLEST_HEAP)) {
       ProcessHandle node = flotilla.process(0);
       jcmd(node, "VM.set_flag", "MinHeapFreeRatio", "0");
       jcmd(node, "VM.set_flag", "MaxHeapFreeRatio", "0");
       data.fill(flotilla.port(), elements);
       flush(flotilla.port());
-      comeToRest(flotilla);
+      quiesce(flotilla);
       Memory before = memoryOf(node, null);
       data.fill(flotilla.port(), elements);
-      comeToRest(flotilla);
+      quiesce(flotilla);
       Memory after = memoryOf(node, row.putArray("classes"));
       return new Growth(before, after, elements);
     }
   }
 
   /**
-   * While a snapshot is written, what has been removed meanwhile is there still; and who asks for
-   * one is told of the one that is under way, which may have begun before the last write.
+   * Takes two snapshots. A running snapshot retains data deleted since it started, and the first
+   * request may join one that started before the last write.
    */
-  private static void comeToRest(FlotillaTarget flotilla) {
+  private static void quiesce(FlotillaTarget flotilla) {
     flotilla.snapshot();
     flotilla.snapshot();
   }
 
   private static void flush(int port) {
-    try (RespConnection connection = new RespConnection(port, PATIENCE)) {
-      String answer = connection.call("FLUSHALL");
-      if (!answer.equals("+OK")) {
-        throw new BenchException("FLUSHALL was answered by " + answer);
+    try (RespConnection connection = new RespConnection(port, TIMEOUT)) {
+      String reply = connection.call("FLUSHALL");
+      if (!reply.equals("+OK")) {
+        throw new BenchException("FLUSHALL failed: " + reply);
       }
     } catch (IOException e) {
       throw new BenchException("FLUSHALL: " + e, e);
     }
   }
 
-  /** Collects all garbage, gives what is free back, and looks. */
+  /** Runs a full GC, waits for free memory to be returned to the OS, and takes a sample. */
   private Memory memoryOf(ProcessHandle node, @Nullable ArrayNode classes) {
     jcmd(node, "GC.run");
-    jcmd(node, "GC.run"); // the first may leave what was being allocated at its beginning
+    jcmd(node, "GC.run"); // the first GC may miss objects allocated as it started
     Workspace.pause(SETTLE);
     long resident = ProcessStats.residentBytes(node);
     List<String> lines = jcmd(node, "GC.class_histogram").lines().toList();
@@ -249,7 +258,7 @@ final class MemoryBenchmark implements Callable<Integer> {
       if (cells[0].equals("Total")) {
         live = Long.parseLong(cells[2]);
       } else if (classes != null
-          && cells.length > 3 // jcmd begins with the process' number, told as a row's
+          && cells.length > 3 // jcmd first prints the PID, formatted like a row number
           && cells[0].matches("\\d+:")
           && shown++ < TOP_CLASSES) {
         classes.add(cells[3] + " " + cells[1] + " " + cells[2]);
@@ -264,13 +273,13 @@ final class MemoryBenchmark implements Callable<Integer> {
     return new Memory(resident, live);
   }
 
-  private static String jcmd(ProcessHandle node, String... words) {
+  private static String jcmd(ProcessHandle node, String... args) {
     List<String> command =
         new ArrayList<>(
             List.of(
                 Path.of(System.getProperty("java.home"), "bin", "jcmd").toString(),
                 Long.toString(node.pid())));
-    command.addAll(List.of(words));
-    return Commands.run(PATIENCE, Path.of("."), command);
+    command.addAll(List.of(args));
+    return Subprocesses.run(TIMEOUT, Path.of("."), command);
   }
 }

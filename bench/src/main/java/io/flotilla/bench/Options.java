@@ -1,29 +1,31 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import picocli.CommandLine.Option;
 
-/** What all benchmarks can be told. */
+/** Options common to all benchmarks. */
 final class Options {
   @Option(
       names = "--quick",
-      description = "Few and short rounds: to see that it runs, not to quote.")
+      description = "Run a few short rounds as a smoke test. The results are not representative.")
   private boolean quick;
 
   @Option(
       names = "--rounds",
       paramLabel = "N",
       description =
-          "How often each figure is measured, targets in turn; its median counts. Default: 3.")
+          "Rounds per measurement, alternating between targets. The median is reported."
+              + " Default: 3.")
   private int rounds;
 
   @Option(
       names = "--results",
       paramLabel = "DIR",
-      description = "Where the JSON file goes. Default: ${DEFAULT-VALUE}.",
+      description = "Directory for the JSON results. Default: ${DEFAULT-VALUE}.",
       defaultValue = "bench/results")
   private Path results = Path.of("bench/results");
 
@@ -39,22 +41,22 @@ final class Options {
     return results;
   }
 
-  /** How long one measurement takes, about. */
+  /** Approximate duration of one measurement. */
   Duration measure() {
     return quick ? Duration.ofMillis(1500) : Duration.ofSeconds(5);
   }
 
-  /** How long the JVMs are under all loads in turn before anything is measured. */
+  /** JVM warm-up time, cycling through all loads, before the first measurement. */
   Duration warmUp() {
     return quick ? Duration.ofSeconds(15) : Duration.ofSeconds(60);
   }
 
   /**
-   * How long the JVMs are under a row's own load before that row is measured. The compiler takes a
-   * third of a core for the first ten seconds or so of a load of another shape, and there are two:
-   * without this a row shows the compiler's work, not Flotilla's.
+   * JVM warm-up time with a row's own load before that row is measured. After the load changes, the
+   * JIT compiler uses a third of one of the two cores for about ten seconds. Without this warm-up a
+   * row would measure the compiler.
    */
-  Duration warmUpOfRow() {
+  Duration rowWarmUp() {
     return quick ? Duration.ofSeconds(2) : Duration.ofSeconds(15);
   }
 
@@ -63,7 +65,7 @@ final class Options {
     flags.put("rounds", Integer.toString(rounds()));
     flags.put("seconds per measurement", Double.toString(measure().toMillis() / 1000.0));
     flags.put("seconds of warm-up", Long.toString(warmUp().toSeconds()));
-    flags.put("seconds of warm-up of each row", Long.toString(warmUpOfRow().toSeconds()));
+    flags.put("seconds of warm-up of each row", Long.toString(rowWarmUp().toSeconds()));
     flags.put("value bytes", Integer.toString(Load.VALUE_BYTES));
     return flags;
   }

@@ -1,5 +1,11 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,14 +16,15 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
 /**
- * How long after its acknowledgement a replica shows a write, while nothing else is written: then
- * no further entry brings the news. The time includes the GET that finds it.
+ * Measures the time from a write's acknowledgment until it is visible on a replica. There are no
+ * other writes, so no later entry carries the commit index. The time includes the GET that sees the
+ * write.
  */
 @Command(
     name = "replica-lag",
-    description = "Time until a replica shows a write, beside a replica of redis-server.")
+    description = "Compare the time until a write is visible on a replica with redis-server.")
 final class ReplicaLagBenchmark implements Callable<Integer> {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final Duration QUIET = Duration.ofMillis(5);
 
   @Mixin private Options options = new Options();
@@ -43,55 +50,56 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
   private void measure(Report report, Target target, int replicaPort, int replicas)
       throws IOException {
     int samples = options.quick() ? 100 : 1000;
-    try (RespConnection master = new RespConnection(target.port(), PATIENCE);
-        RespConnection replica = new RespConnection(replicaPort, PATIENCE)) {
-      replica.call("READONLY"); // a Redis that is no cluster refuses it, and needs none
-      long warm = System.nanoTime() + options.warmUpOfRow().toNanos();
+    try (RespConnection master = new RespConnection(target.port(), TIMEOUT);
+        RespConnection replica = new RespConnection(replicaPort, TIMEOUT)) {
+      replica.call("READONLY"); // standalone Redis rejects this and does not need it
+      long warm = System.nanoTime() + options.rowWarmUp().toNanos();
       while (System.nanoTime() - warm < 0) {
-        oldAnswers(replica, write(master));
+        countStaleReads(replica, write(master));
       }
       List<Double> millis = new ArrayList<>();
-      int oldAtFirst = 0;
+      int staleFirstReads = 0;
       for (int i = 0; i < samples; i++) {
         Workspace.pause(QUIET);
         String value = write(master);
-        long began = System.nanoTime();
-        oldAtFirst += Math.min(1, oldAnswers(replica, value));
-        millis.add((System.nanoTime() - began) / 1e6);
+        long startNanos = System.nanoTime();
+        staleFirstReads += Math.min(1, countStaleReads(replica, value));
+        millis.add((System.nanoTime() - startNanos) / 1e6);
       }
-      int oldAfterWait = 0;
+      int staleAfterWait = 0;
       for (int i = 0; i < samples; i++) {
         String value = write(master);
         master.call("WAIT", Integer.toString(replicas), "0");
-        oldAfterWait += Math.min(1, oldAnswers(replica, value));
+        staleAfterWait += Math.min(1, countStaleReads(replica, value));
       }
       Collections.sort(millis);
-      report.figure(target.name(), "shown_after_median_millis", Report.median(millis));
-      report.figure(target.name(), "shown_after_p99_millis", millis.get(samples * 99 / 100));
-      report.figure(target.name(), "first_read_old_percent", 100.0 * oldAtFirst / samples);
-      report.figure(target.name(), "read_after_wait_old_percent", 100.0 * oldAfterWait / samples);
+      report.addResult(target.name(), "shown_after_median_millis", Report.median(millis));
+      report.addResult(target.name(), "shown_after_p99_millis", millis.get(samples * 99 / 100));
+      report.addResult(target.name(), "first_read_old_percent", 100.0 * staleFirstReads / samples);
+      report.addResult(
+          target.name(), "read_after_wait_old_percent", 100.0 * staleAfterWait / samples);
     }
   }
 
   private String write(RespConnection master) throws IOException {
     String value = Long.toString(++written);
-    String answer = master.call("SET", "session", value);
-    if (!answer.equals("+OK")) {
-      throw new BenchException("SET was answered " + answer);
+    String reply = master.call("SET", "session", value);
+    if (!reply.equals("+OK")) {
+      throw new BenchException("SET failed: " + reply);
     }
     return value;
   }
 
-  /** Reads until the value is there; how often it was not. */
-  private static int oldAnswers(RespConnection replica, String value) throws IOException {
-    long deadline = System.nanoTime() + PATIENCE.toNanos();
-    int old = 0;
+  /** Reads until the value is visible and returns the number of stale reads. */
+  private static int countStaleReads(RespConnection replica, String value) throws IOException {
+    long deadline = System.nanoTime() + TIMEOUT.toNanos();
+    int stale = 0;
     while (!replica.call("GET", "session").equals(value)) {
       if (System.nanoTime() - deadline > 0) {
-        throw new BenchException("the replica does not show a write");
+        throw new BenchException("timed out waiting for a write to appear on the replica");
       }
-      old++;
+      stale++;
     }
-    return old;
+    return stale;
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.BenchException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -16,13 +17,13 @@ import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * The result of a benchmark: tables for people as it goes, one JSON file for programs at the end.
+ * Benchmark output: tables printed during the run, and one JSON file at the end.
  *
- * <p>The file holds {@code benchmark}, {@code machine} and {@code flags} (objects of texts) and
- * {@code rows}: a list of objects, one per figure, whose names end in their unit.
+ * <p>The file contains {@code benchmark}, {@code machine} and {@code flags} (objects with string
+ * values) and {@code rows}, an array with one object per result. Field names end in their unit.
  */
-final class Report {
-  private static final DateTimeFormatter STAMP =
+public final class Report {
+  private static final DateTimeFormatter TIMESTAMP =
       DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
 
   private final String benchmark;
@@ -33,23 +34,23 @@ final class Report {
     this.benchmark = benchmark;
     root.put("benchmark", benchmark);
     ObjectNode machine = root.putObject("machine");
-    Map<String, String> facts = Machine.facts();
-    facts.forEach(machine::put);
+    Map<String, String> hostInfo = HostInfo.properties();
+    hostInfo.forEach(machine::put);
     ObjectNode flagsNode = root.putObject("flags");
     flags.forEach(flagsNode::put);
     rows = root.putArray("rows");
     System.out.println("# " + benchmark + "\n");
-    facts.forEach((name, value) -> System.out.println(name + ": " + value));
+    hostInfo.forEach((name, value) -> System.out.println(name + ": " + value));
     flags.forEach((name, value) -> System.out.println(name + ": " + value));
     System.out.println();
   }
 
-  /** A new row of the file. */
+  /** Adds a row to the JSON file. */
   ObjectNode row() {
     return rows.addObject();
   }
 
-  /** Prints a table: the first row is its head. */
+  /** Prints a table whose first row is the header. */
   static void print(List<List<String>> table) {
     List<Integer> widths = new ArrayList<>();
     for (int c = 0; c < table.getFirst().size(); c++) {
@@ -68,15 +69,15 @@ final class Report {
     System.out.println();
   }
 
-  /** Writes the file, and says where. */
+  /** Writes the JSON file and prints its path. */
   void write(Path directory) {
     try {
       Files.createDirectories(directory);
-      Path file = directory.resolve(benchmark + "-" + STAMP.format(Instant.now()) + ".json");
+      Path file = directory.resolve(benchmark + "-" + TIMESTAMP.format(Instant.now()) + ".json");
       Files.writeString(file, root.toPrettyString() + "\n", StandardCharsets.UTF_8);
-      System.out.println("Written: " + file);
+      System.out.println("Results written to " + file);
     } catch (IOException e) {
-      throw new BenchException("the results cannot be written: " + e, e);
+      throw new BenchException("cannot write the results: " + e, e);
     }
   }
 
@@ -94,18 +95,18 @@ final class Report {
     return String.format(Locale.ROOT, "%.2f", ratio);
   }
 
-  /** Two shares, ours and theirs. */
+  /** Formats Flotilla's percentage and the peer's. */
   static String percents(double ours, double theirs) {
     return String.format(Locale.ROOT, "%.0f, %.0f %%", ours, theirs);
   }
 
-  static double median(List<Double> values) {
+  public static double median(List<Double> values) {
     List<Double> sorted = values.stream().sorted().toList();
     return sorted.get((sorted.size() - 1) / 2);
   }
 
-  /** Prints one figure and puts it into the file; its name ends in its unit. */
-  void figure(String target, String name, double value) {
+  /** Prints a result and adds it to the JSON file. {@code name} ends in the unit. */
+  void addResult(String target, String name, double value) {
     row().put("target", target).put(name, value);
     System.out.printf(Locale.ROOT, "%-16s %-44s %12.2f%n", target, name.replace('_', ' '), value);
   }

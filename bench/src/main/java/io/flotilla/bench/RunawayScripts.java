@@ -1,16 +1,17 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.BenchException;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
@@ -19,16 +20,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Scripts that never end by themselves, each on a bare machine: the processor time for which it
- * holds up a shard.
+ * Measures the CPU time for which a non-terminating script stalls a shard. Each script runs on a
+ * fresh state machine.
  */
 final class RunawayScripts {
   private static final Pattern STEPS = Pattern.compile("may run for (\\d+) steps");
   private static final String SORTED_SET =
       "for i = 1, 10000 do redis.call('ZADD', 'z', i * 7919 % 10007, i) end";
 
-  /** What is done once, and what is done for ever. */
-  private record Runaway(String name, String before, String loop) {}
+  /** A script's setup code and the body of its infinite loop. */
+  private record Runaway(String name, String setup, String loop) {}
 
   private static final List<Runaway> ALL =
       List.of(
@@ -54,43 +55,45 @@ final class RunawayScripts {
 
   private RunawayScripts() {}
 
-  /** Tells the stall of each, and the worst with its time for a step. */
+  /** Reports each script's stall, then the worst stall and the worst time per step. */
   static void measure(Report report) {
     ThreadMXBean threads = ManagementFactory.getThreadMXBean();
     double longestNanos = 0;
-    double dearestNanos = 0;
+    double maxStepNanos = 0;
     for (Runaway runaway : ALL) {
       ShardMachine machine = machine();
-      long began = threads.getCurrentThreadCpuTime();
+      long startNanos = threads.getCurrentThreadCpuTime();
       long steps = run(machine, runaway);
-      double nanos = threads.getCurrentThreadCpuTime() - began;
-      report.figure(runaway.name(), "stall_millis", nanos / 1e6);
+      double nanos = threads.getCurrentThreadCpuTime() - startNanos;
+      report.addResult(runaway.name(), "stall_millis", nanos / 1e6);
       longestNanos = Math.max(longestNanos, nanos);
-      dearestNanos = Math.max(dearestNanos, nanos / steps);
+      maxStepNanos = Math.max(maxStepNanos, nanos / steps);
     }
-    report.figure("worst", "stall_millis", longestNanos / 1e6);
-    report.figure("worst", "step_nanos", dearestNanos);
+    report.addResult("worst", "stall_millis", longestNanos / 1e6);
+    report.addResult("worst", "step_nanos", maxStepNanos);
   }
 
   private static ShardMachine machine() {
-    ShardMachine machine = new ShardMachine(new CommandTable(Families.ALL), 1, check -> {});
-    machine.apply(1, 1, new Entry.Genesis(1, new SipHash(1, 2)));
-    machine.apply(1, 2, new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
-    machine.apply(1, 3, new Entry.Raise(1, FeatureLevel.NEWEST));
+    ShardMachine machine = new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+    machine.apply(1, 1, new LogEntry.Genesis(1, new SipHash(1, 2)));
+    machine.apply(
+        1, 2, new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    machine.apply(1, 3, new LogEntry.Raise(1, FeatureLevel.NEWEST));
     return machine;
   }
 
-  /** Runs it to the end of its budget; the steps of that. */
+  /** Runs the script until its budget is exhausted and returns the budget in steps. */
   private static long run(ShardMachine machine, Runaway runaway) {
-    String script = runaway.before() + " for i = 1, 1 / 0 do " + runaway.loop() + " end";
-    Item eval =
-        new Item.Single(new byte[][] {Ascii.bytes("EVAL"), Ascii.bytes(script), Ascii.bytes("0")});
+    String script = runaway.setup() + " for i = 1, 1 / 0 do " + runaway.loop() + " end";
+    BatchItem eval =
+        new BatchItem.Single(
+            new byte[][] {Ascii.bytes("EVAL"), Ascii.bytes(script), Ascii.bytes("0")});
     BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, 1);
     Reply reply =
-        machine.apply(1, machine.appliedIndex() + 1, new Entry.Batch(id, 1, List.of(eval)))[0];
+        machine.apply(1, machine.appliedIndex() + 1, new LogEntry.Batch(id, 1, List.of(eval)))[0];
     Matcher steps = STEPS.matcher(reply.toString());
     if (!steps.find()) {
-      throw new BenchException(runaway.name() + " has not used up its steps: " + reply);
+      throw new BenchException(runaway.name() + " did not exhaust its step budget: " + reply);
     }
     return Long.parseLong(steps.group(1));
   }

@@ -1,5 +1,12 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.CommandGroupLoad;
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -8,15 +15,16 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** Scripts on one shard of three nodes: the most common one, and the worst. */
+/** Measures a typical script (a rate limiter) on one three-node shard, and worst-case scripts. */
 @Command(
     name = "scripts",
     description =
-        "A rate limiter beside redis-server, AOF always, and beside SET; how long runaway scripts stall a shard.")
+        "Compare a rate limiter script with SET and with redis-server (appendfsync"
+            + " always), and measure how long runaway scripts stall a shard.")
 final class ScriptsBenchmark implements Callable<Integer> {
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-  /** How many a first run is, from which it is learnt how many fit. */
+  /** Requests in the first run, which calibrates the length of later runs. */
   private static final long FIRST_REQUESTS = 3_000;
 
   private static final int ROUNDS = 9;
@@ -24,16 +32,16 @@ final class ScriptsBenchmark implements Callable<Integer> {
   private static final String LIMITER =
       "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end return n";
 
-  /** A command at a server, and its rates so far. */
-  private record Contender(String name, Target target, List<String> words, List<Double> rates) {
-    Contender(String name, Target target, String... words) {
-      this(name, target, List.of(words), new ArrayList<>());
+  /** A command, the server it runs on, and the rates measured so far. */
+  private record Contender(String name, Target target, List<String> args, List<Double> rates) {
+    Contender(String name, Target target, String... args) {
+      this(name, target, List.of(args), new ArrayList<>());
     }
 
-    /** Runs for about a second, once it is known how many that is. */
+    /** Runs for about a second, based on the previous rate. */
     void run(int pipeline) {
       long requests = Math.max(FIRST_REQUESTS, rates.isEmpty() ? 0 : rates.getLast().longValue());
-      rates.add(FamilyLoad.run(target, words, pipeline, requests).perSecond());
+      rates.add(CommandGroupLoad.run(target, args, pipeline, requests).perSecond());
     }
 
     double median() {
@@ -69,7 +77,7 @@ final class ScriptsBenchmark implements Callable<Integer> {
         List.of(
             ours, theirs, set, new Contender("fcall", flotilla, "FCALL", "hit", "1", KEY, "600"));
     long warm =
-        System.nanoTime() + (pipeline == 1 ? options.warmUp() : options.warmUpOfRow()).toNanos();
+        System.nanoTime() + (pipeline == 1 ? options.warmUp() : options.rowWarmUp()).toNanos();
     while (System.nanoTime() < warm) {
       all.stream()
           .filter(each -> each.target().equals(flotilla))
@@ -81,14 +89,14 @@ final class ScriptsBenchmark implements Callable<Integer> {
     }
     String load = "P=" + pipeline + "_";
     all.forEach(each ->
-        report.figure(each.target().name(), load + each.name() + "_per_second", each.median()));
-    report.figure(flotilla.name(), load + "evalsha_over_redis", ours.median() / theirs.median());
-    report.figure(flotilla.name(), load + "evalsha_over_set", ours.median() / set.median());
+        report.addResult(each.target().name(), load + each.name() + "_per_second", each.median()));
+    report.addResult(flotilla.name(), load + "evalsha_over_redis", ours.median() / theirs.median());
+    report.addResult(flotilla.name(), load + "evalsha_over_set", ours.median() / set.median());
   }
 
-  /** Loads the limiter as a function and as a script; the script's digest. */
+  /** Loads the rate limiter as a function and as a script. Returns the script's SHA1 digest. */
   private static String load(Target target) throws IOException {
-    try (RespConnection connection = new RespConnection(target.port(), PATIENCE)) {
+    try (RespConnection connection = new RespConnection(target.port(), TIMEOUT)) {
       connection.call(
           "FUNCTION",
           "LOAD",

@@ -1,5 +1,12 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.load.Sample;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -8,13 +15,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * Several shards on three nodes beside Redis Cluster, with keys of all slots. Not by
- * redis-benchmark: that writes to one slot of each master, so to three shards however many there
- * are.
+ * Compares several shards on three nodes with Redis Cluster, using keys in all slots. Does not use
+ * redis-benchmark, which writes to one slot per master and so would reach only three shards.
  */
 @Command(
     name = "shards",
-    description = "Keys of all slots on 3 and 16 shards, beside a Redis Cluster of 3 + 3.")
+    description =
+        "Compare 3 and 16 shards with a Redis Cluster of 3 masters and 3 replicas,"
+            + " using keys in all slots.")
 final class ShardsBenchmark implements Callable<Integer> {
   private static final int KEYS = 100_000;
   private static final int CLIENTS = 50;
@@ -29,7 +37,7 @@ final class ShardsBenchmark implements Callable<Integer> {
       names = "--shards",
       paramLabel = "LIST",
       split = ",",
-      description = "How many shards. Default: ${DEFAULT-VALUE}.",
+      description = "Shard counts, separated by commas. Default: ${DEFAULT-VALUE}.",
       defaultValue = "3,16")
   private List<Integer> counts = List.of(3, 16);
 
@@ -41,9 +49,9 @@ final class ShardsBenchmark implements Callable<Integer> {
       for (int shards : counts) {
         try (FlotillaTarget ours = FlotillaTarget.start(workspace, shards)) {
           ours.awaitHealthy();
-          Meter meter = Meter.overAllSlots();
-          meter.warmUp(ours, LOADS, options.warmUp());
-          LOADS.forEach(load -> compare(meter, load, ours, theirs, report));
+          LoadRunner runner = LoadRunner.overAllSlots();
+          runner.warmUp(ours, LOADS, options.warmUp());
+          LOADS.forEach(load -> compare(runner, load, ours, theirs, report));
         }
       }
     }
@@ -51,19 +59,19 @@ final class ShardsBenchmark implements Callable<Integer> {
     return 0;
   }
 
-  private void compare(Meter meter, Load load, Target ours, Target theirs, Report report) {
-    meter.warmUp(ours, List.of(load), options.warmUpOfRow());
+  private void compare(LoadRunner runner, Load load, Target ours, Target theirs, Report report) {
+    runner.warmUp(ours, List.of(load), options.rowWarmUp());
     List<Sample> our = new ArrayList<>();
     List<Sample> their = new ArrayList<>();
     for (int round = 0; round < options.rounds(); round++) {
-      our.add(meter.measure(ours, load, options.measure()));
-      their.add(meter.measure(theirs, load, options.measure()));
+      our.add(runner.measure(ours, load, options.measure()));
+      their.add(runner.measure(theirs, load, options.measure()));
     }
     String name = "set_pipeline_" + load.pipeline();
     Sample median = Sample.median(our);
-    report.figure(ours.name(), name + "_per_second", median.perSecond());
-    report.figure(ours.name(), name + "_p99_millis", median.p99Millis());
-    report.figure(
+    report.addResult(ours.name(), name + "_per_second", median.perSecond());
+    report.addResult(ours.name(), name + "_p99_millis", median.p99Millis());
+    report.addResult(
         ours.name(),
         name + "_of_redis_cluster",
         median.perSecond() / Sample.median(their).perSecond());

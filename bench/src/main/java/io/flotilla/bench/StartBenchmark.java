@@ -1,5 +1,8 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,14 +13,18 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import tools.jackson.databind.node.ObjectNode;
 
-/** From `flotilla up`, already built, to the first write that succeeds: empty, and with data. */
+/**
+ * Measures the time from {@code flotilla up} (already built) to the first successful write, on
+ * first start and on restart.
+ */
 @Command(
     name = "start",
     description =
-        "From `flotilla up` to the first successful SET, on an empty directory and again.")
+        "Measure the time from `flotilla up` to the first successful SET, on first"
+            + " start and on restart.")
 final class StartBenchmark implements Callable<Integer> {
   private static final int SHARDS = 3;
-  private static final double AT_MOST_SECONDS = 10;
+  private static final double MAX_SECONDS = 10;
 
   @Mixin private Options options = new Options();
 
@@ -25,59 +32,59 @@ final class StartBenchmark implements Callable<Integer> {
   public Integer call() {
     Report report = new Report("start", options.flags());
     List<Double> empty = new ArrayList<>();
-    List<Double> again = new ArrayList<>();
+    List<Double> restarts = new ArrayList<>();
     try (Workspace workspace = new Workspace()) {
       for (int round = 0; round < options.rounds(); round++) {
         try (FlotillaTarget flotilla = FlotillaTarget.prepare(workspace, SHARDS)) {
           empty.add(upToFirstSet(flotilla));
           flotilla.down();
-          again.add(upToFirstSet(flotilla));
+          restarts.add(upToFirstSet(flotilla));
           System.out.printf(
               Locale.ROOT,
-              "round %d: empty %.2f s, again %.2f s%n",
+              "round %d: first start %.2f s, restart %.2f s%n",
               round + 1,
               empty.getLast(),
-              again.getLast());
+              restarts.getLast());
           ObjectNode node = report.row();
           node.put("empty_seconds", empty.getLast());
-          node.put("again_seconds", again.getLast());
+          node.put("again_seconds", restarts.getLast());
         }
       }
     }
     double median = Report.median(empty);
     System.out.printf(
         Locale.ROOT,
-        "%nempty: median %.2f s (at most %.0f: %s); again: median %.2f s%n",
+        "%nfirst start: median %.2f s (at most %.0f: %s); restart: median %.2f s%n",
         median,
-        AT_MOST_SECONDS,
-        median <= AT_MOST_SECONDS ? "met" : "MISSED",
-        Report.median(again));
+        MAX_SECONDS,
+        median <= MAX_SECONDS ? "met" : "MISSED",
+        Report.median(restarts));
     ObjectNode node = report.row();
     node.put("median_empty_seconds", median);
-    node.put("median_again_seconds", Report.median(again));
+    node.put("median_again_seconds", Report.median(restarts));
     report.write(options.results());
     return 0;
   }
 
-  /** Seconds from the start of the launcher to the answer +OK at the key's leader. */
+  /** Returns the seconds from running the launcher until the key's leader replies +OK. */
   private static double upToFirstSet(FlotillaTarget flotilla) {
-    long began = System.nanoTime();
+    long startNanos = System.nanoTime();
     flotilla.up();
     int[] port = {flotilla.clientPort(0)};
     Workspace.await(
-        "the first SET",
+        "the first SET succeeds",
         Duration.ofSeconds(60),
         () -> {
           try (RespConnection connection = new RespConnection(port[0], Duration.ofSeconds(5))) {
-            String answer = connection.call("SET", "first", "write");
-            if (answer.startsWith("-MOVED")) {
-              port[0] = Integer.parseInt(answer.substring(answer.lastIndexOf(':') + 1));
+            String reply = connection.call("SET", "first", "write");
+            if (reply.startsWith("-MOVED")) {
+              port[0] = Integer.parseInt(reply.substring(reply.lastIndexOf(':') + 1));
             }
-            return answer.equals("+OK");
+            return reply.equals("+OK");
           } catch (IOException e) {
             return false;
           }
         });
-    return (System.nanoTime() - began) / 1e9;
+    return (System.nanoTime() - startNanos) / 1e9;
   }
 }

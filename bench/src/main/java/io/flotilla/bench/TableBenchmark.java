@@ -1,5 +1,14 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.load.Sample;
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -11,11 +20,11 @@ import picocli.CommandLine.Option;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * The table of figures: Flotilla's rate per row, beside its peers' in the same minutes.
+ * The main results table: Flotilla's throughput for each load, compared with Redis in the same run.
  *
- * <p>Targets are measured in turn within each round, so that whatever else the machine does hits
- * all of them alike; the ratio is that of the medians. Beside it stands how much of the processor
- * the machine's neighbours had during each of the two: a ratio of 30 and 5 % is none.
+ * <p>Targets alternate within each round so that background load affects them equally. The ratio is
+ * that of the medians. Each row also shows the steal time of both measurements; if those differ
+ * widely, such as 30% and 5%, the ratio is meaningless.
  */
 final class TableBenchmark implements Callable<Integer> {
   private static final int KEYS = 100_000;
@@ -26,15 +35,15 @@ final class TableBenchmark implements Callable<Integer> {
       names = "--only",
       paramLabel = "REGEX",
       description =
-          "Only the rows in whose name this is found, such as 'flotilla-1 GET c=50 P=16'.")
+          "Run only rows whose name matches REGEX, for example 'flotilla-1 GET c=50 P=16'.")
   private Pattern only = Pattern.compile("");
 
   /**
-   * A bound that a ratio, or a latency, is held to.
+   * A target for a throughput ratio or a latency.
    *
-   * @param against the peer's name; "" for a latency in milliseconds
+   * @param against the peer's name, or "" for a latency in milliseconds
    */
-  private record Goal(String against, String word, double bound) {
+  private record Goal(String against, String label, double bound) {
     boolean isLatency() {
       return against.isEmpty();
     }
@@ -46,12 +55,12 @@ final class TableBenchmark implements Callable<Integer> {
     return new Row(new Load(kind, clients, pipeline, KEYS), List.of(goals));
   }
 
-  private static Goal aof(String word, double bound) {
-    return new Goal("redis-aof", word, bound);
+  private static Goal aof(String label, double bound) {
+    return new Goal("redis-aof", label, bound);
   }
 
-  private static Goal memory(String word, double bound) {
-    return new Goal("redis-memory", word, bound);
+  private static Goal memory(String label, double bound) {
+    return new Goal("redis-memory", label, bound);
   }
 
   private static Goal redisCluster() {
@@ -62,7 +71,7 @@ final class TableBenchmark implements Callable<Integer> {
     return new Goal("", "p50 at most", millis);
   }
 
-  /** The rows for one shard; the last ones have no bound, they are for the record. */
+  /** Rows for one shard. The last ones have no target and are informational. */
   private static final List<Row> ONE_SHARD =
       List.of(
           row(Load.Kind.SET, 50, 1, aof("must", 0.5), redisCluster()),
@@ -81,16 +90,17 @@ final class TableBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    if (!Commands.isInstalled("redis-server") || !Commands.isInstalled("redis-benchmark")) {
+    if (!Subprocesses.isInstalled("redis-server") || !Subprocesses.isInstalled("redis-benchmark")) {
       throw new BenchException(
-          "redis-server, redis-cli and redis-benchmark are needed: apt-get install redis-server");
+          "redis-server, redis-cli and redis-benchmark are required; install them with:"
+              + " apt-get install redis-server");
     }
     Map<Integer, List<Row>> chosen = new LinkedHashMap<>();
     chosen.put(1, chosen(1, ONE_SHARD));
     chosen.put(3, chosen(3, THREE_SHARDS));
     chosen.values().removeIf(List::isEmpty);
     if (chosen.isEmpty()) {
-      throw new BenchException("--only: " + only + " is found in no row's name");
+      throw new BenchException("--only: " + only + " does not match any row");
     }
     Report report = new Report("table", options.flags());
     List<List<String>> table = new ArrayList<>();
@@ -113,7 +123,7 @@ final class TableBenchmark implements Callable<Integer> {
         Target cluster = RedisTarget.cluster(workspace)) {
       Map<String, Target> peers = new LinkedHashMap<>();
       for (Target peer : List.of(aof, memory, cluster)) {
-        Meter.fill(peer, KEYS);
+        LoadRunner.fill(peer, KEYS);
         peers.put(peer.name(), peer);
         System.out.println(peer.name() + ": " + peer.description());
       }
@@ -142,36 +152,36 @@ final class TableBenchmark implements Callable<Integer> {
       Map<String, Target> peers,
       Report report,
       List<List<String>> table) {
-    Meter meter = new Meter();
+    LoadRunner runner = new LoadRunner();
     flotilla.awaitHealthy();
-    Meter.fill(flotilla, KEYS);
-    meter.warmUp(flotilla, rows.stream().map(Row::load).toList(), options.warmUp());
+    LoadRunner.fill(flotilla, KEYS);
+    runner.warmUp(flotilla, rows.stream().map(Row::load).toList(), options.warmUp());
     for (Row row : rows) {
       List<String> names =
           row.goals.stream().filter(g -> !g.isLatency()).map(Goal::against).distinct().toList();
-      meter.warmUp(flotilla, List.of(row.load), options.warmUpOfRow());
+      runner.warmUp(flotilla, List.of(row.load), options.rowWarmUp());
       Map<String, List<Sample>> samples = new LinkedHashMap<>();
       for (int round = 0; round < options.rounds(); round++) {
-        List<Target> turn = new ArrayList<>(List.of(flotilla));
-        names.forEach(name -> turn.add(peers.getOrDefault(name, flotilla)));
-        for (Target target : turn) {
+        List<Target> targets = new ArrayList<>(List.of(flotilla));
+        names.forEach(name -> targets.add(peers.getOrDefault(name, flotilla)));
+        for (Target target : targets) {
           samples
               .computeIfAbsent(target.name(), n -> new ArrayList<>())
-              .add(meter.measure(target, row.load, options.measure()));
+              .add(runner.measure(target, row.load, options.measure()));
         }
       }
-      tell(flotilla.name(), row, samples, report, table);
+      reportRow(flotilla.name(), row, samples, report, table);
     }
   }
 
-  private static void tell(
-      String own,
+  private static void reportRow(
+      String ourName,
       Row row,
       Map<String, List<Sample>> samples,
       Report report,
       List<List<String>> table) {
-    Sample ours = median(samples, own);
-    samples.forEach((name, list) -> file(report, name, row.load, list));
+    Sample ours = median(samples, ourName);
+    samples.forEach((name, list) -> addRow(report, name, row.load, list));
     for (Goal goal : row.goals) {
       boolean latency = goal.isLatency();
       Sample theirs = latency ? ours : median(samples, goal.against);
@@ -179,7 +189,7 @@ final class TableBenchmark implements Callable<Integer> {
       boolean met = latency ? value <= goal.bound : value >= goal.bound;
       table.add(
           List.of(
-              own + " " + row.load,
+              ourName + " " + row.load,
               Report.rate(ours.perSecond()),
               Report.millis(ours.p50Millis()),
               Report.millis(ours.p99Millis()),
@@ -187,20 +197,20 @@ final class TableBenchmark implements Callable<Integer> {
               latency ? "" : Report.rate(theirs.perSecond()),
               latency ? "" : Report.millis(theirs.p50Millis()),
               Report.ratio(value),
-              goal.bound == 0 ? "" : goal.word + " " + goal.bound,
+              goal.bound == 0 ? "" : goal.label + " " + goal.bound,
               goal.bound == 0 ? "" : met ? "met" : "MISSED",
               Report.percents(ours.stolenPercent(), theirs.stolenPercent())));
       ObjectNode node = report.row();
       node.put("load", row.load.toString());
-      node.put("target", own);
-      node.put("goal", goal.word);
+      node.put("target", ourName);
+      node.put("goal", goal.label);
       node.put("against", goal.against);
       node.put("bound", goal.bound);
       node.put("value", value);
       node.put("met", met);
     }
     System.out.println(
-        own
+        ourName
             + " "
             + row.load
             + ": "
@@ -214,7 +224,7 @@ final class TableBenchmark implements Callable<Integer> {
     return Sample.median(samples.getOrDefault(name, List.of()));
   }
 
-  private static void file(Report report, String target, Load load, List<Sample> samples) {
+  private static void addRow(Report report, String target, Load load, List<Sample> samples) {
     Sample median = Sample.median(samples);
     ObjectNode node = report.row();
     node.put("load", load.toString());

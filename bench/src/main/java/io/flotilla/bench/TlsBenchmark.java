@@ -1,5 +1,13 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.LoadRunner;
+import io.flotilla.bench.load.RedisBenchmark;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import io.flotilla.testing.TestPorts;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,11 +19,15 @@ import java.util.function.IntSupplier;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** What TLS costs. Flotilla's is between nodes too, which the one redis-server has no need of. */
+/**
+ * Measures TLS overhead. Flotilla also encrypts traffic between nodes, which a single redis-server
+ * does not have.
+ */
 @Command(
     name = "tls",
     description =
-        "SET and GET with and without TLS, beside redis-server (AOF always) with and without.")
+        "Compare SET and GET with and without TLS, on Flotilla and redis-server"
+            + " (appendfsync always).")
 final class TlsBenchmark implements Callable<Integer> {
   private static final int KEYS = 20_000;
   private static final List<Load> LOADS =
@@ -41,7 +53,7 @@ final class TlsBenchmark implements Callable<Integer> {
       Path files = workspace.directory("tls");
       String openssl =
           "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=bench -keyout key -out crt";
-      Commands.run(Duration.ofMinutes(1), files, List.of(openssl.split(" ", -1)));
+      Subprocesses.run(Duration.ofMinutes(1), files, List.of(openssl.split(" ", -1)));
       run(workspace, files.resolve("crt").toString(), files.resolve("key").toString(), report);
     }
     report.write(options.results());
@@ -49,7 +61,7 @@ final class TlsBenchmark implements Callable<Integer> {
   }
 
   private void run(Workspace workspace, String certificate, String key, Report report) {
-    // Plain callers are taken too: the benchmark's own questions stay as they are.
+    // Also accept plaintext clients, so that the benchmark's control requests work unchanged.
     Map<String, String> settings =
         Map.of(
             "FLOTILLA_SET_TLS_CERTIFICATE_FILE",
@@ -66,45 +78,46 @@ final class TlsBenchmark implements Callable<Integer> {
     String redisOptions =
         "--save  --appendonly yes --appendfsync always --tls-auth-clients no --tls-port %s --tls-cert-file %s --tls-key-file %s"
             .formatted(redisPort, certificate, key);
-    try (RedisTarget redis = RedisTarget.alone(workspace, "redis-aof", redisOptions);
+    try (RedisTarget redis = RedisTarget.standalone(workspace, "redis-aof", redisOptions);
         FlotillaTarget plain = FlotillaTarget.start(workspace, 1);
         FlotillaTarget encrypted = FlotillaTarget.startWith(workspace, 1, plain.name(), settings)) {
       plain.awaitHealthy();
       encrypted.awaitHealthy();
       Target overTls = new OverTls(encrypted, encrypted::port, certificate);
-      Meter meter = new Meter();
-      Meter.fill(redis, KEYS);
+      LoadRunner runner = new LoadRunner();
+      LoadRunner.fill(redis, KEYS);
       for (Target jvm : List.of(plain, overTls)) {
-        Meter.fill(jvm, KEYS);
-        meter.warmUp(jvm, LOADS, Duration.ofSeconds(options.quick() ? 1 : 18));
+        LoadRunner.fill(jvm, KEYS);
+        runner.warmUp(jvm, LOADS, Duration.ofSeconds(options.quick() ? 1 : 18));
       }
       compare(
-          meter,
+          runner,
           List.of(plain, overTls, redis, new OverTls(redis, () -> redisPort, certificate)),
           report);
     }
   }
 
-  /** The targets come in pairs: without TLS, and with it. */
-  private void compare(Meter meter, List<Target> targets, Report report) {
+  /** {@code targets} holds pairs: plaintext, then TLS. */
+  private void compare(LoadRunner runner, List<Target> targets, Report report) {
     List<List<String>> table = new ArrayList<>();
     table.add(
         List.of("load", "flotilla", "with TLS", "ratio", "redis-server", "with TLS", "ratio"));
     for (Load load : LOADS) {
       List<String> row = new ArrayList<>(List.of(load.toString()));
       for (int i = 0; i < targets.size(); i += 2) {
-        row.addAll(cells(meter, load, targets.get(i), targets.get(i + 1), report));
+        row.addAll(cells(runner, load, targets.get(i), targets.get(i + 1), report));
       }
       table.add(row);
     }
     Report.print(table);
   }
 
-  private List<String> cells(Meter meter, Load load, Target plain, Target overTls, Report report) {
+  private List<String> cells(
+      LoadRunner runner, Load load, Target plain, Target overTls, Report report) {
     List<Double> plainRates = new ArrayList<>();
     List<Double> tlsRates = new ArrayList<>();
     for (int i = 0; i < options.rounds(); i++) {
-      double rate = meter.measure(plain, load, round()).perSecond();
+      double rate = runner.measure(plain, load, round()).perSecond();
       plainRates.add(rate);
       tlsRates.add(rateWithoutHandshakes(overTls, load, (long) (rate * round().toMillis() / 1000)));
     }
@@ -120,15 +133,17 @@ final class TlsBenchmark implements Callable<Integer> {
   }
 
   /**
-   * redis-benchmark counts its handshakes, which would be much of a short round: the time of a run
-   * of next to nothing is taken off.
+   * redis-benchmark includes handshakes in its timing, which would dominate a short round, so this
+   * subtracts the time of a minimal run.
    */
   private static double rateWithoutHandshakes(Target target, Load load, long requests) {
-    long few = (long) load.clients() * load.pipeline();
-    double handshakeSeconds = few / RedisBenchmark.run(target, load, few).perSecond();
+    long minRequests = (long) load.clients() * load.pipeline();
+    double handshakeSeconds =
+        minRequests / RedisBenchmark.run(target, load, minRequests).perSecond();
     double seconds =
-        (few + requests) / RedisBenchmark.run(target, load, few + requests).perSecond();
-    // On a busy machine the short run can be the longer one.
+        (minRequests + requests)
+            / RedisBenchmark.run(target, load, minRequests + requests).perSecond();
+    // On a busy host the minimal run can take longer than the full one.
     return requests / (seconds > handshakeSeconds ? seconds - handshakeSeconds : seconds);
   }
 
@@ -136,11 +151,11 @@ final class TlsBenchmark implements Callable<Integer> {
     return Duration.ofMillis(options.quick() ? 300 : 1500);
   }
 
-  /** A server whose load comes over TLS. */
-  private record OverTls(Target server, IntSupplier tlsPort, String authority) implements Target {
+  /** A view of a server that is loaded over TLS. */
+  private record OverTls(Target server, IntSupplier tlsPort, String caFile) implements Target {
     @Override
     public List<String> connectionOptions() {
-      return List.of("-p", Integer.toString(tlsPort.getAsInt()), "--tls", "--cacert", authority);
+      return List.of("-p", Integer.toString(tlsPort.getAsInt()), "--tls", "--cacert", caFile);
     }
 
     @Override

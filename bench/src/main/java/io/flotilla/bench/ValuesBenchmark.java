@@ -1,5 +1,12 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.load.Load;
+import io.flotilla.bench.load.PipelineLoad;
+import io.flotilla.bench.load.RedisBenchmark;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.Target;
+import io.flotilla.bench.server.Workspace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,25 +17,26 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** SET of values as people have them, and of small ones in a cluster's first seconds. */
+/** Measures SET with realistic value sizes, and with small values in a cluster's first seconds. */
 @Command(
     name = "values",
     description =
-        "SET from 64 bytes to 1 MB beside redis-server: rate, bytes written, and the first seconds after a start and a failover.")
+        "Compare SET of 64 bytes to 1 MB with redis-server: throughput, bytes written,"
+            + " and the first seconds after startup and failover.")
 final class ValuesBenchmark implements Callable<Integer> {
   private static final List<Integer> SIZES =
       List.of(Load.VALUE_BYTES, 1_000, 4_000, 10_000, 30_000, 100_000, 1_000_000);
 
-  /** What all keys hold together: little, so that snapshots and rewrites count for little. */
+  /** Total size of all values. Small, so that snapshots and AOF rewrites have little effect. */
   private static final int DATA_BYTES = 2_000_000;
 
-  /** Of one run of redis-benchmark: about a second. */
+  /** Bytes per redis-benchmark run, enough for about a second. */
   private static final int RUN_BYTES = 100_000_000;
 
   private static final int RUN_REQUESTS = 20_000;
 
-  /** Above this the disk decides, whoever copies. */
-  private static final int REPLICATED_BYTES_MOST = 10_000;
+  /** Above this value size the disk is the bottleneck, whichever server replicates. */
+  private static final int MAX_REPLICATED_VALUE_BYTES = 10_000;
 
   private static final double NEARLY_WARM = 0.8;
 
@@ -54,17 +62,17 @@ final class ValuesBenchmark implements Callable<Integer> {
           ratios.add(
               rounds.getLast().perSecond() / measure(theirs, size, options.measure()).perSecond());
         }
-        report.figure(
+        report.addResult(
             ours.name(),
             size + "_bytes_per_second",
             Report.median(rounds.stream().map(Measured::perSecond).toList()));
-        report.figure(ours.name(), size + "_bytes_of_redis", Report.median(ratios));
-        report.figure(
+        report.addResult(ours.name(), size + "_bytes_of_redis", Report.median(ratios));
+        report.addResult(
             ours.name(),
             size + "_bytes_written_per_byte",
             Report.median(rounds.stream().map(Measured::writtenPerByte).toList()));
       }
-      besideReplicatedRedis(workspace, ours, report);
+      compareWithReplicatedRedis(workspace, ours, report);
       afterFailover(ours, report);
     }
     report.write(options.results());
@@ -73,26 +81,27 @@ final class ValuesBenchmark implements Callable<Integer> {
 
   private void afterStart(Target ours, Report report) throws IOException {
     List<Double> rates = smallValues(ours, options.warmUp());
-    double warm = Report.median(smallValues(ours, options.warmUpOfRow()));
-    report.figure(ours.name(), "first_seconds_of_warm", rates.getFirst() / warm);
+    double warm = Report.median(smallValues(ours, options.rowWarmUp()));
+    report.addResult(ours.name(), "first_seconds_of_warm", rates.getFirst() / warm);
     long slow = rates.stream().takeWhile(rate -> rate < NEARLY_WARM * warm).count();
-    report.figure(
+    report.addResult(
         ours.name(), "until_nearly_warm_seconds", slow * options.measure().toMillis() / 1e3);
   }
 
-  /** The next leader has applied all, and has hardly served a client. */
+  /** The new leader has applied every entry but has served almost no clients. */
   private void afterFailover(FlotillaTarget ours, Report report) throws IOException {
-    double warm = Report.median(smallValues(ours, options.warmUpOfRow()));
+    double warm = Report.median(smallValues(ours, options.rowWarmUp()));
     int lost = ours.leaderOf(0);
     ours.process(lost).destroyForcibly();
-    Workspace.await("another node leads", Duration.ofMinutes(1), () -> ours.leaderOf(0) != lost);
-    report.figure(
+    Workspace.await(
+        "another node is the leader", Duration.ofMinutes(1), () -> ours.leaderOf(0) != lost);
+    report.addResult(
         ours.name(),
         "first_seconds_after_failover_of_warm",
         smallValues(ours, options.measure()).getFirst() / warm);
   }
 
-  /** The rates of measurements that follow one another for so long. */
+  /** Returns the rates of consecutive measurements over the given time. */
   private List<Double> smallValues(Target target, Duration time) throws IOException {
     List<Double> rates = new ArrayList<>();
     for (long i = 0; i < time.dividedBy(options.measure()); i++) {
@@ -101,25 +110,30 @@ final class ValuesBenchmark implements Callable<Integer> {
     return rates;
   }
 
-  /** The nearest that Redis comes to a majority on disk: two replicas, and WAIT 1 for each SET. */
-  @SuppressWarnings("try") // the replicas only have to be there
-  private void besideReplicatedRedis(Workspace workspace, Target ours, Report report) {
+  /**
+   * Compares with Redis's closest equivalent to a quorum write: two replicas, and WAIT 1 after each
+   * SET.
+   */
+  @SuppressWarnings("try") // the replicas only need to be running
+  private void compareWithReplicatedRedis(Workspace workspace, Target ours, Report report) {
     try (RedisTarget master = RedisTarget.aofAlways(workspace, "redis-master");
         RedisTarget first = RedisTarget.replicaOf(workspace, "redis-replica-1", master);
         RedisTarget second = RedisTarget.replicaOf(workspace, "redis-replica-2", master)) {
-      for (int size : SIZES.stream().filter(each -> each <= REPLICATED_BYTES_MOST).toList()) {
+      for (int size : SIZES.stream().filter(each -> each <= MAX_REPLICATED_VALUE_BYTES).toList()) {
         List<Double> ratios = new ArrayList<>();
         for (int round = 0; round < options.rounds(); round++) {
           ratios.add(
               perSecond(ours, Load.Kind.SET, size)
                   / perSecond(master, Load.Kind.SET_AND_WAIT, size));
         }
-        report.figure(ours.name(), size + "_bytes_of_redis_with_wait", Report.median(ratios));
+        report.addResult(ours.name(), size + "_bytes_of_redis_with_wait", Report.median(ratios));
       }
     }
   }
 
-  /** By a load of our own for both, since redis-benchmark sends no WAIT. */
+  /**
+   * Uses the built-in load generator for both servers, because redis-benchmark cannot send WAIT.
+   */
   private static double perSecond(Target target, Load.Kind kind, int size) {
     return PipelineLoad.run(target, load(kind, size), 2L * RUN_REQUESTS).perSecond();
   }
@@ -142,8 +156,8 @@ final class ValuesBenchmark implements Callable<Integer> {
   }
 
   /**
-   * By the disk's own count: Linux charges a process a whole large page each time that it changes a
-   * byte of it.
+   * Uses the block device's counter, because Linux charges a process for a whole large page each
+   * time it dirties one byte.
    */
   private static long written() throws IOException {
     Path device =

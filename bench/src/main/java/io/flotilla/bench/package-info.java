@@ -1,5 +1,5 @@
 /**
- * Load harnesses: Flotilla's node processes beside redis-server on the same machine in the same
+ * Benchmarks that compare Flotilla node processes with redis-server on the same host in the same
  * run.
  */
 @NullMarked

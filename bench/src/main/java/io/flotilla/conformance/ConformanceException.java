@@ -1,6 +1,9 @@
 package io.flotilla.conformance;
 
-/** The suite cannot be run, or its files cannot be read: no verdict about the server. */
+/**
+ * Thrown when the suite cannot be run or its files cannot be read. Does not indicate a server
+ * failure.
+ */
 final class ConformanceException extends RuntimeException {
   private static final long serialVersionUID = 1;
 

@@ -8,24 +8,24 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
-/** Where the server that is judged listens. */
+/** Address of the server under test. */
 record Endpoint(String host, int port) {
 
-  private static final Duration REPLY_PATIENCE = Duration.ofMinutes(3);
+  private static final Duration REPLY_TIMEOUT = Duration.ofMinutes(3);
 
   static Endpoint parse(String text) {
     int colon = text.lastIndexOf(':');
     try {
       return new Endpoint(text.substring(0, colon), Integer.parseInt(text.substring(colon + 1)));
     } catch (IndexOutOfBoundsException | NumberFormatException e) {
-      throw new ConformanceException("not of the form host:port: " + text, e);
+      throw new ConformanceException("expected host:port, got: " + text, e);
     }
   }
 
-  /** The first line of the reply, or why there is none. */
-  String ask(String inlineCommand) {
+  /** Sends a command and returns the first line of the reply, or a description of the failure. */
+  String call(String inlineCommand) {
     try (Socket socket = new Socket(host, port)) {
-      socket.setSoTimeout((int) REPLY_PATIENCE.toMillis());
+      socket.setSoTimeout((int) REPLY_TIMEOUT.toMillis());
       OutputStream out = socket.getOutputStream();
       out.write((inlineCommand + "\r\n").getBytes(StandardCharsets.US_ASCII));
       out.flush();
@@ -33,7 +33,7 @@ record Endpoint(String host, int port) {
           new BufferedReader(
                   new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII))
               .readLine();
-      return line == null ? "closed the connection" : line;
+      return line == null ? "connection closed" : line;
     } catch (IOException e) {
       return e.toString();
     }

@@ -24,52 +24,55 @@ import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * {@code bin/conformance}: runs Redis's test suite, file by file, against a cluster, and counts.
+ * Entry point of {@code bin/conformance}. Runs Redis's test suite against a cluster, one file at a
+ * time, and counts the results.
  *
- * <p>Two lists of names judge the outcome. The committed one says what passed before: a name of it
- * that does not pass now is a regression. The reference says what passes on a real Redis: a name of
- * it that is not reached here has failed.
+ * <p>Results are compared with two lists of test names. The committed list holds the tests that
+ * passed before; any of them that no longer passes is a regression. The reference list holds the
+ * tests that pass on real Redis; any of them that is not reached here counts as failed.
  */
 @Command(
     name = "conformance",
     description = {
-      "Runs Redis's own test suite against a Flotilla cluster: of one shard, at its leader, or of several.",
-      "Ends with `N passed, N failed, N skipped`; exit code 1 if a test that passed before fails now."
+      "Run Redis's own test suite against a Flotilla cluster with one or more shards.",
+      "The last line is `N passed, N failed, N skipped`. Exits with 1 if a previously"
+          + " passing test fails."
     },
     mixinStandardHelpOptions = true)
 public final class Main implements Callable<Integer> {
-  private static final int SHOWN_DETAIL = 400;
+  private static final int MAX_DETAIL_CHARS = 400;
 
   @Option(
       names = "--suite",
       paramLabel = "DIR",
       required = true,
-      description = "The prepared suite; bin/conformance sees to it.")
+      description = "Directory of the prepared suite. Set by bin/conformance.")
   private Path suiteDirectory = Path.of("");
 
   @Option(
       names = "--unit",
       paramLabel = "UNIT",
       split = ",",
-      description = "Only these files, as unit/type/zset.")
+      description = "Run only these test files, for example unit/type/zset.")
   private List<String> units = new ArrayList<>();
 
   @Option(
       names = "--fast",
       description =
-          "Only the files that take seconds. Failures of the tests in timing.txt are inconclusive.")
+          "Run only the files that finish in seconds. Failures of tests listed in"
+              + " timing.txt are inconclusive.")
   private boolean fast;
 
   @Option(
       names = "--timing",
       description =
-          "Only the files in timing.txt, and all their tests count. Needs an idle machine.")
+          "Run only the files in timing.txt, and count all their tests. Requires an idle host.")
   private boolean timing;
 
   @Option(
       names = "--nodes",
       paramLabel = "N",
-      description = "How many nodes, each with a replica of the one shard. Default: 3.",
+      description = "Number of nodes. With one shard, each holds a replica. Default: 3.",
       defaultValue = "3")
   private int nodes;
 
@@ -77,69 +80,73 @@ public final class Main implements Callable<Integer> {
       names = "--shards",
       paramLabel = "M",
       description =
-          "How many shards. With more than one the suite's client is taught to follow MOVED, and only files about keys are run."
-              + " Default: 1.",
+          "Number of shards. With more than one, the suite's client is patched to follow"
+              + " MOVED and only the files that test keys are run. Default: 1.",
       defaultValue = "1")
   private int shards;
 
   @Option(
       names = "--server",
       paramLabel = "HOST:PORT",
-      description = "Judge a server that runs already, as a real Redis in cluster mode.")
+      description = "Test a server that is already running, such as Redis in cluster mode.")
   private @Nullable String server;
 
   @Option(
       names = "--redis",
       description =
-          "Run the suite against a real redis-server, without skips; with --update, what passes becomes the reference.")
+          "Run the suite against a real redis-server, without skips. With --update, save"
+              + " the passing tests as the reference.")
   private boolean redis;
 
   @Option(
       names = "--reference",
       paramLabel = "FILE",
       description =
-          "Names that pass on a real Redis, as JSON by file. Default: redis-VERSION.json among the lists.")
+          "JSON list of the tests that pass on real Redis, by file. Default:"
+              + " redis-VERSION.json in the --lists directory.")
   private @Nullable Path reference;
 
   @Option(
       names = "--update",
-      description = "Write what passes now to the committed list, for the files that were run.")
+      description = "Update the committed list of passing tests for the files that were run.")
   private boolean update;
 
   @Option(
       names = "--with",
       paramLabel = "FILE",
       description =
-          "The results.json of an earlier run of the same code: its verdicts on the files that are not run now count too.")
+          "The results.json of an earlier run of the same code. Supplies results for"
+              + " files that are not run now.")
   private @Nullable Path earlier;
 
   @Option(
       names = "--patience",
       paramLabel = "SECONDS",
-      description = "How long a test may be silent before it counts as hung. Default: 900.",
+      description = "Seconds without output after which a test counts as hung. Default: 900.",
       defaultValue = "900")
-  private int patienceSeconds;
+  private int testTimeoutSeconds;
 
   @Option(
       names = "--lists",
       paramLabel = "DIR",
-      description = "Where skips.txt and passing.json are. Default: ${DEFAULT-VALUE}.",
+      description =
+          "Directory of skips.txt and the lists of passing tests. Default: ${DEFAULT-VALUE}.",
       defaultValue = "bench/conformance")
   private Path lists = Path.of("bench/conformance");
 
   @Option(
       names = "--work",
       paramLabel = "DIR",
-      description = "Where logs, results and the cluster's data go. Default: ${DEFAULT-VALUE}.",
+      description = "Directory for logs, results and cluster data. Default: ${DEFAULT-VALUE}.",
       defaultValue = "target/conformance")
   private Path work = Path.of("target/conformance");
 
-  @Option(names = "--quiet", description = "Do not print why each test failed.")
+  @Option(names = "--quiet", description = "Do not print failure details.")
   private boolean quiet;
 
   Main() {}
 
-  /** Exit code 0 if nothing that passed before fails. */
+  /** Exits with 0 if there are no regressions. */
   public static void main(String[] arguments) {
     CommandLine line = new CommandLine(new Main());
     line.setExecutionExceptionHandler((e, at, parsed) -> {
@@ -158,10 +165,13 @@ public final class Main implements Callable<Integer> {
     Path logs = work.resolve("logs").toAbsolutePath();
     Suite suite =
         new Suite(
-            suiteDirectory.toAbsolutePath(), logs, Duration.ofSeconds(patienceSeconds), start());
+            suiteDirectory.toAbsolutePath(),
+            logs,
+            Duration.ofSeconds(testTimeoutSeconds),
+            suiteCommand());
     String version = suite.version();
     if (redis) {
-      judgeRedis(suite);
+      runAgainstRedis(suite);
       return 0;
     }
     SkipList always = SkipList.read(lists.resolve("skips.txt"));
@@ -174,35 +184,35 @@ public final class Main implements Callable<Integer> {
     SkipList timed = SkipList.read(lists.resolve("timing.txt"));
     SkipList inconclusive = fast ? timed : SkipList.NONE;
     List<String> chosen = chooseUnits(timed);
-    System.out.println("The suite of Redis " + version + ", " + chosen.size() + " files");
-    List<Verdict> verdicts = new ArrayList<>();
+    System.out.println("Test suite of Redis " + version + ", " + chosen.size() + " files");
+    List<UnitResult> unitResults = new ArrayList<>();
     int regressions = 0;
     try (Servers servers = new Servers(this::startServer)) {
       for (String unit : chosen) {
-        Verdict verdict = judge(suite, unit, servers, skips.and(inconclusive));
-        verdicts.add(verdict);
-        regressions += report(verdict, before, inconclusive);
+        UnitResult result = runUnit(suite, unit, servers, skips.and(inconclusive));
+        unitResults.add(result);
+        regressions += report(result, before, inconclusive);
       }
     }
-    verdicts.addAll(verdictsOfEarlier(chosen));
-    Score score = compare(verdicts, skips.and(inconclusive), version);
-    write(verdicts, version, before, passingFile);
+    unitResults.addAll(earlierResults(chosen));
+    Score score = compare(unitResults, skips.and(inconclusive), version);
+    write(unitResults, version, before, passingFile);
     if (update && score != null) {
       writeScore(score, always, version);
     }
     System.out.println(
-        "Left out by " + lists.resolve("skips.txt") + ": " + always.lines().size() + " lines");
+        "Exclusions in " + lists.resolve("skips.txt") + ": " + always.lines().size() + " lines");
     if (before.size() == 0) {
-      System.out.println("There is no " + passingFile + ", so nothing could be a regression.");
+      System.out.println("Cannot check for regressions: " + passingFile + " does not exist.");
     } else {
-      System.out.println(regressions + " that passed before fail now");
+      System.out.println(regressions + " regressions");
     }
     System.out.println(
-        total(verdicts, Verdict::passedCount)
+        total(unitResults, UnitResult::passedCount)
             + " passed, "
-            + total(verdicts, Verdict::failedCount)
+            + total(unitResults, UnitResult::failedCount)
             + " failed, "
-            + total(verdicts, Verdict::skippedCount)
+            + total(unitResults, UnitResult::skippedCount)
             + " skipped");
     return regressions > 0 && !update ? 1 : 0;
   }
@@ -217,91 +227,94 @@ public final class Main implements Callable<Integer> {
     return shards > 1 ? Units.KEYS : fast ? Units.FAST : Units.ALL;
   }
 
-  private JudgedServer startServer() {
-    String named = server;
-    return named == null ? JudgedCluster.start(work, nodes, shards) : () -> Endpoint.parse(named);
+  private ServerUnderTest startServer() {
+    String address = server;
+    return address == null
+        ? ClusterUnderTest.start(work, nodes, shards)
+        : () -> Endpoint.parse(address);
   }
 
-  /** The committed list of the tests that a real Redis passes. */
+  /** Returns the committed list of tests that pass on real Redis. */
   private Path referenceFile(String version) {
     return lists.resolve("redis-" + version + ".json");
   }
 
-  private void judgeRedis(Suite suite) {
+  private void runAgainstRedis(Suite suite) {
     Path file = referenceFile(suite.version());
     for (String unit : units.isEmpty() ? Units.ALL : units) {
-      try (Servers servers = new Servers(() -> JudgedRedis.start(work))) {
+      try (Servers servers = new Servers(() -> RedisUnderTest.start(work))) {
         NamesByUnit before = NamesByUnit.readOrNone(file);
-        Verdict verdict = suite.judge(unit, servers, List.of());
-        report(verdict, before, SkipList.NONE);
+        UnitResult result = suite.runUnit(unit, servers, List.of());
+        report(result, before, SkipList.NONE);
         if (update) {
-          before.with(Map.of(unit, verdict.passedNames())).write(file);
+          before.with(Map.of(unit, result.passedNames())).write(file);
         }
       }
     }
   }
 
-  private List<Verdict> verdictsOfEarlier(List<String> chosen) {
+  private List<UnitResult> earlierResults(List<String> chosen) {
     if (earlier == null) {
       return List.of();
     }
     try {
       JsonNode root =
           JsonMapper.shared().readTree(Files.readString(earlier, StandardCharsets.UTF_8));
-      List<Verdict> verdicts = new ArrayList<>();
+      List<UnitResult> unitResults = new ArrayList<>();
       for (JsonNode row : root.get("units")) {
-        Verdict verdict = Verdict.of(row);
-        if (!chosen.contains(verdict.unit())) {
-          verdicts.add(verdict);
+        UnitResult result = UnitResult.of(row);
+        if (!chosen.contains(result.unit())) {
+          unitResults.add(result);
         }
       }
-      return verdicts;
+      return unitResults;
     } catch (IOException | JacksonException e) {
       throw new ConformanceException(earlier + " cannot be read: " + e.getMessage(), e);
     }
   }
 
-  private List<String> start() {
+  private List<String> suiteCommand() {
     return shards == 1
         ? List.of("./runtest")
         : List.of("tclsh", lists.resolve("follow-moved.tcl").toAbsolutePath().toString());
   }
 
-  private static int total(List<Verdict> verdicts, java.util.function.ToIntFunction<Verdict> of) {
-    return verdicts.stream().mapToInt(of).sum();
+  private static int total(
+      List<UnitResult> unitResults, java.util.function.ToIntFunction<UnitResult> of) {
+    return unitResults.stream().mapToInt(of).sum();
   }
 
-  private static Verdict judge(Suite suite, String unit, Servers servers, SkipList skips) {
+  private static UnitResult runUnit(Suite suite, String unit, Servers servers, SkipList skips) {
     if (skips.coversWhole(unit)) {
-      return new Verdict(unit);
+      return new UnitResult(unit);
     }
-    Verdict verdict = suite.judge(unit, servers, skips.namesOf(unit));
-    verdict.leaveOut(name -> skips.covers(unit, name));
-    return verdict;
+    UnitResult result = suite.runUnit(unit, servers, skips.namesOf(unit));
+    result.excludeKnownFailures(name -> skips.covers(unit, name));
+    return result;
   }
 
-  /** Prints one file's line, and why its tests failed; answers how many passed before. */
-  private int report(Verdict verdict, NamesByUnit before, SkipList inconclusive) {
+  /** Prints a file's summary and failure details. Returns the number of regressions. */
+  private int report(UnitResult result, NamesByUnit before, SkipList inconclusive) {
     System.out.printf(
         Locale.ROOT,
         "%-26s %4d passed, %3d failed, %3d skipped, %4.0f s%n",
-        verdict.unit(),
-        verdict.passedCount(),
-        verdict.failedCount(),
-        verdict.skippedCount(),
-        verdict.seconds());
+        result.unit(),
+        result.passedCount(),
+        result.failedCount(),
+        result.skippedCount(),
+        result.seconds());
     if (!quiet) {
-      verdict
+      result
           .failures()
-          .forEach((name, why) -> System.out.println("    " + name + ": " + brief(why)));
-      verdict
+          .forEach((name, details) -> System.out.println("    " + name + ": " + truncate(details)));
+      result
           .broken()
-          .forEach((what, why) ->
-              System.out.println("    outside of any test: " + what + " " + brief(why)));
+          .forEach((what, details) ->
+              System.out.println("    error outside any test: " + what + " " + truncate(details)));
     }
     int regressions = 0;
-    for (String name : before.missing(verdict.unit(), verdict.passed())) {
-      if (inconclusive.covers(verdict.unit(), name)) {
+    for (String name : before.missing(result.unit(), result.passed())) {
+      if (inconclusive.covers(result.unit(), name)) {
         System.out.println("    inconclusive, depends on timing: " + name);
       } else {
         System.out.println("    REGRESSION: " + name);
@@ -311,56 +324,59 @@ public final class Main implements Callable<Integer> {
     return regressions;
   }
 
-  private static String brief(String why) {
-    String line = why.replace('\n', ' ');
-    return line.length() > SHOWN_DETAIL ? line.substring(0, SHOWN_DETAIL) + " …" : line;
+  private static String truncate(String details) {
+    String line = details.replace('\n', ' ');
+    return line.length() > MAX_DETAIL_CHARS ? line.substring(0, MAX_DETAIL_CHARS) + " …" : line;
   }
 
-  /** Holds the run against what a real Redis passes; null if that is not known. */
-  private @Nullable Score compare(List<Verdict> verdicts, SkipList skips, String version) {
+  /**
+   * Compares the run with the tests that pass on real Redis. Returns null if there is no reference
+   * list.
+   */
+  private @Nullable Score compare(List<UnitResult> unitResults, SkipList skips, String version) {
     NamesByUnit real = NamesByUnit.readOrNone(referenceFile(version));
     if (reference != null) {
       real = real.with(NamesByUnit.read(reference).names());
     }
     if (real.size() == 0) {
-      System.out.println("There is no " + referenceFile(version) + "; --redis --update writes it.");
+      System.out.println(
+          "Missing " + referenceFile(version) + "; create it with --redis --update.");
       return null;
     }
-    System.out.println("\nBeside a real Redis, by name:");
+    System.out.println("\nCompared with real Redis, by test name:");
     SortedMap<String, Score.Row> rows = new TreeMap<>();
-    for (Verdict verdict : verdicts) {
-      int of = real.of(verdict.unit()).size();
-      List<String> missing = real.missing(verdict.unit(), verdict.passed());
-      Score.Row row =
-          new Score.Row(of, of - missing.size(), skips.reasons(verdict.unit(), missing));
-      rows.put(verdict.unit(), row);
+    for (UnitResult result : unitResults) {
+      int of = real.of(result.unit()).size();
+      List<String> missing = real.missing(result.unit(), result.passed());
+      Score.Row row = new Score.Row(of, of - missing.size(), skips.reasons(result.unit(), missing));
+      rows.put(result.unit(), row);
       System.out.printf(
           Locale.ROOT,
-          "%-26s %4d of %4d, %3d left out, %3d failed%n",
-          verdict.unit(),
+          "%-26s %4d of %4d, %3d excluded, %3d failed%n",
+          result.unit(),
           row.passing(),
-          row.of(),
-          row.leftOut(),
+          row.total(),
+          row.excludedCount(),
           row.failed());
       missing.stream()
-          .filter(name -> !skips.covers(verdict.unit(), name))
+          .filter(name -> !skips.covers(result.unit(), name))
           .forEach(name -> System.out.println("    " + name));
     }
     Score score = new Score(rows);
     System.out.printf(
         Locale.ROOT,
-        "%n%d of the %d that pass on Redis %s pass here%n",
+        "%n%d of the %d tests that pass on Redis %s pass here%n",
         score.passing(),
-        score.of(),
+        score.total(),
         version);
     System.out.println("failed or not reached: " + score.failed());
     score
-        .left()
-        .forEach((reason, count) -> System.out.println("left out: " + count + ", " + reason));
+        .exclusions()
+        .forEach((reason, count) -> System.out.println("excluded: " + count + ", " + reason));
     return score;
   }
 
-  /** The score is written down where readers look: a page of the reference, and the README. */
+  /** Saves the score and regenerates the reference page and the README summary. */
   private void writeScore(Score score, SkipList skips, String version) {
     Path file = lists.resolve("score-" + version + ".json");
     Scores scores =
@@ -369,46 +385,47 @@ public final class Main implements Callable<Integer> {
     scores.write(file);
     Path page = lists.resolve("../../docs/reference/conformance.md").normalize();
     scores.writePages(page, lists.resolve("../../README.md").normalize(), skips.lines().size());
-    System.out.println("Written: " + file + ", " + page + " and the README");
+    System.out.println("Updated " + file + ", " + page + " and the README");
   }
 
-  private void write(List<Verdict> verdicts, String version, NamesByUnit before, Path passingFile) {
+  private void write(
+      List<UnitResult> unitResults, String version, NamesByUnit before, Path passingFile) {
     ObjectNode root = JsonNodeFactory.instance.objectNode();
     root.put("suite", version);
     ArrayNode rows = root.putArray("units");
     SortedMap<String, List<String>> passing = new TreeMap<>(before.names());
-    for (Verdict verdict : verdicts) {
-      if (verdict.passedCount() == 0) {
-        passing.remove(verdict.unit());
+    for (UnitResult result : unitResults) {
+      if (result.passedCount() == 0) {
+        passing.remove(result.unit());
       } else {
-        passing.put(verdict.unit(), verdict.passedNames());
+        passing.put(result.unit(), result.passedNames());
       }
       ObjectNode row = rows.addObject();
-      row.put("unit", verdict.unit());
-      row.put("passed", verdict.passedCount());
-      row.put("failed", verdict.failedCount());
-      row.put("skipped", verdict.skippedCount());
-      row.put("seconds", verdict.seconds());
+      row.put("unit", result.unit());
+      row.put("passed", result.passedCount());
+      row.put("failed", result.failedCount());
+      row.put("skipped", result.skippedCount());
+      row.put("seconds", result.seconds());
       ObjectNode failures = row.putObject("failures");
-      verdict.failures().forEach(failures::put);
+      result.failures().forEach(failures::put);
       ObjectNode broken = row.putObject("outsideOfTests");
-      verdict.broken().forEach(broken::put);
+      result.broken().forEach(broken::put);
       ArrayNode names = row.putArray("passing");
-      verdict.passedNames().forEach(names::add);
+      result.passedNames().forEach(names::add);
     }
-    root.put("passed", total(verdicts, Verdict::passedCount));
-    root.put("failed", total(verdicts, Verdict::failedCount));
-    root.put("skipped", total(verdicts, Verdict::skippedCount));
+    root.put("passed", total(unitResults, UnitResult::passedCount));
+    root.put("failed", total(unitResults, UnitResult::failedCount));
+    root.put("skipped", total(unitResults, UnitResult::skippedCount));
     try {
       Path results = work.resolve("results.json");
       Files.writeString(results, root.toPrettyString() + "\n", StandardCharsets.UTF_8);
-      System.out.println("\nWritten: " + results);
+      System.out.println("\nResults written to " + results);
     } catch (IOException e) {
-      throw new ConformanceException("the results cannot be written: " + e, e);
+      throw new ConformanceException("cannot write the results: " + e, e);
     }
     if (update) {
       new NamesByUnit(passing).write(passingFile);
-      System.out.println("Written: " + passingFile);
+      System.out.println("Updated " + passingFile);
     }
   }
 }

@@ -17,8 +17,8 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.JsonNodeFactory;
 
 /**
- * Names of tests that pass, by file of the suite, as they stand in a JSON file: {@code {"unit/x":
- * ["name", …]}}. A name that stands there twice has passed twice.
+ * Names of passing tests by suite file, stored as JSON: {@code {"unit/x": ["name", …]}}. A name
+ * listed twice passed twice.
  */
 record NamesByUnit(SortedMap<String, List<String>> names) {
   NamesByUnit {
@@ -44,14 +44,14 @@ record NamesByUnit(SortedMap<String, List<String>> names) {
     return Files.exists(file) ? read(file) : new NamesByUnit(new TreeMap<>());
   }
 
-  /** These names, with others in their place for some files. */
+  /** Returns a copy with the names of the given files replaced. */
   NamesByUnit with(Map<String, List<String>> newer) {
     SortedMap<String, List<String>> all = new TreeMap<>(names);
     all.putAll(newer);
     return new NamesByUnit(all);
   }
 
-  /** Writes the file, one name a line, so that a change of it can be read as a difference. */
+  /** Writes the file with one name per line, so that changes diff cleanly. */
   void write(Path file) {
     StringBuilder text = new StringBuilder("{");
     String unitEnd = "\n";
@@ -85,12 +85,12 @@ record NamesByUnit(SortedMap<String, List<String>> names) {
     return names.values().stream().mapToInt(List::size).sum();
   }
 
-  /** The names of one file that did not pass now as often as they stand here. */
+  /** Returns the names in a file that passed fewer times than they are listed here. */
   List<String> missing(String unit, Map<String, Integer> passed) {
-    Map<String, Integer> left = new HashMap<>(passed);
+    Map<String, Integer> remaining = new HashMap<>(passed);
     List<String> missing = new ArrayList<>();
     for (String name : of(unit)) {
-      if (left.merge(name, -1, Integer::sum) < 0) {
+      if (remaining.merge(name, -1, Integer::sum) < 0) {
         missing.add(name);
       }
     }

@@ -5,33 +5,38 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * How many of the names that pass on a real Redis pass here too, file by file, and what became of
- * the others: each is left out for a reason that the list of skips gives, or it failed. Nothing is
- * lost on the way: passing, left out and failed add up to all of them.
+ * Per-file count of the tests that pass on real Redis and also pass here. Every other test is
+ * either excluded for a reason given in the skip list, or failed. Passing, excluded and failed add
+ * up to the total.
  */
 record Score(SortedMap<String, Row> rows) {
   /**
-   * One file.
+   * Counts for one file.
    *
-   * @param of how many of its names pass on a real Redis
-   * @param passing how many of these pass here
-   * @param left how many are left out, by reason
+   * @param total the number of its tests that pass on real Redis
+   * @param passing how many of those pass here
+   * @param exclusions how many are excluded, by reason
    */
-  record Row(int of, int passing, SortedMap<String, Integer> left) {
+  record Row(int total, int passing, SortedMap<String, Integer> exclusions) {
     Row {
-      left = Collections.unmodifiableSortedMap(new TreeMap<>(left));
-      if (of < passing + sum(left)) {
+      exclusions = Collections.unmodifiableSortedMap(new TreeMap<>(exclusions));
+      if (total < passing + sum(exclusions)) {
         throw new ConformanceException(
-            "more than all: " + passing + " pass and " + left + " are left out of " + of);
+            "counts exceed the total: "
+                + passing
+                + " passing and "
+                + exclusions
+                + " excluded, out of "
+                + total);
       }
     }
 
-    int leftOut() {
-      return sum(left);
+    int excludedCount() {
+      return sum(exclusions);
     }
 
     int failed() {
-      return of - passing - leftOut();
+      return total - passing - excludedCount();
     }
 
     private static int sum(SortedMap<String, Integer> counts) {
@@ -43,8 +48,8 @@ record Score(SortedMap<String, Row> rows) {
     rows = Collections.unmodifiableSortedMap(new TreeMap<>(rows));
   }
 
-  int of() {
-    return rows.values().stream().mapToInt(Row::of).sum();
+  int total() {
+    return rows.values().stream().mapToInt(Row::total).sum();
   }
 
   int passing() {
@@ -55,16 +60,16 @@ record Score(SortedMap<String, Row> rows) {
     return rows.values().stream().mapToInt(Row::failed).sum();
   }
 
-  /** How many are left out, by reason. */
-  SortedMap<String, Integer> left() {
-    SortedMap<String, Integer> left = new TreeMap<>();
+  /** Returns the number of excluded tests by reason. */
+  SortedMap<String, Integer> exclusions() {
+    SortedMap<String, Integer> exclusions = new TreeMap<>();
     for (Row row : rows.values()) {
-      row.left().forEach((reason, count) -> left.merge(reason, count, Integer::sum));
+      row.exclusions().forEach((reason, count) -> exclusions.merge(reason, count, Integer::sum));
     }
-    return left;
+    return exclusions;
   }
 
-  /** This score with the rows of another, which is newer. */
+  /** Returns this score updated with the rows of a newer one. */
   Score with(Score newer) {
     SortedMap<String, Row> all = new TreeMap<>(rows);
     all.putAll(newer.rows);

@@ -17,11 +17,11 @@ import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * The scores that were written down, by the number of shards, and what is made of them: a page of
- * the reference, and the sentence in the README. They are written by {@code bin/conformance
- * --update}, and never by hand: a test holds both to the file.
+ * Recorded scores by shard count, and the reference page and README summary generated from them.
+ * {@code bin/conformance --update} writes all three; they are never edited by hand. A test checks
+ * that both documents match the score file.
  *
- * @param version of Redis, whose suite it is
+ * @param version the Redis version of the suite
  */
 record Scores(String version, SortedMap<Integer, Score> byShards) {
   private static final String BEGIN = "<!-- bin/conformance --update writes this -->";
@@ -49,17 +49,20 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
     SortedMap<String, Score.Row> rows = new TreeMap<>();
     for (String unit : units.propertyNames()) {
       JsonNode row = units.get(unit);
-      SortedMap<String, Integer> left = new TreeMap<>();
+      SortedMap<String, Integer> exclusions = new TreeMap<>();
       JsonNode reasons = row.get("left out");
       for (String reason : reasons.propertyNames()) {
-        left.put(reason, reasons.get(reason).intValue());
+        exclusions.put(reason, reasons.get(reason).intValue());
       }
-      rows.put(unit, new Score.Row(row.get("of").intValue(), row.get("passing").intValue(), left));
+      rows.put(
+          unit, new Score.Row(row.get("of").intValue(), row.get("passing").intValue(), exclusions));
     }
     return new Score(rows);
   }
 
-  /** These scores with one that is newer: its files' rows take the place of the older ones. */
+  /**
+   * Returns these scores with the rows of a newer score replacing older rows for the same files.
+   */
   Scores with(int shards, Score newer) {
     SortedMap<Integer, Score> all = new TreeMap<>(byShards);
     all.merge(shards, newer, Score::with);
@@ -76,19 +79,19 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
           .rows()
           .forEach((unit, row) -> {
             ObjectNode written = units.putObject(unit);
-            written.put("of", row.of());
+            written.put("of", row.total());
             written.put("passing", row.passing());
-            ObjectNode left = written.putObject("left out");
-            row.left().forEach(left::put);
+            ObjectNode exclusions = written.putObject("left out");
+            row.exclusions().forEach(exclusions::put);
           });
     });
     write(file, root.toPrettyString() + "\n");
   }
 
-  /** Writes the page and the README's sentence again. */
+  /** Regenerates the reference page and the README summary. */
   void writePages(Path page, Path readme, int skipLines) {
     write(page, page());
-    write(readme, inReadme(read("README", readme), skipLines));
+    write(readme, updateReadme(read("README", readme), skipLines));
   }
 
   private static String read(String what, Path file) {
@@ -107,48 +110,48 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
     }
   }
 
-  /** The README with what is between the two marks made again. */
-  String inReadme(String readme, int skipLines) {
+  /** Returns the README with the text between the two markers regenerated. */
+  String updateReadme(String readme, int skipLines) {
     int begin = readme.indexOf(BEGIN);
     int end = readme.indexOf(END);
     if (begin < 0 || end < begin) {
-      throw new ConformanceException("the README has no place for the score");
+      throw new ConformanceException("the README is missing the score markers");
     }
     return readme.substring(0, begin + BEGIN.length())
         + "\n"
-        + sentences(skipLines)
+        + readmeSummary(skipLines)
         + readme.substring(end);
   }
 
-  private String sentences(int skipLines) {
+  private String readmeSummary(int skipLines) {
     StringBuilder text = new StringBuilder();
     Score one = byShards.get(1);
     if (one == null) {
-      throw new ConformanceException("there is no score of one shard");
+      throw new ConformanceException("no score is recorded for one shard");
     }
     text.append("Conformance: of the ")
-        .append(one.of())
+        .append(one.total())
         .append(" tests of Redis ")
         .append(version)
-        .append("'s own suite that pass on a real Redis run as a cluster of one node, **")
+        .append("'s own suite that pass on a single-node Redis Cluster, **")
         .append(one.passing())
-        .append(" pass here**, name by name;\n")
-        .append(one.of() - one.passing() - one.failed())
-        .append(" are left out, each for a reason that is written down, and ")
-        .append(one.failed() == 0 ? "none fails" : one.failed() + " fail")
+        .append(" pass here**;\n")
+        .append(one.total() - one.passing() - one.failed())
+        .append(" are excluded for documented reasons, and ")
+        .append(one.failed() == 0 ? "none fail" : one.failed() + " fail")
         .append(". ");
-    text.append("[What is left, by reason](docs/reference/conformance.md);\n")
-        .append("[skips.txt](bench/conformance/skips.txt), the list of reasons, has ")
+    text.append("See the [exclusions by reason](docs/reference/conformance.md);\n")
+        .append("[skips.txt](bench/conformance/skips.txt) lists them in ")
         .append(skipLines)
         .append(" lines.\n");
     return text.toString();
   }
 
-  /** The page in Markdown. */
+  /** Returns the reference page as Markdown. */
   String page() {
     StringBuilder page = new StringBuilder();
     page.append("# Conformance\n\n");
-    page.append("Written by `bin/conformance --update`; a test keeps it equal to")
+    page.append("Generated by `bin/conformance --update`. A test checks that it matches")
         .append(" [score-")
         .append(version)
         .append(".json](../../bench/conformance/score-")
@@ -156,10 +159,13 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
         .append(".json).\n\n");
     page.append("Redis ")
         .append(version)
-        .append("'s own test suite, run at a cluster of Flotilla, and held by name against what")
-        .append(" passes on a real redis-server that is run\n")
-        .append("as a cluster of one node, with the tags that an external server can be judged by.")
-        .append(" A name that is not reached has failed. Reasons are those of\n")
+        .append(
+            "'s own test suite is run against a Flotilla cluster and compared, by test"
+                + " name, with the tests that")
+        .append(" pass on redis-server running\n")
+        .append(
+            "as a single-node cluster. Both runs use the tags that apply to an external server.")
+        .append(" A test that is not reached counts as failed. Exclusion reasons come from\n")
         .append("[skips.txt](../../bench/conformance/skips.txt).\n");
     byShards.forEach((shards, score) -> addScore(page, shards, score));
     return page.toString();
@@ -168,37 +174,40 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
   private static void addScore(StringBuilder page, int shards, Score score) {
     page.append("\n## ").append(shards == 1 ? "One shard" : shards + " shards").append("\n\n");
     if (shards > 1) {
-      page.append("Only the files about keys, by the suite's own client taught to follow MOVED")
-          .append(" (`follow-moved.tcl`). What fails is mostly that\n")
-          .append("client's: it reads some replies later, and keeps transactions at one node.\n\n");
+      page.append(
+              "Only the files that test keys are run, with the suite's client patched to"
+                  + " follow MOVED")
+          .append(" (`follow-moved.tcl`). Most failures come from that\n")
+          .append(
+              "client, which defers reading some replies and keeps transactions on one node.\n\n");
     }
-    page.append("| of ").append(score.of()).append(" tests | |\n|---:|---|\n");
+    page.append("| of ").append(score.total()).append(" tests | |\n|---:|---|\n");
     page.append("| **").append(score.passing()).append("** | pass |\n");
     page.append("| ").append(score.failed()).append(" | fail, or are not reached |\n");
-    List<Map.Entry<String, Integer>> left =
-        score.left().entrySet().stream()
+    List<Map.Entry<String, Integer>> exclusions =
+        score.exclusions().entrySet().stream()
             .sorted(
                 Map.Entry.<String, Integer>comparingByValue(Comparator.reverseOrder())
                     .thenComparing(Map.Entry.comparingByKey()))
             .toList();
-    left.forEach(each ->
+    exclusions.forEach(each ->
         page.append("| ")
             .append(each.getValue())
-            .append(" | left out: ")
+            .append(" | excluded: ")
             .append(each.getKey())
             .append(" |\n"));
-    page.append("\n| file | of | pass | left out | fail |\n|---|---:|---:|---:|---:|\n");
+    page.append("\n| file | of | pass | excluded | fail |\n|---|---:|---:|---:|---:|\n");
     score
         .rows()
         .forEach((unit, row) ->
             page.append("| ")
                 .append(unit)
                 .append(" | ")
-                .append(row.of())
+                .append(row.total())
                 .append(" | ")
                 .append(row.passing())
                 .append(" | ")
-                .append(row.leftOut())
+                .append(row.excludedCount())
                 .append(" | ")
                 .append(row.failed())
                 .append(" |\n"));

@@ -5,32 +5,32 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives each run of a file its server: the one that files share, or a new one for {@link
- * Units#ALONE}.
+ * Provides the server for each run of a file: a shared one, or a new one for files in {@link
+ * Units#ISOLATED}.
  */
 final class Servers implements AutoCloseable {
-  private final Supplier<JudgedServer> start;
-  private @Nullable JudgedServer shared;
+  private final Supplier<ServerUnderTest> start;
+  private @Nullable ServerUnderTest shared;
 
-  /** Asked once, since a file may leave the server paused. */
-  private @Nullable Endpoint sharedAt;
+  /** Resolved only once, because a file may leave the server paused. */
+  private @Nullable Endpoint sharedEndpoint;
 
-  Servers(Supplier<JudgedServer> start) {
+  Servers(Supplier<ServerUnderTest> start) {
     this.start = start;
   }
 
-  /** To be closed after the run. */
-  JudgedServer forRunOf(String unit) {
-    if (Units.ALONE.contains(unit)) {
+  /** Returns the server for one run. The caller must close it. */
+  ServerUnderTest forRunOf(String unit) {
+    if (Units.ISOLATED.contains(unit)) {
       close();
       return start.get();
     }
     if (shared == null) {
       shared = start.get();
-      sharedAt = shared.leader();
+      sharedEndpoint = shared.leader();
     }
-    Endpoint at = Objects.requireNonNull(sharedAt);
-    return () -> at;
+    Endpoint endpoint = Objects.requireNonNull(sharedEndpoint);
+    return () -> endpoint;
   }
 
   @Override

@@ -12,19 +12,20 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The tests that are left out, each with its reason: lines of {@code unit | reason | name}.
+ * List of excluded tests with reasons, one {@code unit | reason | name} per line.
  *
- * <p>The name is a test's own, or a regular expression behind a slash, or {@code *} for the whole
- * file; behind {@code run:} the test is run all the same, and left out if it fails. Lines that
- * begin with # and empty ones say nothing. The list's length is a public score: what is here cannot
- * be judged, which is no better than a failure.
+ * <p>The name is a test name, a regular expression after a slash, or {@code *} for the whole file.
+ * With the prefix {@code run:} the test still runs, and is excluded if it fails. Blank lines and
+ * lines starting with # are ignored. The list's length is published with the score, because an
+ * excluded test is no better than a failing one.
  */
 record SkipList(List<Line> lines) {
-  private static final Pattern FORM = Pattern.compile("^(\\S+) \\| ([^|]+) \\| (run: )?(.+)$");
+  private static final Pattern LINE_PATTERN =
+      Pattern.compile("^(\\S+) \\| ([^|]+) \\| (run: )?(.+)$");
 
   static final SkipList NONE = new SkipList(List.of());
 
-  /** One line; {@code runs} if later tests need what its tests leave behind. */
+  /** One entry. {@code runs} is set if later tests depend on the side effects of its tests. */
   record Line(String unit, String reason, String name, boolean runs) {
     boolean wholeUnit() {
       return name.equals("*");
@@ -57,10 +58,10 @@ record SkipList(List<Line> lines) {
       if (line.isEmpty() || line.startsWith("#")) {
         continue;
       }
-      var matcher = FORM.matcher(line);
+      var matcher = LINE_PATTERN.matcher(line);
       if (!matcher.matches()) {
         throw new ConformanceException(
-            source + ":" + (i + 1) + ": not of the form `unit | reason | name`: " + line);
+            source + ":" + (i + 1) + ": expected `unit | reason | name`, got: " + line);
       }
       lines.add(
           new Line(
@@ -72,7 +73,7 @@ record SkipList(List<Line> lines) {
     return new SkipList(lines);
   }
 
-  /** These lines, and those of another list behind them. */
+  /** Returns this list followed by another. */
   SkipList and(SkipList more) {
     return new SkipList(Stream.concat(lines.stream(), more.lines.stream()).toList());
   }
@@ -85,7 +86,7 @@ record SkipList(List<Line> lines) {
     return lines.stream().anyMatch(line -> line.unit().equals(unit) && line.wholeUnit());
   }
 
-  /** What the suite is told to leave out of a file. */
+  /** Returns the names in a file to pass to the suite's skip file. */
   List<String> namesOf(String unit) {
     return lines.stream()
         .filter(line -> line.unit().equals(unit) && !line.wholeUnit() && !line.runs())
@@ -93,7 +94,7 @@ record SkipList(List<Line> lines) {
         .toList();
   }
 
-  /** How many of these names are left out, by reason. */
+  /** Counts how many of these tests are excluded, by reason. */
   SortedMap<String, Integer> reasons(String unit, List<String> names) {
     SortedMap<String, Integer> reasons = new TreeMap<>();
     for (String name : names) {

@@ -1,7 +1,7 @@
 package io.flotilla.conformance;
 
-import io.flotilla.conformance.Transcript.Event;
-import io.flotilla.conformance.Transcript.Kind;
+import io.flotilla.conformance.SuiteOutput.Event;
+import io.flotilla.conformance.SuiteOutput.Kind;
 import io.flotilla.testing.TestPorts;
 import java.io.File;
 import java.io.IOException;
@@ -18,16 +18,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Redis's test suite in a directory, unchanged: its own {@code runtest} runs one file at a time
- * against a server that is there already.
+ * Runs an unmodified copy of Redis's test suite. Its own {@code runtest} runs one file at a time
+ * against an external server.
  *
- * <p>With {@code --durable} an exception fails the test that it is in, and the file goes on. Two
- * things still stop it, or spoil it: a test that never ends, and one that loses the connection
- * which the tests behind it share. Such a test counts as failed, is left out, and the file is run
- * again for the sake of the others, at most {@link #MAX_RUNS} times.
+ * <p>With {@code --durable}, an exception fails only the current test and the file continues. Two
+ * things can still break a file: a test that hangs, and a test that loses the connection shared by
+ * later tests. Such a test counts as failed, and the file is rerun without it, at most {@link
+ * #MAX_RUNS} times.
  */
 final class Suite {
-  /** The suite's own words for what an external server in cluster mode can be judged by. */
+  /** Suite options that select the tests applicable to an external server in cluster mode. */
   private static final List<String> OPTIONS =
       List.of(
           "--cluster-mode",
@@ -38,11 +38,11 @@ final class Suite {
           "-needs:debug -needs:repl -needs:pfdebug -needs:config-maxmemory -needs:latency -needs:save"
               + " -needs:local-process");
 
-  /** Enough for every file that was seen; each run costs the whole file's time. */
+  /** Enough for every file so far. Each run repeats the whole file. */
   private static final int MAX_RUNS = 6;
 
-  /** Longer than any file takes on a slow machine: behind it something has hung for good. */
-  private static final Duration FILE_PATIENCE = Duration.ofMinutes(20);
+  /** Longer than any file takes on a slow host, so exceeding it means a hang. */
+  private static final Duration FILE_TIMEOUT = Duration.ofMinutes(20);
 
   private static final Pattern EXCLUDING_TAG = Pattern.compile("external:skip|needs:[a-z-]+");
   private static final Pattern VERSION = Pattern.compile("REDIS_VERSION \"([^\"]+)\"");
@@ -52,73 +52,73 @@ final class Suite {
 
   private final Path directory;
   private final Path logs;
-  private final Duration patience;
-  private final List<String> start;
+  private final Duration testTimeout;
+  private final List<String> launchCommand;
 
   /**
-   * A suite.
+   * Creates a runner.
    *
-   * @param directory with {@code runtest} and {@code tests}
-   * @param logs where what it prints goes
-   * @param patience how long one test may say nothing before it has hung
-   * @param start the words that start it, in its directory
+   * @param directory contains {@code runtest} and {@code tests}
+   * @param logs directory for the suite's output
+   * @param testTimeout how long a test may produce no output before it counts as hung
+   * @param launchCommand the command that starts the suite, run in {@code directory}
    */
-  Suite(Path directory, Path logs, Duration patience, List<String> start) {
+  Suite(Path directory, Path logs, Duration testTimeout, List<String> launchCommand) {
     if (!Files.exists(directory.resolve("runtest"))) {
-      throw new ConformanceException("there is no suite in " + directory);
+      throw new ConformanceException("no test suite found in " + directory);
     }
     this.directory = directory;
     this.logs = logs;
-    this.patience = patience;
-    this.start = List.copyOf(start);
+    this.testTimeout = testTimeout;
+    this.launchCommand = List.copyOf(launchCommand);
   }
 
-  /** The version of Redis that it belongs to. */
+  /** Returns the suite's Redis version. */
   String version() {
     try {
       Matcher matcher = VERSION.matcher(Files.readString(directory.resolve("src/version.h")));
       if (matcher.find()) {
         return matcher.group(1);
       }
-      throw new ConformanceException("src/version.h of the suite names no version");
+      throw new ConformanceException("no version found in the suite's src/version.h");
     } catch (IOException e) {
-      throw new ConformanceException("the suite's version cannot be read: " + e, e);
+      throw new ConformanceException("cannot read the suite's version: " + e, e);
     }
   }
 
-  /** Goes through one file. */
-  Verdict judge(String unit, Servers servers, List<String> skips) {
-    Verdict verdict = new Verdict(unit);
-    Set<String> left = new LinkedHashSet<>();
+  /** Runs one file. */
+  UnitResult runUnit(String unit, Servers servers, List<String> skips) {
+    UnitResult result = new UnitResult(unit);
+    Set<String> excluded = new LinkedHashSet<>();
     for (int runs = 1; ; runs++) {
       List<String> names = new ArrayList<>(skips);
-      names.addAll(left);
-      long began = System.nanoTime();
-      Transcript transcript;
-      try (JudgedServer server = servers.forRunOf(verdict.unit())) {
-        transcript = Transcript.of(runOnce(verdict.unit(), server.leader(), names, runs));
+      names.addAll(excluded);
+      long startNanos = System.nanoTime();
+      SuiteOutput output;
+      try (ServerUnderTest server = servers.forRunOf(result.unit())) {
+        output = SuiteOutput.of(runOnce(result.unit(), server.leader(), names, runs));
       }
-      verdict.add(transcript, left, (System.nanoTime() - began) / 1e9);
-      String culprit = culprit(transcript);
-      if (culprit.isEmpty() || left.contains(culprit)) {
-        return verdict;
+      result.add(output, excluded, (System.nanoTime() - startNanos) / 1e9);
+      String culprit = culprit(output);
+      if (culprit.isEmpty() || excluded.contains(culprit)) {
+        return result;
       }
-      if (transcript.inProgress() != null) {
-        verdict.hung(culprit);
+      if (output.inProgress() != null) {
+        result.markHung(culprit);
       }
       if (runs == MAX_RUNS) {
-        return verdict;
+        return result;
       }
-      left.add(culprit);
+      excluded.add(culprit);
     }
   }
 
-  /** The test without which more could be judged; "" if there is none. */
-  private static String culprit(Transcript transcript) {
-    if (transcript.inProgress() != null) {
-      return transcript.inProgress();
+  /** Returns the test that kept later tests from running properly, or "" if there is none. */
+  private static String culprit(SuiteOutput output) {
+    if (output.inProgress() != null) {
+      return output.inProgress();
     }
-    List<Event> events = transcript.events();
+    List<Event> events = output.events();
     for (int i = 0; i < events.size() - 1; i++) {
       Event event = events.get(i);
       if (event.kind() == Kind.FAILED
@@ -130,7 +130,9 @@ final class Suite {
     return "";
   }
 
-  /** The file itself, or for {@link Units#UNTAGGED} a copy beside it without those tags. */
+  /**
+   * Returns the file to run. For {@link Units#UNTAGGED}, this is a copy without the excluding tags.
+   */
   private String fileOf(String unit) {
     if (!Units.UNTAGGED.contains(unit)) {
       return unit;
@@ -150,11 +152,11 @@ final class Suite {
   private List<String> runOnce(String unit, Endpoint server, List<String> skips, int run) {
     Path log = logs.resolve(unit.replace('/', '_') + (run == 1 ? "" : "." + run) + ".log");
     Path skipFile = logs.resolve(unit.replace('/', '_') + ".skips");
-    List<String> command = new ArrayList<>(start);
+    List<String> command = new ArrayList<>(launchCommand);
     command.addAll(List.of("--host", server.host(), "--port", Integer.toString(server.port())));
     command.addAll(OPTIONS);
-    command.addAll(List.of("--clients", "1", "--timeout", Long.toString(patience.toSeconds())));
-    // Where the suite looks for a port of its own.
+    command.addAll(List.of("--clients", "1", "--timeout", Long.toString(testTimeout.toSeconds())));
+    // The suite picks its own port relative to this one.
     command.addAll(List.of("--baseport", Integer.toString(TestPorts.ranges(PORTS + 1, 0) + PORTS)));
     command.addAll(List.of("--skipfile", skipFile.toString(), "--single", fileOf(unit)));
     try {
@@ -166,15 +168,15 @@ final class Suite {
               .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")))
               .redirectErrorStream(true)
               .redirectOutput(log.toFile());
-      builder.environment().put("TERM", "dumb"); // no colours
+      builder.environment().put("TERM", "dumb"); // no colors
       Process process = builder.start();
-      if (!process.waitFor(FILE_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)) {
+      if (!process.waitFor(FILE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly().waitFor();
       }
       return new String(Files.readAllBytes(log), StandardCharsets.UTF_8).lines().toList();
     } catch (IOException e) {
-      throw new ConformanceException("the suite cannot be run: " + e, e);
+      throw new ConformanceException("cannot run the suite: " + e, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new ConformanceException("interrupted", e);

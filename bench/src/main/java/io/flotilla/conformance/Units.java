@@ -3,13 +3,13 @@ package io.flotilla.conformance;
 import java.util.List;
 
 /**
- * The files of the suite that judge an external server; the others start servers of their own, or
- * are about what such a server does not have.
+ * The suite files that can test an external server. The others start their own servers or test
+ * features that an external server lacks.
  */
 final class Units {
   private Units() {}
 
-  /** Those with most tests first. */
+  /** All files, largest first. */
   static final List<String> ALL =
       List.of(
           "unit/type/zset",
@@ -57,7 +57,7 @@ final class Units {
           "unit/pubsubshard",
           "unit/obuf-limits");
 
-  /** Those that take seconds: what a build can afford each time. */
+  /** Files that finish in seconds and can run in every build. */
   static final List<String> FAST =
       List.of(
           "unit/type/list",
@@ -84,8 +84,8 @@ final class Units {
           "unit/quit");
 
   /**
-   * Those that the suite keeps from external servers, though they can judge one: they run without
-   * the tags external:skip and needs:*.
+   * Files that the suite skips for external servers although they work with one. They run with the
+   * external:skip and needs:* tags removed.
    */
   static final List<String> UNTAGGED =
       List.of(
@@ -100,8 +100,8 @@ final class Units {
           "unit/latency-monitor",
           "unit/info");
 
-  /** Those that leave passwords or limits behind: each run of one has a new server. */
-  static final List<String> ALONE =
+  /** Files that leave passwords or limits set. Each run gets a new server. */
+  static final List<String> ISOLATED =
       List.of(
           "unit/info",
           "unit/acl",
@@ -110,7 +110,7 @@ final class Units {
           "unit/maxmemory",
           "unit/client-eviction");
 
-  /** Those about keys, which say something of a cluster whose keys are on several shards. */
+  /** Files that test keys, and so are meaningful on a cluster with several shards. */
   static final List<String> KEYS =
       List.of(
           "unit/type/string",

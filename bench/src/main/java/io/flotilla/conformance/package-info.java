@@ -1,4 +1,4 @@
-/** Redis's own test suite, run against a cluster and judged name by name. */
+/** Runs Redis's own test suite against a cluster and checks the result of each test by name. */
 @NullMarked
 package io.flotilla.conformance;
 

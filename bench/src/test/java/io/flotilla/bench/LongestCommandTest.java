@@ -3,6 +3,7 @@ package io.flotilla.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
+import io.flotilla.bench.load.GrowingStructure;
 import java.lang.management.ManagementFactory;
 import java.util.List;
 import java.util.Map;
@@ -50,9 +51,9 @@ final class LongestCommandTest {
 
   @ParameterizedTest
   @MethodSource("structures")
-  void noCommandHoldsUpTheOthers(GrowingStructure structure) throws Exception {
-    Map.Entry<String, Long> steps = mostSteps(structure);
-    GrowingStructure.Costliest bytes = mostBytes(structure);
+  void commandCostIsSublinear(GrowingStructure structure) throws Exception {
+    Map.Entry<String, Long> steps = maxSteps(structure);
+    GrowingStructure.Costliest bytes = maxBytes(structure);
     System.out.println(structure + ": most steps " + steps + "; most bytes " + bytes);
 
     assertThat(steps.getValue()).as("steps of %s", steps.getKey()).isBetween(1L, MAX_STEPS);
@@ -61,34 +62,34 @@ final class LongestCommandTest {
 
   @Test
   void linearCommandsExceedTheLimits() throws Exception {
-    assertThat(mostSteps(LINEAR).getValue()).isGreaterThan(MAX_STEPS);
-    assertThat(mostBytes(LINEAR).cost()).isGreaterThan(MAX_BYTES);
+    assertThat(maxSteps(LINEAR).getValue()).isGreaterThan(MAX_STEPS);
+    assertThat(maxBytes(LINEAR).cost()).isGreaterThan(MAX_BYTES);
   }
 
-  private static GrowingStructure.Costliest mostBytes(GrowingStructure structure) {
+  private static GrowingStructure.Costliest maxBytes(GrowingStructure structure) {
     ThreadMXBean threads = ManagementFactory.getPlatformMXBean(ThreadMXBean.class);
-    // The second run leaves out class loading.
+    // The second run excludes class loading.
     return structure.costliest(2, threads::getCurrentThreadAllocatedBytes);
   }
 
   @SuppressWarnings("unchecked") // only JDK types are shared with the other class loader
-  private static Map.Entry<String, Long> mostSteps(GrowingStructure structure) throws Exception {
-    Class<?> copy = new StepCountingLoader().loadClass(MostSteps.class.getName());
+  private static Map.Entry<String, Long> maxSteps(GrowingStructure structure) throws Exception {
+    Class<?> copy = new StepCountingLoader().loadClass(MaxSteps.class.getName());
     return ((Function<String, Map.Entry<String, Long>>) copy.getConstructor().newInstance())
         .apply(structure.name());
   }
 
   /** Runs inside the counting loader: from a structure's name to its costliest command. */
-  public static final class MostSteps implements Function<String, Map.Entry<String, Long>> {
+  public static final class MaxSteps implements Function<String, Map.Entry<String, Long>> {
     @Override
     public Map.Entry<String, Long> apply(String name) {
-      GrowingStructure.Costliest most =
+      GrowingStructure.Costliest worst =
           structures().stream()
               .filter(structure -> structure.name().equals(name))
               .findFirst()
               .orElse(LINEAR)
               .costliest(1, StepCountingLoader.Steps::count);
-      return Map.entry(most.command(), most.cost());
+      return Map.entry(worst.command(), worst.cost());
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The harness's own arithmetic is held here; its figures are not. */
+/** Tests of the benchmark harness's own logic, not of performance. */
 @NullMarked
 package io.flotilla.bench;
 

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** The score is public, so it must not be better than the lists that it is made of. */
+/** The score is published, so it must match the lists it is computed from. */
 final class ScoresTest {
   private static final Path ROOT = Path.of("..");
   private static final Path LISTS = ROOT.resolve("bench/conformance");
@@ -22,52 +22,52 @@ final class ScoresTest {
   }
 
   @Test
-  void whatIsNeitherPassingNorLeftOutHasFailed() {
+  void failedIsTotalMinusPassingAndExcluded() {
     Score score = new Score(new TreeMap<>(Map.of("unit/a", row(10, 6, 3), "unit/b", row(5, 5, 0))));
 
-    assertThat(score.of()).isEqualTo(15);
+    assertThat(score.total()).isEqualTo(15);
     assertThat(score.passing()).isEqualTo(11);
     assertThat(score.failed()).isEqualTo(1);
-    assertThat(score.left()).containsOnly(Map.entry("needs x", 3));
+    assertThat(score.exclusions()).containsOnly(Map.entry("needs x", 3));
     assertThatThrownBy(() -> row(5, 4, 2)).isInstanceOf(ConformanceException.class);
   }
 
   @Test
-  void aRunOfSomeFilesLeavesTheOthersRows() {
+  void partialRunKeepsOtherRows() {
     Score before =
         new Score(new TreeMap<>(Map.of("unit/a", row(10, 6, 3), "unit/b", row(5, 5, 0))));
     Score after = before.with(new Score(new TreeMap<>(Map.of("unit/a", row(10, 7, 3)))));
 
     assertThat(after.passing()).isEqualTo(12);
-    assertThat(after.of()).isEqualTo(15);
+    assertThat(after.total()).isEqualTo(15);
   }
 
   @Test
-  void thePageAndTheReadmeTellWhatWasMeasured() throws IOException {
+  void pageAndReadmeMatchScoreFile() throws IOException {
     Scores scores = Scores.read(SCORE);
     SkipList skips = SkipList.read(LISTS.resolve("skips.txt"));
     String readme = Files.readString(ROOT.resolve("README.md"));
 
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance.md")))
         .isEqualTo(scores.page());
-    assertThat(readme).isEqualTo(scores.inReadme(readme, skips.lines().size()));
+    assertThat(readme).isEqualTo(scores.updateReadme(readme, skips.lines().size()));
   }
 
   @Test
-  void everyTestThatPassesOnARealRedisIsAccountedFor() {
+  void scoreCoversEveryReferenceTest() {
     Score one = Scores.read(SCORE).byShards().get(1);
     assertThat(one).isNotNull();
     if (one != null) {
       assertThat(one.rows().keySet()).containsAll(Units.ALL);
-      assertThat(one.of()).isGreaterThanOrEqualTo(1746);
-      int left = one.left().values().stream().mapToInt(Integer::intValue).sum();
-      assertThat(one.passing() + left + one.failed()).isEqualTo(one.of());
+      assertThat(one.total()).isGreaterThanOrEqualTo(1746);
+      int left = one.exclusions().values().stream().mapToInt(Integer::intValue).sum();
+      assertThat(one.passing() + left + one.failed()).isEqualTo(one.total());
     }
   }
 
-  /** A line that leaves out nothing any more would flatter nobody, and mislead. */
+  /** A stale exclusion would mislead readers. */
   @Test
-  void whatPassesIsNotLeftOut() {
+  void passingTestsAreNotExcluded() {
     SkipList skips = SkipList.read(LISTS.resolve("skips.txt"));
     NamesByUnit passing = NamesByUnit.read(LISTS.resolve("passing-7.0.15.json"));
     for (SkipList.Line line : skips.lines()) {

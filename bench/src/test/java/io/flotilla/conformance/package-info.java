@@ -1,4 +1,4 @@
-/** What the suite prints is read as it is meant. */
+/** Tests for parsing and scoring the suite's output. */
 @NullMarked
 package io.flotilla.conformance;
 

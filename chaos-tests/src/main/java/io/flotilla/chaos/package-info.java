@@ -1,7 +1,7 @@
 /**
- * Clusters as a black box: what clients were told, and the judgement over it. Here stand the
- * histories and their checkers, which know nothing of Flotilla; the clusters, clients and faults
- * are test code beside this, and know the cluster by its ports only.
+ * Black-box testing of clusters. The main sources contain histories and their checkers, which are
+ * independent of Flotilla. Clusters, clients and faults are in the test sources and access a
+ * cluster only through its ports.
  */
 @NullMarked
 package io.flotilla.chaos;

@@ -10,14 +10,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Where no container engine can be had {@code bin/test} goes on without, and says why: a reason
- * that nobody reads is a test that nobody misses. The machine is played by scripts on the path.
+ * If no container engine is available, {@code bin/test} continues without it and prints the reason,
+ * so that skipped tests are noticed. Stub scripts on the PATH simulate the host.
  */
 final class DockerEngineTest {
   @TempDir Path scratch;
 
-  /** A program that stands before the machine's own. */
-  private void plays(String program, String script) throws IOException {
+  /** Creates a stub that shadows the host's program of the same name. */
+  private void stub(String program, String script) throws IOException {
     Path file = Files.createDirectories(scratch.resolve("bin")).resolve(program);
     Files.writeString(file, "#!/bin/sh\n" + script + "\n");
     assertThat(file.toFile().setExecutable(true)).isTrue();
@@ -41,47 +41,47 @@ final class DockerEngineTest {
   }
 
   @Test
-  void anEngineThatAnswersIsTakenAsItIs() throws Exception {
-    plays("docker", "exit 0");
-    plays("dockerd", "touch '%s/started'".formatted(scratch));
+  void runningEngineIsUsed() throws Exception {
+    stub("docker", "exit 0");
+    stub("dockerd", "touch '%s/started'".formatted(scratch));
     assertThat(up().out()).isEqualTo("up\n");
     assertThat(scratch.resolve("started")).doesNotExist();
   }
 
   @Test
-  void whoMayNotInstallOneIsToldSo() throws Exception {
-    plays("docker", "exit 1");
-    plays("id", "echo 1000");
+  void nonRootUserGetsReason() throws Exception {
+    stub("docker", "exit 1");
+    stub("id", "echo 1000");
     assertThat(up().out()).startsWith("down: no Docker engine is running.");
   }
 
   @Test
   void rootInstallsAndStartsNothingUnlessAsked() throws Exception {
-    plays("docker", "exit 1");
-    plays("id", "echo 0");
-    plays("apt-get", "touch '%s/changed'".formatted(scratch));
-    plays("dockerd", "touch '%s/changed'".formatted(scratch));
+    stub("docker", "exit 1");
+    stub("id", "echo 0");
+    stub("apt-get", "touch '%s/changed'".formatted(scratch));
+    stub("dockerd", "touch '%s/changed'".formatted(scratch));
 
     assertThat(up("no").out()).startsWith("down: ").contains("--install");
     assertThat(scratch.resolve("changed")).doesNotExist();
   }
 
   @Test
-  void anEngineThatDoesNotStartIsQuoted() throws Exception {
-    plays("docker", "exit 1");
-    plays("id", "echo 0");
-    plays("apt-get", "exit 1");
-    plays("dockerd", "echo 'first'; echo 'operation not permitted' >&2; exit 1");
+  void engineStartupErrorIsQuoted() throws Exception {
+    stub("docker", "exit 1");
+    stub("id", "echo 0");
+    stub("apt-get", "exit 1");
+    stub("dockerd", "echo 'first'; echo 'operation not permitted' >&2; exit 1");
     assertThat(up().out())
         .startsWith(
             "down: a Docker engine was started and does not answer: operation not permitted");
   }
 
   @Test
-  void anEngineThatCannotBeInstalledIsToldSo() throws Exception {
-    plays("docker", "exit 1");
-    plays("id", "echo 0");
-    plays("apt-get", "exit 1");
+  void installFailureIsReported() throws Exception {
+    stub("docker", "exit 1");
+    stub("id", "echo 0");
+    stub("apt-get", "exit 1");
     String script =
         """
         PATH='%s/bin'
@@ -90,18 +90,18 @@ final class DockerEngineTest {
         docker_engine_up && echo up || echo "down: $docker_engine_why"
         """
             .formatted(scratch, Script.ROOT, Script.ROOT);
-    plays("timeout", "exit 1");
+    stub("timeout", "exit 1");
     assertThat(
             Script.run(scratch, Map.of("FLOTILLA_INSTALL", "yes"), "/bin/bash", "-c", script).out())
         .endsWith("down: docker.io cannot be installed.\n");
   }
 
   @Test
-  void anEngineThatWasStartedIsStopped() throws Exception {
-    plays("docker", "[ -e '%s/started' ]".formatted(scratch));
-    plays("id", "echo 0");
-    plays("apt-get", "exit 1");
-    plays(
+  void startedEngineIsStopped() throws Exception {
+    stub("docker", "[ -e '%s/started' ]".formatted(scratch));
+    stub("id", "echo 0");
+    stub("apt-get", "exit 1");
+    stub(
         "dockerd",
         "trap \"touch '%1$s/stopped'; exit\" TERM; touch '%1$s/started'; while :; do sleep 0.1; done"
             .formatted(scratch));
@@ -123,16 +123,16 @@ final class DockerEngineTest {
   }
 
   @Test
-  void containersThatMayNotCutTheirNetworkAreNoGroundForTests() throws Exception {
-    plays("docker", "[ \"$1\" = run ] && echo 'first' && echo 'operation not permitted' && exit 1");
+  void engineWithoutNetAdminIsRejected() throws Exception {
+    stub("docker", "[ \"$1\" = run ] && echo 'first' && echo 'operation not permitted' && exit 1");
     assertThat(base())
         .isEqualTo(
             "down: an engine answers, and its containers cannot cut their network: operation not permitted\n");
   }
 
   @Test
-  void containersAreTriedAsTheTestsWillUseThem() throws Exception {
-    plays("docker", "echo \"$@\" > '%s/asked'".formatted(scratch));
+  void probeUsesSameCapabilitiesAsTests() throws Exception {
+    stub("docker", "echo \"$@\" > '%s/asked'".formatted(scratch));
     assertThat(base()).isEqualTo("up\n");
     assertThat(scratch.resolve("asked"))
         .hasContent("run --rm --cap-add NET_ADMIN a-base iptables -A INPUT -j ACCEPT");

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What an operator types first must work from a fresh tree and from a copied distribution, and say
- * what is wrong if it cannot.
+ * An operator's first commands must work from a fresh checkout and from a copied distribution, or
+ * report what is wrong.
  */
 @Tag("slow")
 final class LauncherTest {
@@ -31,7 +31,7 @@ final class LauncherTest {
   }
 
   @Test
-  void theCommandLineRunsFromTheJarsOfThisBuild() throws Exception {
+  void cliRunsFromCurrentBuild() throws Exception {
     Script version = Script.run(scratch, Map.of(), LAUNCHER, "--version");
 
     assertThat(version.exitCode()).as(version.err()).isZero();
@@ -40,7 +40,7 @@ final class LauncherTest {
   }
 
   @Test
-  void nodeWithoutItsSettingsSaysHowItIsCalled() throws Exception {
+  void nodeWithoutConfigPrintsUsage() throws Exception {
     Script node = Script.run(scratch, Map.of(), LAUNCHER, "node");
 
     assertThat(node.exitCode()).isNotZero();
@@ -48,16 +48,19 @@ final class LauncherTest {
   }
 
   @Test
-  void helpOfNodeNamesWhatCanBeDoneToOne() throws Exception {
+  void nodeHelpListsSubcommands() throws Exception {
     Script help = Script.run(scratch, Map.of(), LAUNCHER, "node", "--help");
 
     assertThat(help.exitCode()).as(help.err()).isZero();
     assertThat(help.out()).contains("drain", "replace", "--config FILE");
   }
 
-  /** An image has its bin on PATH: a test of the source tree there would be everybody's test(1). */
+  /**
+   * An image has its bin directory on the PATH, where the source tree's bin/test would shadow
+   * test(1).
+   */
   @Test
-  void aDistributionCarriesOnlyWhatAUserRuns() throws Exception {
+  void distributionContainsOnlyUserPrograms() throws Exception {
     Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
     try (Stream<Path> programs = Files.list(dist.resolve("bin")).filter(Files::isRegularFile)) {
       assertThat(programs.map(p -> p.getFileName().toString())).containsExactly("flotilla");
@@ -67,8 +70,8 @@ final class LauncherTest {
 
   /** As in cron, systemd and many containers. */
   @Test
-  void namesWithUmlautsAreFoundWhereNoLocaleIsSet() throws Exception {
-    Path script = scratch.resolve("script"); // the test itself may run in such a place
+  void nonAsciiFileNamesWorkWithoutLocale() throws Exception {
+    Path script = scratch.resolve("script"); // the test itself may run without a locale
     Files.writeString(script, ": >größe.rdb\nexec '%s' import größe.rdb\n".formatted(LAUNCHER));
     Script empty = Script.run(scratch, Map.of("LC_ALL", "C"), "sh", script.toString());
 
@@ -76,7 +79,7 @@ final class LauncherTest {
   }
 
   @Test
-  void distributionThatWasCopiedElsewhereRunsThere() throws Exception {
+  void copiedDistributionRuns() throws Exception {
     Path copy = scratch.resolve("copy");
     copyTree(Script.ROOT.resolve("target/dist/current").toRealPath(), copy);
     Path link = Files.createSymbolicLink(scratch.resolve("flotilla"), copy.resolve("bin/flotilla"));
@@ -89,11 +92,11 @@ final class LauncherTest {
   }
 
   @Test
-  void startUpCachesAreMadeForThisJdkAndAStaleOneFailsNothing() throws Exception {
+  void aotCachesAreBuiltAndStaleOnesAreHarmless() throws Exception {
     Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
     try (Stream<Path> caches = Files.walk(dist.resolve("aot"))) {
       assertThat(caches.filter(Files::isRegularFile).map(p -> p.getFileName().toString()))
-          .as("of JDK 25 or later, on which this is built")
+          .as("the build uses JDK 25 or later")
           .containsExactlyInAnyOrder("cli.aot", "node.aot", "jars");
     }
 
@@ -108,13 +111,13 @@ final class LauncherTest {
     Script version = Script.run(scratch, stale, LAUNCHER, "--version");
     assertThat(version.exitCode()).as(version.err()).isZero();
     assertThat(version.out())
-        .as("the JVM's words are not among the results")
+        .as("JVM warnings do not go to standard output")
         .startsWith("flotilla ");
     assertThat(version.err()).contains("AOT cache");
 
     Files.setLastModifiedTime(copy.resolve("flotilla-cli.jar"), FileTime.fromMillis(0));
     Script copied = Script.run(scratch, stale, LAUNCHER, "--version");
-    assertThat(copied.err()).as("after cp -r, which makes the jars new").isEmpty();
+    assertThat(copied.err()).as("after cp -r, which changes the jars' timestamps").isEmpty();
 
     try (Stream<Path> caches = Files.walk(copy.resolve("aot"))) {
       for (Path cache : caches.filter(Files::isRegularFile).toList()) {
@@ -127,17 +130,17 @@ final class LauncherTest {
   }
 
   @Test
-  void directoryThatIsNoJdkIsNamed() throws Exception {
-    Script refused =
+  void invalidJavaHomeIsReported() throws Exception {
+    Script rejected =
         Script.run(
             scratch, Map.of("FLOTILLA_JAVA_HOME", scratch.toString()), LAUNCHER, "--version");
 
-    assertThat(refused.exitCode()).isEqualTo(69);
-    assertThat(refused.err()).contains("FLOTILLA_JAVA_HOME=" + scratch).contains("21 or later");
+    assertThat(rejected.exitCode()).isEqualTo(69);
+    assertThat(rejected.err()).contains("FLOTILLA_JAVA_HOME=" + scratch).contains("21 or later");
   }
 
   @Test
-  void distributionRunsOnARunTimeWithoutACompiler() throws Exception {
+  void distributionRunsOnRuntimeWithoutCompiler() throws Exception {
     Path java = Path.of(System.getProperty("java.home"));
     Path runTime = scratch.resolve("run-time");
     Files.createDirectories(runTime.resolve("bin"));
@@ -146,7 +149,7 @@ final class LauncherTest {
     Map<String, String> named = Map.of("FLOTILLA_JAVA_HOME", runTime.toString());
 
     assertThat(Script.run(scratch, named, LAUNCHER, "--version").exitCode())
-        .as("where something may have to be built")
+        .as("in a source tree, which may need a build")
         .isEqualTo(69);
     Path dist = Script.ROOT.resolve("target/dist/current").toRealPath();
     Script version =
@@ -155,16 +158,16 @@ final class LauncherTest {
   }
 
   @Test
-  void directoryThatIsNoDistributionIsNamed() throws Exception {
-    Script refused =
+  void invalidDistributionIsReported() throws Exception {
+    Script rejected =
         Script.run(scratch, Map.of("FLOTILLA_DIST", scratch.toString()), LAUNCHER, "--version");
 
-    assertThat(refused.exitCode()).isEqualTo(70);
-    assertThat(refused.err()).contains(scratch.toString());
+    assertThat(rejected.exitCode()).isEqualTo(70);
+    assertThat(rejected.err()).contains(scratch.toString());
   }
 
   @Test
-  void newestJdkIsTakenAndJdksTooOldAreNot() throws Exception {
+  void newestJdkIsSelected() throws Exception {
     Path old = jdk("old", "17.0.15");
     Path newer = jdk("newer", "21.0.7");
     Path newest = jdk("newest", "9999.0.1");
@@ -186,7 +189,7 @@ final class LauncherTest {
         .isEqualTo(newest.toRealPath());
   }
 
-  /** A directory that looks like a JDK as far as the finder looks. */
+  /** Creates a directory that the JDK finder accepts as a JDK. */
   private Path jdk(String name, String version) throws IOException {
     Path home = Files.createDirectories(scratch.resolve(name));
     Path bin = Files.createDirectories(home.resolve("bin"));

@@ -9,10 +9,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * The last line of bin/test is believed by people and machines: it must not count a failure as
- * nothing.
- */
+/** People and tools rely on the last line of bin/test, so it must count every failure. */
 final class ReportsTest {
   private static final String SUMMARY =
       ". '"
@@ -23,7 +20,7 @@ final class ReportsTest {
   @TempDir Path scratch;
 
   @Test
-  void reportsOfAllModulesAreSummedUp() throws Exception {
+  void reportsOfAllModulesAreAggregated() throws Exception {
     write(
         "node/target/surefire-reports/TEST-a.A.xml",
         """

@@ -7,11 +7,11 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** A script of the repository that was run to its end: what it said and how it ended. */
+/** The exit code and output of a finished repository script. */
 record Script(int exitCode, String out, String err) {
   /**
-   * Longer than any of them takes on a busy machine, the training of a new distribution included; a
-   * script that takes longer hangs.
+   * Longer than any script takes on a busy host, including the AOT training of a new distribution.
+   * A script that takes longer is hung.
    */
   private static final long DEADLINE_SECONDS = 240;
 
@@ -19,7 +19,7 @@ record Script(int exitCode, String out, String err) {
   static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
   /**
-   * Runs a command with these variables added to the environment, its output caught in files under
+   * Runs a command with these additional environment variables, capturing its output in files under
    * {@code scratch}.
    */
   static Script run(Path scratch, Map<String, String> environment, String... command)
@@ -38,9 +38,9 @@ record Script(int exitCode, String out, String err) {
       process.destroyForcibly();
       throw new AssertionError(
           String.join(" ", command)
-              + " did not end within "
+              + " did not exit within "
               + DEADLINE_SECONDS
-              + " s; it said: "
+              + " s; standard error: "
               + Files.readString(err));
     }
     return new Script(

@@ -21,7 +21,7 @@ import org.junit.platform.engine.UniqueId;
 import org.junit.platform.engine.support.descriptor.EngineDescriptor;
 import org.junit.platform.launcher.TagFilter;
 
-/** Runs a copy of {@code bin/test} in which Maven and the machine's programs are scripts. */
+/** Runs a copy of {@code bin/test} with stub scripts in place of Maven and the host's programs. */
 final class TestTiersTest {
   private static final List<String> TAGS = List.of("smoke", "slow", "cluster", "soak", "docker");
 
@@ -38,15 +38,15 @@ final class TestTiersTest {
       }
     }
     maven(0, 0);
-    program("bin/conformance", "echo \"conformance $* install=$FLOTILLA_INSTALL\"");
-    program("path/docker", "exit 0");
-    program("path/id", "echo 0");
-    program("path/apt-get", "exit 1");
+    stub("bin/conformance", "echo \"conformance $* install=$FLOTILLA_INSTALL\"");
+    stub("path/docker", "exit 0");
+    stub("path/id", "echo 0");
+    stub("path/apt-get", "exit 1");
   }
 
-  /** A Maven that prints its arguments and reports two tests. */
+  /** Creates a Maven stub that prints its arguments and reports two tests. */
   private void maven(int failures, int exitCode) throws IOException {
-    program(
+    stub(
         "mvnw",
         """
         printf '%%s\\n' "$@" "install=$FLOTILLA_INSTALL"
@@ -58,7 +58,7 @@ final class TestTiersTest {
             .formatted(failures, exitCode));
   }
 
-  private void program(String name, String script) throws IOException {
+  private void stub(String name, String script) throws IOException {
     Path file = root.resolve(name);
     Files.createDirectories(file.getParent());
     Files.writeString(file, "#!/bin/sh\n" + script + "\n");
@@ -143,14 +143,14 @@ final class TestTiersTest {
   }
 
   @Test
-  void anyFailureFailsTheRun() throws Exception {
-    program("bin/conformance", "exit 1");
+  void anyFailureFailsRun() throws Exception {
+    stub("bin/conformance", "exit 1");
     assertThat(run("", "--integration").exitCode()).as("conformance").isOne();
     maven(1, 0);
     assertThat(run("", "").exitCode()).as("a test").isOne();
     maven(0, 1);
     assertThat(run("", "").exitCode()).as("the build").isOne();
-    program("mvnw", "exit 0");
+    stub("mvnw", "exit 0");
     assertThat(run("", "").exitCode()).as("no test").isOne();
   }
 

@@ -3,6 +3,8 @@ package io.flotilla.cli;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.output.MessageJson;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainResponse;
@@ -35,36 +37,36 @@ import java.util.stream.Collectors;
 import picocli.CommandLine;
 
 /**
- * The reference page of the command line, made from the commands and from the messages; a test
- * keeps docs/reference/cli.md equal to it.
+ * Generates the CLI reference page from the commands and protobuf messages. A test checks that
+ * docs/reference/cli.md matches it.
  */
 final class CliReference {
   private static final int WIDTH = 100;
 
   private CliReference() {}
 
-  private static Map<String, Descriptor> answers() {
-    Map<String, Descriptor> answers = new LinkedHashMap<>();
-    answers.put("status", ClusterStatus.getDescriptor());
-    answers.put("nodes", ListNodesResponse.getDescriptor());
-    answers.put("shards", ListShardsResponse.getDescriptor());
-    answers.put("slots", ListSlotsResponse.getDescriptor());
-    answers.put("verify", VerifyResponse.getDescriptor());
-    answers.put("transfer-leader", TransferLeaderResponse.getDescriptor());
-    answers.put("snapshot", TakeSnapshotResponse.getDescriptor());
-    answers.put("backup", BackupReport.getDescriptor());
-    answers.put("restore", ImportReport.getDescriptor());
-    answers.put("import", ImportReport.getDescriptor());
-    answers.put("config get", GetConfigResponse.getDescriptor());
-    answers.put("config set", SetConfigResponse.getDescriptor());
-    answers.put("config reset", ResetConfigResponse.getDescriptor());
-    answers.put("node show", Identity.getDescriptor());
-    answers.put("node replace", ReplaceNodeProgress.getDescriptor());
-    answers.put("node drain", DrainResponse.getDescriptor());
-    answers.put("node undrain", DrainResponse.getDescriptor());
-    answers.put("node stop", StopResponse.getDescriptor());
-    answers.put("upgrade status", UpgradeStatus.getDescriptor());
-    answers.put("upgrade finalize", FinalizeUpgradeResponse.getDescriptor());
+  private static Map<String, Descriptor> responseTypes() {
+    Map<String, Descriptor> responseTypes = new LinkedHashMap<>();
+    responseTypes.put("status", ClusterStatus.getDescriptor());
+    responseTypes.put("nodes", ListNodesResponse.getDescriptor());
+    responseTypes.put("shards", ListShardsResponse.getDescriptor());
+    responseTypes.put("slots", ListSlotsResponse.getDescriptor());
+    responseTypes.put("verify", VerifyResponse.getDescriptor());
+    responseTypes.put("transfer-leader", TransferLeaderResponse.getDescriptor());
+    responseTypes.put("snapshot", TakeSnapshotResponse.getDescriptor());
+    responseTypes.put("backup", BackupReport.getDescriptor());
+    responseTypes.put("restore", ImportReport.getDescriptor());
+    responseTypes.put("import", ImportReport.getDescriptor());
+    responseTypes.put("config get", GetConfigResponse.getDescriptor());
+    responseTypes.put("config set", SetConfigResponse.getDescriptor());
+    responseTypes.put("config reset", ResetConfigResponse.getDescriptor());
+    responseTypes.put("node show", Identity.getDescriptor());
+    responseTypes.put("node replace", ReplaceNodeProgress.getDescriptor());
+    responseTypes.put("node drain", DrainResponse.getDescriptor());
+    responseTypes.put("node undrain", DrainResponse.getDescriptor());
+    responseTypes.put("node stop", StopResponse.getDescriptor());
+    responseTypes.put("upgrade status", UpgradeStatus.getDescriptor());
+    responseTypes.put("upgrade finalize", FinalizeUpgradeResponse.getDescriptor());
     List.of(
             "slots move",
             "node add",
@@ -74,18 +76,18 @@ final class CliReference {
             "shard remove",
             "shard merge",
             "rebalance")
-        .forEach(command -> answers.put(command, OperationStatus.getDescriptor()));
-    answers.put("operations", ListOperationsResponse.getDescriptor());
-    answers.put("operations cancel", OperationStatus.getDescriptor());
-    answers.put("init", InitResponse.getDescriptor());
-    return answers;
+        .forEach(command -> responseTypes.put(command, OperationStatus.getDescriptor()));
+    responseTypes.put("operations", ListOperationsResponse.getDescriptor());
+    responseTypes.put("operations cancel", OperationStatus.getDescriptor());
+    responseTypes.put("init", InitResponse.getDescriptor());
+    return responseTypes;
   }
 
-  /** The page in Markdown. */
+  /** Returns the page as Markdown. */
   static String markdown(CommandLine root) {
     StringBuilder page = new StringBuilder();
-    page.append("# The command line\n\n");
-    page.append("Made from the code (`io.flotilla.cli`); a test keeps it true.\n\n");
+    page.append("# CLI reference\n\n");
+    page.append("Generated from the code in `io.flotilla.cli`. A test keeps it up to date.\n\n");
     page.append("## Exit codes\n\n| code | meaning |\n|---|---|\n");
     for (ExitCode code : ExitCode.values()) {
       page.append("| ").append(code.number()).append(" | ").append(code.meaning()).append(" |\n");
@@ -93,21 +95,25 @@ final class CliReference {
     page.append("\n## Commands\n");
     commands(page, root);
     page.append("\n## JSON\n\n");
-    page.append("With `--output json` a command prints one document: the answer of the admin API");
-    page.append(" with the field names of `admin.proto`, which says what each means.\n");
-    page.append("Every field is always there. A name once released keeps its meaning.");
-    page.append(" `node replace` prints one document a line, as each state is reached.\n");
-    page.append("`up` and `down` are of this machine and have documents of their own, below.\n");
-    page.append("A failure is an object on standard error: `error` (a stable word), `message`,");
+    page.append(
+        "With `--output json`, a command prints one JSON document: the admin API's response,");
+    page.append(" with the field names that `admin.proto` defines and documents.\n");
+    page.append("Every field is always present. Released field names never change meaning.");
+    page.append(" `node replace` prints one document per line, one for each state it reaches.\n");
+    page.append(
+        "`up` and `down` act on the local host and have their own documents, listed below.\n");
+    page.append(
+        "A failure prints an object to standard error with `error` (a stable code),"
+            + " `message` and");
     page.append(" `exit_code`.\n\n| command | document |\n|---|---|\n");
-    Map<String, Descriptor> answers = answers();
-    answers.forEach((command, message) ->
+    Map<String, Descriptor> responseTypes = responseTypes();
+    responseTypes.forEach((command, message) ->
         page.append("| `").append(command).append("` | ").append(message.getName()).append(" |\n"));
     page.append("| `up` | `directory`, `shards`, `replicas`, `took_millis`, `nodes`: a list of");
     page.append(" `name`, `pid`, `running`, `started`, `client`, `admin`, `http`, `log` |\n");
     page.append("| `down` | `directory`, `nodes`: a list of `name`, `pid`, `state`");
     page.append(" (stopped, not-running, killed or running) |\n");
-    messages(page, answers);
+    messages(page, responseTypes);
     return page.toString();
   }
 
@@ -124,11 +130,11 @@ final class CliReference {
     subs.forEach(sub -> commands(page, sub));
   }
 
-  private static void messages(StringBuilder page, Map<String, Descriptor> answers) {
-    Set<Descriptor> seen = new LinkedHashSet<>(answers.values());
-    Deque<Descriptor> open = new ArrayDeque<>(seen);
-    while (!open.isEmpty()) {
-      Descriptor message = open.removeFirst();
+  private static void messages(StringBuilder page, Map<String, Descriptor> responseTypes) {
+    Set<Descriptor> seen = new LinkedHashSet<>(responseTypes.values());
+    Deque<Descriptor> pending = new ArrayDeque<>(seen);
+    while (!pending.isEmpty()) {
+      Descriptor message = pending.removeFirst();
       page.append("\n### ").append(message.getName()).append("\n\n| field | value |\n|---|---|\n");
       for (FieldDescriptor field : message.getFields()) {
         page.append("| `")
@@ -139,7 +145,7 @@ final class CliReference {
             .append(" |\n");
         if (field.getJavaType() == FieldDescriptor.JavaType.MESSAGE
             && seen.add(field.getMessageType())) {
-          open.addLast(field.getMessageType());
+          pending.addLast(field.getMessageType());
         }
       }
     }
@@ -150,7 +156,7 @@ final class CliReference {
       case MESSAGE -> field.getMessageType().getName() + (field.isRepeated() ? "" : " or null");
       case ENUM ->
           field.getEnumType().getValues().stream()
-              .map(CliReference::word)
+              .map(CliReference::enumName)
               .collect(Collectors.joining(" "));
       case BOOLEAN -> "true or false";
       case INT, LONG, FLOAT, DOUBLE -> "number";
@@ -158,7 +164,7 @@ final class CliReference {
     };
   }
 
-  private static String word(EnumValueDescriptor value) {
-    return "`" + MessageJson.word(value) + "`";
+  private static String enumName(EnumValueDescriptor value) {
+    return "`" + MessageJson.enumName(value) + "`";
   }
 }

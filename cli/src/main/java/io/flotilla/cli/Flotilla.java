@@ -1,5 +1,27 @@
 package io.flotilla.cli;
 
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.DurationText;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.command.AclCommand;
+import io.flotilla.cli.command.BackupCommand;
+import io.flotilla.cli.command.ChangeCommands;
+import io.flotilla.cli.command.CompletionCommand;
+import io.flotilla.cli.command.ConfigCommand;
+import io.flotilla.cli.command.DownCommand;
+import io.flotilla.cli.command.ImportCommand;
+import io.flotilla.cli.command.NodeCommand;
+import io.flotilla.cli.command.OperationCommands;
+import io.flotilla.cli.command.RestartCommand;
+import io.flotilla.cli.command.RestoreCommand;
+import io.flotilla.cli.command.TopologyCommand;
+import io.flotilla.cli.command.UnsafeRecoverCommand;
+import io.flotilla.cli.command.UpCommand;
+import io.flotilla.cli.command.UpgradeCommand;
+import io.flotilla.cli.command.ViewCommands;
+import io.flotilla.cli.output.OutputOptions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -19,21 +41,22 @@ import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * {@code flotilla}: the root of all commands, and what they have in common.
+ * The root {@code flotilla} command, and the error handling shared by all subcommands.
  *
- * <p>Results go to standard output, everything else to standard error. With {@code --output json} a
- * failure is a JSON object too: {@code {"error": reason, "message": …, "exit_code": n}}.
+ * <p>Results go to standard output and everything else to standard error. With {@code --output
+ * json}, failures are also JSON: {@code {"error": reason, "message": …, "exit_code": n}}.
  */
 @Command(
     name = "flotilla",
-    description = "Redis Cluster where an acknowledged write is never lost.",
+    description =
+        "Run and manage Flotilla, a Redis Cluster that never loses an acknowledged write.",
     synopsisSubcommandLabel = "COMMAND",
     exitCodeListHeading = "%nExit codes:%n",
     commandListHeading = "%nCommands:%n",
     footer = {
       "",
       "Quick start:  flotilla up && redis-cli -c -p 7000 && flotilla down",
-      "A single node:  flotilla node --config FILE"
+      "Run one node:  flotilla node --config FILE"
     },
     versionProvider = Flotilla.Version.class)
 final class Flotilla implements Runnable {
@@ -41,8 +64,8 @@ final class Flotilla implements Runnable {
 
   private Flotilla() {}
 
-  /** The command line, ready to be executed. */
-  static CommandLine commandLine(Context context) {
+  /** Builds the command line with all subcommands. */
+  static CommandLine commandLine(CliContext context) {
     CommandLine line =
         new CommandLine(new Flotilla())
             .addSubcommand(new UpCommand(context))
@@ -71,19 +94,19 @@ final class Flotilla implements Runnable {
             .addSubcommand(
                 new CommandLine(new NodeCommand())
                     .addSubcommand(new NodeCommand.Show(context))
-                    .addSubcommand(new ReshapeCommand.AddNodes(context))
-                    .addSubcommand(new ReshapeCommand.RemoveNode(context))
+                    .addSubcommand(new TopologyCommand.AddNodes(context))
+                    .addSubcommand(new TopologyCommand.RemoveNode(context))
                     .addSubcommand(new NodeCommand.Replace(context))
                     .addSubcommand(new NodeCommand.Drain(context))
                     .addSubcommand(new NodeCommand.Undrain(context))
                     .addSubcommand(new NodeCommand.Stop(context)))
             .addSubcommand(
-                new CommandLine(new ReshapeCommand.Shard())
-                    .addSubcommand(new ReshapeCommand.AddShard(context))
-                    .addSubcommand(new ReshapeCommand.SplitShard(context))
-                    .addSubcommand(new ReshapeCommand.RemoveShard(context))
-                    .addSubcommand(new ReshapeCommand.MergeShard(context)))
-            .addSubcommand(new ReshapeCommand.Rebalance(context))
+                new CommandLine(new TopologyCommand.Shard())
+                    .addSubcommand(new TopologyCommand.AddShard(context))
+                    .addSubcommand(new TopologyCommand.SplitShard(context))
+                    .addSubcommand(new TopologyCommand.RemoveShard(context))
+                    .addSubcommand(new TopologyCommand.MergeShard(context)))
+            .addSubcommand(new TopologyCommand.Rebalance(context))
             .addSubcommand(
                 new CommandLine(new UpgradeCommand())
                     .addSubcommand(new UpgradeCommand.Status(context))
@@ -102,9 +125,7 @@ final class Flotilla implements Runnable {
         .setErr(context.err())
         .setColorScheme(
             CommandLine.Help.defaultColorScheme(
-                context.terminal().colours()
-                    ? CommandLine.Help.Ansi.ON
-                    : CommandLine.Help.Ansi.OFF))
+                context.terminal().colors() ? CommandLine.Help.Ansi.ON : CommandLine.Help.Ansi.OFF))
         .setParameterExceptionHandler((e, args) -> usageError(context, e, args))
         .setExecutionExceptionHandler((e, at, parsed) -> failure(context, e, parsed));
     if (context.terminal().width() > 0) {
@@ -122,7 +143,10 @@ final class Flotilla implements Runnable {
     return line;
   }
 
-  /** A value, or picocli's own exception with our words: it prints other ones with their class. */
+  /**
+   * Parses a value. Rethrows errors as picocli's own exception, because picocli prints the class
+   * name of any other.
+   */
   private static <T> T converted(String text, Function<String, T> parse) {
     try {
       return parse.apply(text);
@@ -150,18 +174,19 @@ final class Flotilla implements Runnable {
   public void run() {
     throw new ParameterException(
         spec.commandLine(),
-        "Which command? There are " + String.join(", ", spec.subcommands().keySet()) + ".");
+        "Missing command. Available commands: "
+            + String.join(", ", spec.subcommands().keySet())
+            + ".");
   }
 
-  private static int usageError(Context context, ParameterException e, String[] args) {
-    String sentence =
-        Objects.requireNonNullElse(e.getMessage(), "The command line is not understood");
+  private static int usageError(CliContext context, ParameterException e, String[] args) {
+    String message = Objects.requireNonNullElse(e.getMessage(), "Invalid command line");
     if (wantsJson(args)) {
-      context.err().println(json("usage", sentence, ExitCode.USAGE));
+      context.err().println(json("usage", message, ExitCode.USAGE));
       context.err().flush();
       return ExitCode.USAGE.number();
     }
-    context.err().println("flotilla: " + sentence);
+    context.err().println("flotilla: " + message);
     List<String> similar =
         e instanceof CommandLine.UnmatchedArgumentException unmatched
             ? unmatched.getSuggestions()
@@ -171,24 +196,25 @@ final class Flotilla implements Runnable {
     }
     context
         .err()
-        .println("See `" + e.getCommandLine().getCommandSpec().qualifiedName() + " --help`.");
+        .println(
+            "Run `" + e.getCommandLine().getCommandSpec().qualifiedName() + " --help` for usage.");
     context.err().flush();
     return ExitCode.USAGE.number();
   }
 
-  private static int failure(Context context, Exception e, ParseResult parsed) {
+  private static int failure(CliContext context, Exception e, ParseResult parsed) {
     CliException failure =
-        e instanceof CliException ours
-            ? ours
+        e instanceof CliException cliException
+            ? cliException
             : new CliException(
                 ExitCode.LOCAL_FAILURE,
                 "internal",
-                "A fault of this program: " + e + ". Please report it.",
+                "Internal error: " + e + ". Please report this as a bug.",
                 e);
     if (wantsJson(parsed)) {
-      context.err().println(json(failure.reason(), failure.sentence(), failure.exitCode()));
+      context.err().println(json(failure.reason(), failure.userMessage(), failure.exitCode()));
     } else {
-      context.err().println("flotilla: " + failure.sentence());
+      context.err().println("flotilla: " + failure.userMessage());
       if (!(e instanceof CliException)) {
         e.printStackTrace(context.err());
       }
@@ -197,15 +223,15 @@ final class Flotilla implements Runnable {
     return failure.exitCode().number();
   }
 
-  private static ObjectNode json(String reason, String sentence, ExitCode exitCode) {
+  private static ObjectNode json(String reason, String message, ExitCode exitCode) {
     ObjectNode error = JsonNodeFactory.instance.objectNode();
     error.put("error", reason);
-    error.put("message", sentence);
+    error.put("message", message);
     error.put("exit_code", exitCode.number());
     return error;
   }
 
-  /** Whether JSON was asked for, as far as a line tells that was not understood. */
+  /** Returns whether a command line that failed to parse appears to request JSON output. */
   private static boolean wantsJson(String[] args) {
     return String.join(" ", args).matches("(?i)(.* )?(-o|--output)[= ]?json( .*)?");
   }
@@ -219,15 +245,15 @@ final class Flotilla implements Runnable {
         == OutputOptions.Format.JSON;
   }
 
-  /** The version of this build, as the jar's manifest names it. */
+  /** Provides the build version from the jar's manifest. */
   static final class Version implements IVersionProvider {
     @Override
     public String[] getVersion() {
       String version = Flotilla.class.getPackage().getImplementationVersion();
-      String commit = System.getProperty("flotilla.commit"); // by the launcher
+      String commit = System.getProperty("flotilla.commit"); // set by the launcher
       return new String[] {
         "flotilla "
-            + (version == null ? "(not from a jar)" : version)
+            + (version == null ? "(development build)" : version)
             + (commit == null ? "" : " (" + commit + ")"),
         "Java " + Runtime.version() + " on " + System.getProperty("os.name")
       };

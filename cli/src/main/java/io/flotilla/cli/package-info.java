@@ -1,4 +1,7 @@
-/** The operator's hand: commands over the admin gRPC API, and local clusters of node processes. */
+/**
+ * The {@code flotilla} command-line tool: commands that use the admin gRPC API, and management of
+ * local clusters.
+ */
 @NullMarked
 package io.flotilla.cli;
 

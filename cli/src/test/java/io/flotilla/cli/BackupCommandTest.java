@@ -3,6 +3,9 @@ package io.flotilla.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.Terminal;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupReport;
@@ -28,7 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A backup is a whole file or none, whatever happens to the node that sends it. */
+/** A backup produces a complete file or none, whatever happens to the sending node. */
 final class BackupCommandTest {
   private static final ByteString BYTES = ByteString.copyFromUtf8("REDIS0010 and so on");
 
@@ -38,10 +41,10 @@ final class BackupCommandTest {
   private final Sender sender = new Sender();
   private Server server = InProcessServerBuilder.forName(name).build();
 
-  /** Sends a file, after it has broken off so many times. */
+  /** Fake node that fails {@code breaks} times and then sends a file. */
   private static final class Sender extends AdminGrpc.AdminImplBase {
-    int breaks;
-    BackupRequest asked = BackupRequest.getDefaultInstance();
+    int failuresLeft;
+    BackupRequest lastRequest = BackupRequest.getDefaultInstance();
 
     @Override
     public void identify(IdentifyRequest request, StreamObserver<Identity> to) {
@@ -51,9 +54,9 @@ final class BackupCommandTest {
 
     @Override
     public void backup(BackupRequest request, StreamObserver<BackupPart> to) {
-      asked = request;
+      lastRequest = request;
       to.onNext(BackupPart.newBuilder().setData(BYTES.substring(0, 7)).build());
-      if (breaks-- > 0) {
+      if (failuresLeft-- > 0) {
         to.onError(Status.UNAVAILABLE.withDescription("the node has gone").asRuntimeException());
         return;
       }
@@ -77,8 +80,8 @@ final class BackupCommandTest {
   }
 
   private int execute(String... args) {
-    Context context =
-        new Context(
+    CliContext context =
+        new CliContext(
             new PrintWriter(new StringWriter()),
             new PrintWriter(err),
             Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300"),
@@ -91,27 +94,27 @@ final class BackupCommandTest {
   private void assertOnlyFile(String content) throws IOException {
     assertThat(directory.resolve("b.rdb")).hasContent(content);
     try (Stream<Path> files = Files.list(directory)) {
-      assertThat(files).as("nothing is left beside it").hasSize(1);
+      assertThat(files).as("no temporary file remains").hasSize(1);
     }
   }
 
   @Test
-  void theFileOfBeforeStaysUntilTheNewOneIsWhole() throws IOException {
+  void keepsOldBackupUntilNewOneIsComplete() throws IOException {
     Files.writeString(directory.resolve("b.rdb"), "REDIS of yesterday");
-    sender.breaks = 99;
+    sender.failuresLeft = 99;
     assertThat(execute("backup", "b.rdb")).isEqualTo(ExitCode.UNREACHABLE.number());
-    assertThat(err.toString()).contains("the node has gone").contains("There is no backup");
+    assertThat(err.toString()).contains("the node has gone").contains("No backup was created");
     assertOnlyFile("REDIS of yesterday");
 
-    sender.breaks = 1;
+    sender.failuresLeft = 1;
     assertThat(execute("backup", "b.rdb", "--slots", "0-5460,7")).isZero();
-    assertThat(err.toString()).contains("begins anew");
+    assertThat(err.toString()).contains("Restarting the backup");
     assertOnlyFile(BYTES.toStringUtf8());
-    assertThat(sender.asked.getSlotsCount()).isEqualTo(2);
+    assertThat(sender.lastRequest.getSlotsCount()).isEqualTo(2);
   }
 
   @Test
-  void whatIsNoBackupIsNotReplaced() throws IOException {
+  void doesNotOverwriteNonRdbFile() throws IOException {
     Files.writeString(directory.resolve("b.rdb"), "Dear all");
     assertThat(execute("backup", "b.rdb")).isEqualTo(ExitCode.USAGE.number());
     assertOnlyFile("Dear all");

@@ -4,6 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.client.Terminal;
+import io.flotilla.cli.local.LocalCluster;
+import io.flotilla.cli.local.LocalClusterPlan;
+import io.flotilla.cli.output.MessageJson;
 import io.flotilla.proto.admin.DrainResponse;
 import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.ImportBegin;
@@ -63,7 +71,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectMapper;
 
-/** Whole command lines against an admin service in this process: requests, output, exit codes. */
+/**
+ * Runs full command lines against an in-process admin service and checks requests, output and exit
+ * codes.
+ */
 final class CommandsTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -77,7 +88,7 @@ final class CommandsTest {
   private final List<String> tokens = new CopyOnWriteArrayList<>();
   private final FakeAdmin admin = new FakeAdmin();
 
-  /** Serves it as if at 127.0.0.1 and this port. */
+  /** Serves the service in process, under the name 127.0.0.1 and this port. */
   private void serve(int port, BindableService service) throws IOException {
     servers.add(
         InProcessServerBuilder.forName(run + "/127.0.0.1:" + port)
@@ -104,8 +115,8 @@ final class CommandsTest {
   }
 
   private int execute(String... args) {
-    Context context =
-        new Context(
+    CliContext context =
+        new CliContext(
             new PrintWriter(out),
             new PrintWriter(err),
             environment,
@@ -122,7 +133,7 @@ final class CommandsTest {
   }
 
   @Test
-  void statusShowsTheClusterAndExitsByItsHealth() throws IOException {
+  void statusExitCodeReflectsHealth() throws IOException {
     assertThat(executeAt7300("status")).isEqualTo(ExitCode.DEGRADED.number());
     assertThat(out.toString())
         .contains("degraded")
@@ -135,7 +146,7 @@ final class CommandsTest {
   }
 
   @Test
-  void jsonIsOneDocumentOfTheApisFields() throws IOException {
+  void jsonOutputUsesApiFieldNames() throws IOException {
     assertThat(executeAt7300("status", "-o", "json")).isEqualTo(ExitCode.DEGRADED.number());
     JsonNode json = JSON.readTree(out.toString());
     assertThat(json.toString()).isEqualTo(MessageJson.of(Examples.status()).toString());
@@ -144,28 +155,28 @@ final class CommandsTest {
   }
 
   @Test
-  void theOtherViewsAsk() throws IOException {
+  void viewCommandsSendRequests() throws IOException {
     assertThat(executeAt7300("nodes")).isEqualTo(0);
     assertThat(execute("shards", "1", "--replicas", "--local")).isEqualTo(0);
     assertThat(execute("slots")).isEqualTo(0);
     assertThat(execute("config", "get", "write.*")).isEqualTo(0);
     assertThat(execute("node", "show")).isEqualTo(0);
-    assertThat(admin.asked.get(1))
+    assertThat(admin.requests.get(1))
         .isEqualTo(ListShardsRequest.newBuilder().addShards("1").setLocalOnly(true).build());
     assertThat(out.toString()).contains("8191 slots have no owner").contains("write.linger-micros");
   }
 
   @Test
-  void changesSayWhatTheyAskedFor() throws IOException {
+  void changeCommandsSendRequestsAndPrintResults() throws IOException {
     assertThat(executeAt7300("transfer-leader", "2", "--to", "n2", "--timeout", "3s")).isEqualTo(0);
     assertThat(out.toString())
-        .isEqualTo("Shard 2: n2 leads in term 8, n1 before; it took 137 ms.\n");
+        .isEqualTo("Shard 2: n2 is the leader in term 8 (was n1), took 137 ms.\n");
     assertThat(execute("config", "set", "a.b", "c", "--expect-version", "12")).isEqualTo(0);
     assertThat(execute("config", "reset", "a.b", "--expect-version", "13")).isEqualTo(0);
-    assertThat(out.toString()).endsWith("a.b is 128 on all nodes, its default; before: 500.\n");
+    assertThat(out.toString()).endsWith("a.b reset to 128 on all nodes (was 500).\n");
     assertThat(execute("snapshot", "metadata", "--node", "n1", "--node", "n2")).isEqualTo(0);
     assertThat(execute("init", "127.0.0.1:7300", "127.0.0.1:7301", "--shards", "2")).isEqualTo(0);
-    assertThat(admin.asked)
+    assertThat(admin.requests)
         .containsExactly(
             TransferLeaderRequest.newBuilder()
                 .setShard("2")
@@ -188,11 +199,11 @@ final class CommandsTest {
                 .addAdmins(new HostPort("127.0.0.1", 7301).toEndpoint())
                 .setShards(2)
                 .build());
-    assertThat(out.toString()).contains("leads in term 8").contains("it took 137 ms");
+    assertThat(out.toString()).contains("is the leader in term 8").contains("took 137 ms");
   }
 
   @Test
-  void anUpgradeIsShownAndEnded() throws IOException {
+  void upgradeShowsStatusAndFinalizes() throws IOException {
     admin.upgrade =
         UpgradeStatus.newBuilder()
             .setFeatureLevel(1)
@@ -204,7 +215,8 @@ final class CommandsTest {
     assertThat(execute("upgrade", "finalize")).isEqualTo(0);
     assertThat(out.toString())
         .endsWith(
-            "The cluster is at feature level 2; before: 1.\nShard 1 follows as soon as it has a leader.\n");
+            "The cluster is at feature level 2 (was 1).\nShard 1 will be upgraded as soon"
+                + " as it has a leader.\n");
     admin.fail(Status.FAILED_PRECONDITION.withDescription("n2 is old"), "old-program", false);
     assertThat(execute("upgrade", "finalize")).isEqualTo(ExitCode.REFUSED.number());
   }
@@ -212,7 +224,7 @@ final class CommandsTest {
   @ParameterizedTest
   @EnumSource(
       names = {"VERIFY_VERDICT_AGREE", "VERIFY_VERDICT_DIFFER", "VERIFY_VERDICT_INCOMPLETE"})
-  void verifyExitsByItsVerdict(VerifyVerdict verdict) throws IOException {
+  void verifyExitCodeReflectsVerdict(VerifyVerdict verdict) throws IOException {
     admin.verification = Examples.verification(verdict);
     ExitCode expected =
         switch (verdict) {
@@ -224,7 +236,7 @@ final class CommandsTest {
   }
 
   @Test
-  void verifyCountsTheMetadataLikeAShard() throws IOException {
+  void verifyIncludesMetadataGroup() throws IOException {
     VerifyResponse agree = Examples.verification(VerifyVerdict.VERIFY_VERDICT_AGREE);
     admin.verification = withMetadata(agree, VerifyVerdict.VERIFY_VERDICT_DIFFER);
     assertThat(executeAt7300("verify")).isEqualTo(ExitCode.DIVERGED.number());
@@ -239,19 +251,19 @@ final class CommandsTest {
   }
 
   @Test
-  void verifyOfNothingIsNoProof() throws IOException {
+  void verifyWithoutResultsIsIncomplete() throws IOException {
     assertThat(executeAt7300("verify")).isEqualTo(ExitCode.INCOMPLETE.number());
   }
 
   @Test
-  void aSnapshotThatOneReplicaDidNotTakeIsIncomplete() throws IOException {
+  void snapshotIsIncompleteIfOneReplicaFails() throws IOException {
     admin.snapshots = Examples.snapshots();
     assertThat(executeAt7300("snapshot")).isEqualTo(ExitCode.INCOMPLETE.number());
   }
 
   @ParameterizedTest
   @CsvSource({
-    // code, reason in the trailers, outcome unknown there; exit codes of a view and of a change
+    // status code, trailer reason, trailer outcome_unknown, exit codes of a read and of a change
     "INVALID_ARGUMENT,     bad,       false, 2, 2",
     "NOT_FOUND,            no-shard,  false, 1, 1",
     "FAILED_PRECONDITION,  unformed,  false, 1, 1",
@@ -265,21 +277,21 @@ final class CommandsTest {
     "INTERNAL,             '',        false, 1, 4",
     "UNKNOWN,              '',        false, 1, 4",
   })
-  void failuresLetTheCallerConcludeWhatHappened(
-      Status.Code code, String reason, boolean unknown, int ofView, int ofChange)
+  void rpcFailuresMapToExitCodes(
+      Status.Code code, String reason, boolean unknown, int readExitCode, int changeExitCode)
       throws IOException {
     admin.fail(
         Status.fromCode(code).withDescription("Something about the cluster"), reason, unknown);
-    assertThat(executeAt7300("slots")).isEqualTo(ofView);
-    assertThat(execute("transfer-leader", "1")).isEqualTo(ofChange);
+    assertThat(executeAt7300("slots")).isEqualTo(readExitCode);
+    assertThat(execute("transfer-leader", "1")).isEqualTo(changeExitCode);
     assertThat(err.toString()).contains("flotilla: Something about the cluster.");
-    if (ofChange == ExitCode.UNKNOWN_OUTCOME.number()) {
-      assertThat(err.toString()).contains("look before trying again");
+    if (changeExitCode == ExitCode.UNKNOWN_OUTCOME.number()) {
+      assertThat(err.toString()).contains("Check the cluster's state before retrying");
     }
   }
 
   @Test
-  void aSettingThatThereIsNotCannotBeReset() throws IOException {
+  void resetRejectsUnknownSetting() throws IOException {
     admin.fail(
         Status.NOT_FOUND.withDescription("no setting of the cluster is called \"a.b\""),
         "unknown-setting",
@@ -291,7 +303,7 @@ final class CommandsTest {
   }
 
   @Test
-  void failuresAreJsonForPrograms() throws IOException {
+  void failuresPrintAsJson() throws IOException {
     admin.fail(Status.NOT_FOUND.withDescription("There is no shard 9"), "unknown-shard", false);
     assertThat(executeAt7300("shards", "9", "--output", "json")).isEqualTo(1);
     JsonNode error = JSON.readTree(err.toString());
@@ -302,7 +314,7 @@ final class CommandsTest {
   }
 
   @Test
-  void aNodeThatServesIsPreferredToOneThatDoesNot() throws IOException {
+  void prefersServingNode() throws IOException {
     FakeAdmin unformed = new FakeAdmin();
     unformed.identity =
         unformed.identity.toBuilder().setPhase(NodePhase.NODE_PHASE_UNFORMED).build();
@@ -311,12 +323,12 @@ final class CommandsTest {
     assertThat(
             execute("slots", "-e", "127.0.0.1:7301", "-e", "127.0.0.1:7302", "-e", "127.0.0.1:1"))
         .isEqualTo(0);
-    assertThat(admin.asked).hasSize(1);
-    assertThat(unformed.asked).isEmpty();
+    assertThat(admin.requests).hasSize(1);
+    assertThat(unformed.requests).isEmpty();
   }
 
   @Test
-  void theTokenTravelsWithEveryCall() throws IOException {
+  void sendsTokenWithEveryCall() throws IOException {
     assertThat(executeAt7300("slots", "--token", "s3cret")).isEqualTo(0);
     environment.put("FLOTILLA_TOKEN", "other");
     assertThat(execute("slots")).isEqualTo(0);
@@ -324,9 +336,9 @@ final class CommandsTest {
         .containsExactly("Bearer s3cret", "Bearer s3cret", "Bearer other", "Bearer other");
   }
 
-  /** {@code FLOTILLA_TOKEN=$(cat token)} of a file that was saved on Windows ends in CR. */
+  /** {@code FLOTILLA_TOKEN=$(cat token)} ends in CR if the file was saved on Windows. */
   @Test
-  void aTokenIsTakenAsFilesHaveIt() throws IOException {
+  void normalizesTokenFromFile() throws IOException {
     environment.put("FLOTILLA_TOKEN", "\ufeffs3cret\r");
     assertThat(executeAt7300("slots")).isEqualTo(0);
     assertThat(tokens).containsOnly("Bearer s3cret");
@@ -340,52 +352,52 @@ final class CommandsTest {
     assertThat(err.toString()).contains("ASCII").doesNotContain("s3cr");
   }
 
-  /** gRPC takes names as the DNS allows them, and Docker Compose makes others. */
+  /** gRPC accepts only valid DNS names, but Docker Compose generates names with underscores. */
   @Test
-  void hostsAreLookedUpUnderTheirOwnNames() {
-    assertThat(Context.target(HostPort.parse(" db-1.example.com:7300")))
+  void resolvesNonDnsHostNames() {
+    assertThat(CliContext.target(HostPort.parse(" db-1.example.com:7300")))
         .isEqualTo("db-1.example.com:7300");
-    assertThat(Context.target(new HostPort("::1", 7300))).isEqualTo("[::1]:7300");
-    assertThatThrownBy(() -> Context.target(HostPort.parse("no_such_host.invalid:7300")))
+    assertThat(CliContext.target(new HostPort("::1", 7300))).isEqualTo("[::1]:7300");
+    assertThatThrownBy(() -> CliContext.target(HostPort.parse("no_such_host.invalid:7300")))
         .isInstanceOf(CliException.class)
-        .hasMessage("The host no_such_host.invalid is not known.");
+        .hasMessage("Cannot resolve host no_such_host.invalid.");
   }
 
   @Test
-  void nobodyThereIsSaidWithEveryEndpoint() {
+  void unreachableErrorListsAllEndpoints() {
     assertThat(execute("status", "-e", "127.0.0.1:7300", "--endpoint", "127.0.0.1:7301"))
         .isEqualTo(ExitCode.UNREACHABLE.number());
     assertThat(err.toString())
-        .contains("No node answers")
+        .contains("Cannot connect to any node")
         .contains("127.0.0.1:7300")
         .contains("127.0.0.1:7301")
         .contains("Is the cluster running?");
   }
 
   @Test
-  void withoutAnEndpointTheLocalClusterIsMeant() throws IOException {
+  void defaultsToLocalCluster() throws IOException {
     assertThat(execute("status")).isEqualTo(ExitCode.UNREACHABLE.number());
-    assertThat(err.toString()).contains("there is none of `flotilla up` in");
+    assertThat(err.toString()).contains("no local cluster found in");
     LocalCluster.at(directory.resolve(".flotilla"))
-        .create(ClusterPlan.of(3, 0, 0, 7000), List.of());
+        .create(LocalClusterPlan.of(3, 0, 0, 7000), List.of());
     serve(7301, admin);
     assertThat(execute("slots")).isEqualTo(0);
   }
 
   @Test
-  void drainAndStopGoToTheNodeItself() throws IOException {
+  void drainAndStopConnectToTargetNode() throws IOException {
     FakeAdmin second = new FakeAdmin();
     second.drained = DrainResponse.newBuilder().setTransferred(1).addStillLed(4).build();
     serve(7301, second);
     assertThat(executeAt7300("node", "drain", "n2")).isEqualTo(ExitCode.INCOMPLETE.number());
     assertThat(execute("node", "stop", Examples.N2)).isEqualTo(0);
-    assertThat(second.asked).hasSize(2);
+    assertThat(second.requests).hasSize(2);
     assertThat(execute("node", "undrain", "n9")).isEqualTo(ExitCode.REFUSED.number());
-    assertThat(err.toString()).contains("There is no node n9; there are n1, n2, n3.");
+    assertThat(err.toString()).contains("Unknown node n9. Nodes in this cluster: n1, n2, n3.");
   }
 
   @Test
-  void aReplacementTellsEachStateAsItIsReached() throws IOException {
+  void replacePrintsEachState() throws IOException {
     admin.progress =
         List.of(
             progress(ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED, 0),
@@ -393,7 +405,7 @@ final class CommandsTest {
             progress(ReplaceNodeState.REPLACE_NODE_STATE_DONE, 0));
     assertThat(executeAt7300("node", "replace", "n3", "--with", "127.0.0.1:7303")).isEqualTo(0);
     assertThat(out.toString()).isEqualToNormalizingNewlines("registered\nshard-moved 2\ndone\n");
-    assertThat(admin.asked)
+    assertThat(admin.requests)
         .containsExactly(
             ReplaceNodeRequest.newBuilder()
                 .setOldNode("n3")
@@ -402,15 +414,15 @@ final class CommandsTest {
   }
 
   @Test
-  void aReplacementAtTheLostNodesAddressNeedsItsNameOnly() throws IOException {
+  void replaceDefaultsToOldAddress() throws IOException {
     admin.progress = List.of(progress(ReplaceNodeState.REPLACE_NODE_STATE_DONE, 0));
     assertThat(executeAt7300("node", "replace", "n3")).isEqualTo(0);
-    assertThat(admin.asked)
+    assertThat(admin.requests)
         .containsExactly(ReplaceNodeRequest.newBuilder().setOldNode("n3").build());
   }
 
   @Test
-  void aReplacementThatBreaksOffIsOfUnknownOutcomeAndCanBeRepeated() throws IOException {
+  void interruptedReplaceHasUnknownOutcome() throws IOException {
     admin.progress = List.of(progress(ReplaceNodeState.REPLACE_NODE_STATE_ADOPTED, 0));
     assertThat(executeAt7300("node", "replace", "n3", "--with", "127.0.0.1:7303"))
         .isEqualTo(ExitCode.UNKNOWN_OUTCOME.number());
@@ -443,14 +455,14 @@ final class CommandsTest {
   }
 
   @Test
-  void anImportChecksTheFileThenLoadsItAndReports() throws IOException {
+  void importValidatesLoadsAndReports() throws IOException {
     dump();
     admin.imported = List.of(imported(12, 3, true));
     assertThat(executeAt7300("import", "dump.rdb", "--existing", "skip", "-o", "json")).isZero();
     assertThat(admin.files).containsExactly("0:a whole dump", "0:a whole dump");
     ImportBegin begin =
         ImportBegin.newBuilder().setExisting(ImportExisting.IMPORT_EXISTING_SKIP).build();
-    assertThat(admin.asked).containsExactly(begin.toBuilder().setCheckOnly(true).build(), begin);
+    assertThat(admin.requests).containsExactly(begin.toBuilder().setCheckOnly(true).build(), begin);
     JsonNode report = JSON.readTree(out.toString());
     assertThat(report.at("/counts/types/0/keys").asInt()).isEqualTo(3);
     assertThat(report.at("/redis_version").asString()).isEqualTo("7.0.15");
@@ -458,22 +470,22 @@ final class CommandsTest {
   }
 
   @Test
-  void anImportGoesOnByItselfWhenTheNodeIsGone() throws IOException {
+  void importRetriesAfterNodeFailure() throws IOException {
     dump();
     admin.imported = List.of(imported(7, 2, false), imported(12, 1, true));
-    admin.breaks.set(1);
+    admin.transientFailures.set(1);
     assertThat(executeAt7300("import", "dump.rdb", "-o", "json")).isZero();
     assertThat(admin.files).containsExactly("0:a whole dump", "0:a whole dump", "7: dump");
     assertThat(JSON.readTree(out.toString()).at("/counts/types/0/keys").asInt()).isEqualTo(3);
   }
 
   @Test
-  void anImportThatStoppedIsResumedWhenItIsAskedTo() throws IOException {
+  void stoppedImportContinuesWithResumeOption() throws IOException {
     Path dump = dump();
     admin.imported = List.of(imported(7, 2, false), imported(12, 1, true));
     admin.fail(Status.FAILED_PRECONDITION.withDescription("a key exists"), "key-exists", false);
     assertThat(executeAt7300("import", "dump.rdb")).isEqualTo(ExitCode.REFUSED.number());
-    assertThat(admin.files).as("the check was refused already").hasSize(1);
+    assertThat(admin.files).as("rejected during validation").hasSize(1);
     admin.failure = null;
     admin.files.clear();
     admin.failsLoads = true;
@@ -491,9 +503,11 @@ final class CommandsTest {
     assertThat(execute("import", "dump.rdb", "--resume")).isZero();
   }
 
-  /** A key that two databases have would else stop the import at the same place for ever. */
+  /**
+   * Otherwise a key present in two databases would stop the import at the same offset every time.
+   */
   @Test
-  void aStoppedImportCanGoOnWithAnotherAnswerToKeysThatExist() throws IOException {
+  void resumeCanChangeExistingKeyPolicy() throws IOException {
     dump();
     admin.imported = List.of(imported(7, 2, false), imported(12, 1, true));
     admin.failsLoads = true;
@@ -501,18 +515,19 @@ final class CommandsTest {
     assertThat(err.toString()).contains("--existing replace or --existing skip");
     admin.failsLoads = false;
     assertThat(execute("import", "dump.rdb", "--resume", "--existing", "skip")).isZero();
-    ImportBegin last = (ImportBegin) admin.asked.get(admin.asked.size() - 1);
+    ImportBegin last = (ImportBegin) admin.requests.get(admin.requests.size() - 1);
     assertThat(last.getExisting()).isEqualTo(ImportExisting.IMPORT_EXISTING_SKIP);
     assertThat(last.getFrom().getOffset()).isEqualTo(7);
   }
 
   @Test
-  void whatIsNoDumpIsToldByItsName() throws IOException {
+  void importIdentifiesNonRdbFiles() throws IOException {
     Map<String, String> files =
         Map.of(
-            "\u001f\u008b\b", "packed (gzip). Unpack it first: gunzip -k 'a dump'",
-            "*2\r\n$6\r\nSELECT\r\n", "commands of an append-only file",
-            "file appendonly.aof.1.base.rdb seq 1 type b\n", "lists the parts of an append-only",
+            "\u001f\u008b\b",
+                "a compressed file or archive (gzip). Extract it first: gunzip -k 'a dump'",
+            "*2\r\n$6\r\nSELECT\r\n", "contains append-only file commands",
+            "file appendonly.aof.1.base.rdb seq 1 type b\n", "is an append-only file manifest",
             "", "is empty");
     for (Map.Entry<String, String> each : files.entrySet()) {
       Files.writeString(directory.resolve("a dump"), each.getKey(), StandardCharsets.ISO_8859_1);
@@ -521,16 +536,14 @@ final class CommandsTest {
     }
     assertThat(admin.files).isEmpty();
     assertThat(execute("import", ".")).isEqualTo(ExitCode.USAGE.number());
-    assertThat(err.toString()).contains("is a folder");
+    assertThat(err.toString()).contains("is a directory");
     assertThat(execute("import", "-")).isEqualTo(ExitCode.USAGE.number());
     assertThat(err.toString()).contains("Save the dump to a file first");
   }
 
-  /**
-   * Who runs Redis with an append-only file alone has no other dump, and would lose later writes.
-   */
+  /** A user who runs Redis with only AOF has no other dump, and would lose the later writes. */
   @Test
-  void theBaseOfAnAppendOnlyFileIsNotTakenForAll() throws IOException {
+  void importDetectsIncompleteAofBase() throws IOException {
     String base = "REDIS0011\u00fa\baof-base\u00c0\u0001\u00ff" + "\0".repeat(8);
     Path file = directory.resolve("appendonly.aof.2.base.rdb");
     Files.writeString(file, base, StandardCharsets.ISO_8859_1);
@@ -542,7 +555,8 @@ final class CommandsTest {
     admin.files.clear();
     assertThat(execute("import", name)).isEqualTo(ExitCode.BAD_FILE.number());
     assertThat(admin.files).as("only checked").hasSize(1);
-    assertThat(err.toString()).contains("is in appendonly.aof.2.incr.aof, and is not loaded");
+    assertThat(err.toString())
+        .contains("Later writes are in appendonly.aof.2.incr.aof and cannot be imported");
     assertThat(execute("import", name, "--leave-out")).isEqualTo(ExitCode.LEFT_OUT.number());
     assertThat(out.toString()).contains("appendonly.aof.2.incr.aof");
     Path old = directory.resolve("appendonly.aof");
@@ -550,18 +564,18 @@ final class CommandsTest {
     Files.writeString(old, preamble + "*1\r\n", StandardCharsets.ISO_8859_1);
     admin.imported = List.of(imported(preamble.length() - 9, 3, true));
     assertThat(execute("import", "appendonly.aof")).isEqualTo(ExitCode.BAD_FILE.number());
-    assertThat(err.toString()).contains("is in the same file, behind its dump");
+    assertThat(err.toString()).contains("Later writes are in the AOF tail of the same file");
   }
 
   @Test
-  void aFileWithDamagedKeysIsLoadedWithoutThemOnlyWhenAsked() throws IOException {
+  void corruptKeysRequireSkipInvalid() throws IOException {
     dump();
-    ImportProgress whole = imported(12, 3, true);
+    ImportProgress complete = imported(12, 3, true);
     admin.imported =
         List.of(
-            whole.toBuilder()
+            complete.toBuilder()
                 .setCounts(
-                    whole.getCounts().toBuilder()
+                    complete.getCounts().toBuilder()
                         .addLeftOut(
                             ImportLeftOut.newBuilder()
                                 .setReason(ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_DAMAGED)
@@ -573,13 +587,14 @@ final class CommandsTest {
     assertThat(executeAt7300("import", "dump.rdb")).isEqualTo(ExitCode.BAD_FILE.number());
     assertThat(err.toString())
         .contains("3 keys whose value cannot be loaded: a member comes twice (\"a\", …)")
-        .contains("Say --leave-out to load the rest");
+        .contains("Use --skip-invalid to load the rest");
     assertThat(admin.files).hasSize(1);
-    assertThat(execute("import", "dump.rdb", "--leave-out")).isEqualTo(ExitCode.LEFT_OUT.number());
+    assertThat(execute("import", "dump.rdb", "--skip-invalid"))
+        .isEqualTo(ExitCode.LEFT_OUT.number());
   }
 
   @Test
-  void whatIsWrongWithTheFileIsSaidBeforeAnythingIsLoaded() throws IOException {
+  void importReportsFileErrorsBeforeLoading() throws IOException {
     dump();
     admin.fail(
         Status.INVALID_ARGUMENT.withDescription("it ends too early (at byte 9)"),
@@ -588,24 +603,24 @@ final class CommandsTest {
     assertThat(executeAt7300("import", "dump.rdb")).isEqualTo(ExitCode.BAD_FILE.number());
     assertThat(err.toString()).contains("it ends too early (at byte 9). Nothing was loaded.");
     admin.failure = null;
-    ImportProgress whole = imported(12, 3, true);
+    ImportProgress complete = imported(12, 3, true);
     admin.imported =
         List.of(
-            whole.toBuilder()
+            complete.toBuilder()
                 .setCounts(
-                    whole.getCounts().toBuilder()
+                    complete.getCounts().toBuilder()
                         .setOtherDatabases(5)
                         .addLeftOut(
                             ImportLeftOut.newBuilder().setWhat("keys of database 3").setCount(5)))
                 .build());
     assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.BAD_FILE.number());
-    assertThat(err.toString()).contains("The file has 5 keys of database 3, and");
+    assertThat(err.toString()).contains("The file contains 5 keys of database 3, but");
     assertThat(execute("import", "dump.rdb", "--database", "0")).isZero();
     admin.imported =
         List.of(
-            whole.toBuilder()
+            complete.toBuilder()
                 .setCounts(
-                    whole.getCounts().toBuilder()
+                    complete.getCounts().toBuilder()
                         .addLeftOut(
                             ImportLeftOut.newBuilder()
                                 .setWhat("libraries of functions")
@@ -619,7 +634,7 @@ final class CommandsTest {
   }
 
   @Test
-  void aCommandLineThatMakesNoSenseIsUsage() {
+  void invalidCommandLineIsUsageError() {
     assertThat(execute()).isEqualTo(2);
     assertThat(execute("stauts")).isEqualTo(2);
     assertThat(execute("status", "--endpoint", "nowhere")).isEqualTo(2);
@@ -629,15 +644,15 @@ final class CommandsTest {
     environment.put("FLOTILLA_ENDPOINTS", "nonsense");
     assertThat(execute("status")).isEqualTo(2);
     assertThat(err.toString())
-        .contains("Which command? There are up, down, restart, status")
+        .contains("Missing command. Available commands: up, down, restart, status")
         .contains("Did you mean status or ")
-        .contains("\"nowhere\" is not host:port")
+        .contains("\"nowhere\" is not a valid host:port")
         .contains("\"soon\" is not a duration")
-        .contains("FLOTILLA_ENDPOINTS: \"nonsense\" is not host:port");
+        .contains("FLOTILLA_ENDPOINTS: \"nonsense\" is not a valid host:port");
   }
 
   @Test
-  void whatIsNotUnderstoodIsJsonForProgramsToo() {
+  void usageErrorsPrintAsJson() {
     assertThat(execute("status", "--nonsense", "-o", "json")).isEqualTo(2);
     JsonNode error = JSON.readTree(err.toString());
     assertThat(error.path("error").asString()).isEqualTo("usage");
@@ -646,7 +661,7 @@ final class CommandsTest {
   }
 
   @Test
-  void helpNamesTheExitCodesAndVersionTheProgram() {
+  void printsHelpAndVersion() {
     assertThat(execute("--help")).isEqualTo(0);
     for (ExitCode code : ExitCode.values()) {
       assertThat(out.toString()).contains(code.number() + "   ");
@@ -659,7 +674,7 @@ final class CommandsTest {
   }
 
   @Test
-  void completionKnowsTheCommands() {
+  void completionScriptListsCommands() {
     assertThat(execute("completion", "zsh")).isEqualTo(0);
     assertThat(out.toString())
         .contains("bashcompinit")
@@ -668,10 +683,13 @@ final class CommandsTest {
     assertThat(execute("completion", "tcsh")).isEqualTo(2);
   }
 
-  /** A script that does not parse, or that completes nothing, has all the words in it too. */
+  /**
+   * Checking the text is not enough: a script that fails to parse or completes nothing also
+   * contains every command name.
+   */
   @Test
-  void bashCompletesWordsWithTheScript() throws Exception {
-    assumeTrue(bash("exit 0").isPresent(), "there is no bash here to source the script");
+  void completionScriptWorksInBash() throws Exception {
+    assumeTrue(bash("exit 0").isPresent(), "bash is not installed");
     assertThat(execute("completion", "bash")).isEqualTo(0);
     Files.writeString(directory.resolve("completion"), out.toString());
 
@@ -682,39 +700,44 @@ final class CommandsTest {
     assertThat(completions("flotilla", "nosuch")).isEmpty();
   }
 
-  /** What a bash that has sourced the script offers when TAB is pressed behind the last word. */
-  private List<String> completions(String... words) throws Exception {
-    String typed =
-        Arrays.stream(words).map(word -> "'" + word + "'").collect(Collectors.joining(" "));
+  /**
+   * Returns the completions that bash offers for TAB after the last argument, with the script
+   * sourced.
+   */
+  private List<String> completions(String... args) throws Exception {
+    String typed = Arrays.stream(args).map(arg -> "'" + arg + "'").collect(Collectors.joining(" "));
     String offered =
-        bash("compopt() { :; }\n" // it complains unless a real TAB is pressed
+        bash("compopt() { :; }\n" // compopt fails outside an interactive completion
                 + "source ./completion\n"
                 + "spec=$(complete -p flotilla) && function=${spec##*-F } && function=${function%% *}\n"
-                + ("COMP_WORDS=(" + typed + ") COMP_CWORD=" + (words.length - 1) + "\n")
-                + ("COMP_LINE='" + String.join(" ", words) + "' COMP_POINT=${#COMP_LINE}\n")
-                + ("$function flotilla '" + words[words.length - 1] + "' ''\n")
+                + ("COMP_WORDS=(" + typed + ") COMP_CWORD=" + (args.length - 1) + "\n")
+                + ("COMP_LINE='" + String.join(" ", args) + "' COMP_POINT=${#COMP_LINE}\n")
+                + ("$function flotilla '" + args[args.length - 1] + "' ''\n")
                 + "printf '%s\\n' \"${COMPREPLY[@]}\"\n")
             .orElseThrow();
     return offered.lines().map(String::strip).filter(line -> !line.isEmpty()).toList();
   }
 
-  /** What a bash of no settings says to a script; nothing where there is no bash. */
+  /**
+   * Runs a script in bash without startup files and returns its output, or empty if bash is not
+   * installed.
+   */
   private Optional<String> bash(String script) throws Exception {
-    Path said = directory.resolve("bash.out");
+    Path outputFile = directory.resolve("bash.out");
     Process bash;
     try {
       bash =
           new ProcessBuilder("bash", "--noprofile", "--norc", "-c", script)
               .directory(directory.toFile())
               .redirectErrorStream(true)
-              .redirectOutput(said.toFile())
+              .redirectOutput(outputFile.toFile())
               .start();
     } catch (IOException none) {
       return Optional.empty();
     }
     assertThat(bash.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
-        .as("bash ends")
+        .as("bash exits")
         .isTrue();
-    return Optional.of(Files.readString(said));
+    return Optional.of(Files.readString(outputFile));
   }
 }

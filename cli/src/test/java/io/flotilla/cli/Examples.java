@@ -22,11 +22,11 @@ import io.flotilla.proto.admin.TakeSnapshotResponse;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
 
-/** A cluster of three nodes and two shards that has lost n3, as its nodes would tell of it. */
-final class Examples {
-  static final String N1 = "1f0b6a4c9d2e8f7a6b5c4d3e2f1a0b9c8d7e6f5a";
+/** Sample admin API responses for a cluster of three nodes and two shards in which n3 is down. */
+public final class Examples {
+  public static final String N1 = "1f0b6a4c9d2e8f7a6b5c4d3e2f1a0b9c8d7e6f5a";
   static final String N2 = "2a9c8b7d6e5f4a3b2c1d0e9f8a7b6c5d4e3f2a1b";
-  static final String N3 = "3c4d5e6f7a8b9c0d1e2f3a4b5c6d7e8f9a0b1c2d";
+  public static final String N3 = "3c4d5e6f7a8b9c0d1e2f3a4b5c6d7e8f9a0b1c2d";
   static final String SHARD_0 = "a1b2c3d4e5f60718293a4b5c6d7e8f9001122334";
   static final String SHARD_1 = "b5c6d7e8f90a1b2c3d4e5f60718293a4b5c6d7e8";
   static final String CLUSTER = "c0ffee00c0ffee00c0ffee00c0ffee00c0ffee00";
@@ -37,7 +37,7 @@ final class Examples {
     return Endpoint.newBuilder().setHost("127.0.0.1").setPort(port).build();
   }
 
-  static NodeStatus node(String id, String name, int place) {
+  public static NodeStatus node(String id, String name, int offset) {
     return NodeStatus.newBuilder()
         .setNodeId(id)
         .setName(name)
@@ -45,11 +45,11 @@ final class Examples {
         .setPhase(NodePhase.NODE_PHASE_SERVING)
         .setVersion("0.1.0")
         .setFeatureLevel(1)
-        .setClient(endpoint(7000 + place))
-        .setRaft(endpoint(7100 + place))
-        .setPeer(endpoint(7200 + place))
-        .setAdmin(endpoint(7300 + place))
-        .setHttp(endpoint(7400 + place))
+        .setClient(endpoint(7000 + offset))
+        .setRaft(endpoint(7100 + offset))
+        .setPeer(endpoint(7200 + offset))
+        .setAdmin(endpoint(7300 + offset))
+        .setHttp(endpoint(7400 + offset))
         .setMetadataVoter(true)
         .addReplicaOf(0)
         .addReplicaOf(1)
@@ -59,7 +59,7 @@ final class Examples {
         .setDiskFreeBytes(57L << 30)
         .setDiskTotalBytes(100L << 30)
         .setClientConnections(42)
-        .setPid(4711 + place)
+        .setPid(4711 + offset)
         .build();
   }
 
@@ -118,7 +118,7 @@ final class Examples {
         .build();
   }
 
-  static ShardStatus shard(int number) {
+  public static ShardStatus shard(int number) {
     boolean first = number == 0;
     return ShardStatus.newBuilder()
         .setShardId(first ? SHARD_0 : SHARD_1)
@@ -133,7 +133,7 @@ final class Examples {
         .build();
   }
 
-  static ClusterStatus status() {
+  public static ClusterStatus status() {
     return ClusterStatus.newBuilder()
         .setClusterId(CLUSTER)
         .setHealth(Health.HEALTH_DEGRADED)
@@ -153,8 +153,8 @@ final class Examples {
         .build();
   }
 
-  /** The same cluster with nothing wrong. */
-  static ClusterStatus healthy() {
+  /** Returns the same cluster in a healthy state. */
+  public static ClusterStatus healthy() {
     return status().toBuilder()
         .setHealth(Health.HEALTH_OK)
         .clearProblems()

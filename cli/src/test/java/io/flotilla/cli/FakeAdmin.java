@@ -50,14 +50,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** An admin service that answers what a test laid out for it, and remembers what it was asked. */
+/** Fake admin service that returns canned responses and records requests. */
 final class FakeAdmin extends AdminGrpc.AdminImplBase {
   private static final Metadata.Key<AdminError> ERROR =
       Metadata.Key.of(
           "flotilla-error-bin", ProtoUtils.metadataMarshaller(AdminError.getDefaultInstance()));
 
-  /** What was asked, in order, without the introductions. */
-  final List<Message> asked = new CopyOnWriteArrayList<>();
+  /** Requests received, in order, excluding Identify. */
+  final List<Message> requests = new CopyOnWriteArrayList<>();
 
   volatile Identity identity =
       Identity.newBuilder()
@@ -76,12 +76,15 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
   volatile List<ReplaceNodeProgress> progress = new ArrayList<>();
   volatile @Nullable RuntimeException failure;
 
-  /** From now on every call but the introduction fails so; an empty reason means no AdminError. */
+  /**
+   * Makes every later call except Identify fail with this status. An empty reason omits the
+   * AdminError.
+   */
   void fail(Status status, String reason, boolean outcomeUnknown) {
-    failure = refusal(status, reason, outcomeUnknown);
+    failure = rejection(status, reason, outcomeUnknown);
   }
 
-  private static RuntimeException refusal(Status status, String reason, boolean outcomeUnknown) {
+  private static RuntimeException rejection(Status status, String reason, boolean outcomeUnknown) {
     Metadata trailers = new Metadata();
     if (!reason.isEmpty()) {
       trailers.put(
@@ -91,8 +94,8 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
     return status.asRuntimeException(trailers);
   }
 
-  private <M> void answer(Message request, StreamObserver<M> to, M response) {
-    asked.add(request);
+  private <M> void respond(Message request, StreamObserver<M> to, M response) {
+    requests.add(request);
     RuntimeException thrown = failure;
     if (thrown != null) {
       to.onError(thrown);
@@ -110,28 +113,28 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
 
   @Override
   public void status(StatusRequest request, StreamObserver<ClusterStatus> to) {
-    answer(request, to, status);
+    respond(request, to, status);
   }
 
   @Override
   public void listNodes(ListNodesRequest request, StreamObserver<ListNodesResponse> to) {
-    answer(request, to, ListNodesResponse.newBuilder().addAllNodes(status.getNodesList()).build());
+    respond(request, to, ListNodesResponse.newBuilder().addAllNodes(status.getNodesList()).build());
   }
 
   @Override
   public void listShards(ListShardsRequest request, StreamObserver<ListShardsResponse> to) {
-    answer(
+    respond(
         request, to, ListShardsResponse.newBuilder().addAllShards(status.getShardsList()).build());
   }
 
   @Override
   public void listSlots(ListSlotsRequest request, StreamObserver<ListSlotsResponse> to) {
-    answer(request, to, Examples.slots());
+    respond(request, to, Examples.slots());
   }
 
   @Override
   public void init(InitRequest request, StreamObserver<InitResponse> to) {
-    answer(
+    respond(
         request,
         to,
         InitResponse.newBuilder().setClusterId(Examples.CLUSTER).addNodeIds(Examples.N1).build());
@@ -140,7 +143,7 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
   @Override
   public void transferLeader(
       TransferLeaderRequest request, StreamObserver<TransferLeaderResponse> to) {
-    answer(
+    respond(
         request,
         to,
         TransferLeaderResponse.newBuilder()
@@ -155,28 +158,28 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
 
   @Override
   public void takeSnapshot(TakeSnapshotRequest request, StreamObserver<TakeSnapshotResponse> to) {
-    answer(request, to, snapshots);
+    respond(request, to, snapshots);
   }
 
   @Override
   public void verify(VerifyRequest request, StreamObserver<VerifyResponse> to) {
-    answer(request, to, verification);
+    respond(request, to, verification);
   }
 
   @Override
   public void getConfig(GetConfigRequest request, StreamObserver<GetConfigResponse> to) {
-    answer(request, to, Examples.config());
+    respond(request, to, Examples.config());
   }
 
   @Override
   public void setConfig(SetConfigRequest request, StreamObserver<SetConfigResponse> to) {
-    answer(
+    respond(
         request, to, SetConfigResponse.newBuilder().setVersion(13).setPreviousValue("500").build());
   }
 
   @Override
   public void resetConfig(ResetConfigRequest request, StreamObserver<ResetConfigResponse> to) {
-    answer(
+    respond(
         request,
         to,
         ResetConfigResponse.newBuilder()
@@ -188,7 +191,7 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
 
   @Override
   public void replaceNode(ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> to) {
-    asked.add(request);
+    requests.add(request);
     progress.forEach(to::onNext);
     RuntimeException thrown = failure;
     if (thrown != null) {
@@ -198,29 +201,29 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
     }
   }
 
-  /** The bytes of all imports' files, as they came; with where each began. */
+  /** The bytes received by each import stream, prefixed with the starting offset. */
   final List<String> files = new CopyOnWriteArrayList<>();
 
-  /** What an import is told, the last of it at the end of its file. */
+  /** Progress messages for an import. The last is sent at the end of the file. */
   volatile List<ImportProgress> imported = new ArrayList<>();
 
-  /** How many loads the node breaks off when the first of what they are told has been said. */
-  final AtomicInteger breaks = new AtomicInteger();
+  /** Number of loads that fail with UNAVAILABLE after the first progress message. */
+  final AtomicInteger transientFailures = new AtomicInteger();
 
-  /** Whether loads fail for good when the first of what they are told has been said. */
+  /** Whether loads fail permanently after the first progress message. */
   volatile boolean failsLoads;
 
   @Override
   public StreamObserver<ImportRequest> importFile(StreamObserver<ImportProgress> to) {
     return new StreamObserver<>() {
       private final StringBuilder file = new StringBuilder();
-      private boolean checks;
+      private boolean checkOnly;
 
       @Override
       public void onNext(ImportRequest request) {
         if (request.hasBegin()) {
-          asked.add(request.getBegin());
-          checks = request.getBegin().getCheckOnly();
+          requests.add(request.getBegin());
+          checkOnly = request.getBegin().getCheckOnly();
           file.append(request.getBegin().getFrom().getOffset()).append(':');
         } else {
           file.append(request.getData().toStringUtf8());
@@ -228,18 +231,18 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
       }
 
       @Override
-      public void onError(Throwable gone) {}
+      public void onError(Throwable error) {}
 
       @Override
       public void onCompleted() {
         files.add(file.toString());
         RuntimeException thrown = failure;
-        if (!checks && failsLoads) {
+        if (!checkOnly && failsLoads) {
           to.onNext(imported.get(0));
           to.onError(
-              refusal(
+              rejection(
                   Status.FAILED_PRECONDITION.withDescription("a key exists"), "key-exists", false));
-        } else if (!checks && breaks.getAndUpdate(n -> Math.max(0, n - 1)) > 0) {
+        } else if (!checkOnly && transientFailures.getAndUpdate(n -> Math.max(0, n - 1)) > 0) {
           to.onNext(imported.get(0));
           to.onError(Status.UNAVAILABLE.withDescription("the node is gone").asRuntimeException());
         } else if (thrown != null) {
@@ -254,13 +257,13 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
 
   @Override
   public void getUpgrade(GetUpgradeRequest request, StreamObserver<UpgradeStatus> to) {
-    answer(request, to, upgrade);
+    respond(request, to, upgrade);
   }
 
   @Override
   public void finalizeUpgrade(
       FinalizeUpgradeRequest request, StreamObserver<FinalizeUpgradeResponse> to) {
-    answer(
+    respond(
         request,
         to,
         FinalizeUpgradeResponse.newBuilder()
@@ -272,11 +275,11 @@ final class FakeAdmin extends AdminGrpc.AdminImplBase {
 
   @Override
   public void drain(DrainRequest request, StreamObserver<DrainResponse> to) {
-    answer(request, to, drained);
+    respond(request, to, drained);
   }
 
   @Override
   public void stop(StopRequest request, StreamObserver<StopResponse> to) {
-    answer(request, to, StopResponse.newBuilder().setPid(4711).build());
+    respond(request, to, StopResponse.newBuilder().setPid(4711).build());
   }
 }

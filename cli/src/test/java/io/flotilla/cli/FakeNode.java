@@ -14,13 +14,13 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A process that looks like a node from outside: reads the file that it is given, serves the admin
- * API where the file says, and stops on SIGTERM. A file {@code refuse} beside the configuration
- * makes it end at once, as a node does that cannot trust its data; a file {@code empty} makes it
- * wait to be taken in, as a node does that has none.
+ * A process that imitates a node: it reads its configuration, serves the admin API on the
+ * configured port, and exits on SIGTERM. A file named {@code refuse} next to the configuration
+ * makes it exit immediately, like a node that cannot trust its data. A file named {@code empty}
+ * makes it wait to be added, like a node without data.
  */
 final class FakeNode {
-  /** If the test dies, this does not stay for ever. */
+  /** Keeps the process from running forever if the test dies. */
   private static final int LIFETIME_SECONDS = 120;
 
   private FakeNode() {}

@@ -9,14 +9,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Texts that stand in files, and are compared whole. {@code -Dflotilla.rewrite=true} writes them
- * again; the difference is then for a reader's eye in the commit.
+ * Compares text with golden files. {@code -Dflotilla.rewrite=true} regenerates them, so that the
+ * diff can be reviewed in the commit.
  */
-final class Golden {
+public final class Golden {
   private Golden() {}
 
-  /** Holds a text against a file, named from the module's directory. */
-  static void assertEquals(String file, String actual) {
+  /** Asserts that the text equals a file, given relative to the module directory. */
+  public static void assertEquals(String file, String actual) {
     Path path = Path.of(file);
     try {
       if (Boolean.getBoolean("flotilla.rewrite")) {
@@ -24,7 +24,7 @@ final class Golden {
         Files.writeString(path, actual, StandardCharsets.UTF_8);
       }
       assertThat(actual)
-          .as("%s; -Dflotilla.rewrite=true writes it anew", path)
+          .as("%s; regenerate it with -Dflotilla.rewrite=true", path)
           .isEqualTo(Files.readString(path, StandardCharsets.UTF_8));
     } catch (IOException e) {
       throw new UncheckedIOException(e);

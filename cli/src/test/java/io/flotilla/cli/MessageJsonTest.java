@@ -2,21 +2,22 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.cli.output.MessageJson;
 import io.flotilla.proto.admin.NodeStatus;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The JSON that programs rely on. */
+/** Tests the JSON output that scripts depend on. */
 final class MessageJsonTest {
   @Test
-  void aClusterStatusAsProgramsSeeIt() {
+  void clusterStatusMatchesGoldenFile() {
     Golden.assertEquals(
         "src/test/resources/pages/status.json",
         MessageJson.of(Examples.status()).toPrettyString() + "\n");
   }
 
   @Test
-  void everyFieldIsThereAlsoWhenNothingIsSet() {
+  void unsetFieldsArePresent() {
     ObjectNode json = MessageJson.of(NodeStatus.getDefaultInstance());
     assertThat(json.propertyNames())
         .containsExactlyElementsOf(
@@ -27,7 +28,7 @@ final class MessageJsonTest {
   }
 
   @Test
-  void numbersOfSixtyFourBitsAreNumbers() {
+  void int64FieldsAreJsonNumbers() {
     ObjectNode json =
         MessageJson.of(NodeStatus.newBuilder().setHeapMaxBytes(1L << 40).setPid(-1).build());
     assertThat(json.get("heap_max_bytes").asLong()).isEqualTo(1L << 40);

@@ -2,6 +2,10 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.Terminal;
+import io.flotilla.cli.rdb.PipedDump;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportDeadlines;
@@ -27,7 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a restore asks of the cluster, and when it refuses to touch one. */
+/** Tests the requests that a restore sends, and when it declines to modify a cluster. */
 final class RestoreCommandTest {
   private static final String DUMP = "a whole dump";
 
@@ -60,9 +64,9 @@ final class RestoreCommandTest {
         ClusterStatus.newBuilder()
             .addShards(ShardStatus.newBuilder().setKeys(keysInTheCluster))
             .build();
-    admin.asked.clear();
-    Context context =
-        new Context(
+    admin.requests.clear();
+    CliContext context =
+        new CliContext(
             new PrintWriter(new StringWriter()),
             new PrintWriter(err),
             Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300"),
@@ -73,7 +77,7 @@ final class RestoreCommandTest {
   }
 
   private List<ImportBegin> loads() {
-    return admin.asked.stream()
+    return admin.requests.stream()
         .filter(ImportBegin.class::isInstance)
         .map(ImportBegin.class::cast)
         .filter(begin -> !begin.getCheckOnly())
@@ -81,7 +85,7 @@ final class RestoreCommandTest {
   }
 
   @Test
-  void aClusterWithKeysIsTouchedOnlyByWhoSaysWhatBecomesOfThem() {
+  void nonEmptyClusterRequiresExistingOption() {
     assertThat(restore(7, "restore", "b.rdb")).isEqualTo(ExitCode.REFUSED.number());
     assertThat(err.toString()).contains("has 7 keys").contains("--existing");
     assertThat(loads()).isEmpty();
@@ -90,8 +94,12 @@ final class RestoreCommandTest {
   }
 
   @Test
-  void anEmptyClusterAlsoGetsWhatTheBackedUpOneShared() {
-    assertThat(restore(0, "restore", "b.rdb", "--deadlines", "shift")).isZero();
+  void emptyClusterAlsoRestoresSharedState() {
+    assertThat(restore(0, "restore", "b.rdb", "--deadlines", "drop")).isZero();
+    assertThat(loads())
+        .singleElement()
+        .returns(ImportDeadlines.IMPORT_DEADLINES_DROP, ImportBegin::getDeadlines);
+    assertThat(restore(0, "restore", "b.rdb", "--ttl", "shift")).isZero();
     assertThat(loads())
         .singleElement()
         .returns(true, ImportBegin::getSharedState)
@@ -101,15 +109,15 @@ final class RestoreCommandTest {
   }
 
   @Test
-  void whatCameThroughAPipeIsKeptUntilItIsAcknowledged() {
+  void pipedBytesStayBufferedUntilAcknowledged() {
     byte[] dump = DUMP.getBytes(StandardCharsets.UTF_8);
     PipedDump piped = new PipedDump(new ByteArrayInputStream(dump));
     assertThat(piped.read(0, 5)).isEqualTo(ByteBuffer.wrap(dump, 0, 5));
     assertThat(piped.read(5, 5)).isEqualTo(ByteBuffer.wrap(dump, 5, 5));
     assertThat(piped.read(2, 5))
-        .as("another node, from an earlier place")
+        .as("resend from an earlier offset")
         .isEqualTo(ByteBuffer.wrap(dump, 2, 3));
-    piped.done(6);
+    piped.discardBefore(6);
     assertThat(piped.read(6, 5)).isEqualTo(ByteBuffer.wrap(dump, 6, 4));
     assertThat(piped.read(10, 5)).isEqualTo(ByteBuffer.wrap(dump, 10, 2));
     assertThat(piped.read(12, 5).hasRemaining()).isFalse();

@@ -2,6 +2,12 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.Terminal;
+import io.flotilla.cli.local.LocalCluster;
+import io.flotilla.cli.local.LocalClusterPlan;
+import io.flotilla.cli.local.NodePlan;
 import io.flotilla.testing.TestPorts;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
@@ -27,8 +33,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectMapper;
 
 /**
- * `up` and `down` with real processes that are not real nodes ({@link FakeNode}): what is under
- * test is the care for processes, ports and files. Tagged slow: it starts JVMs.
+ * Tests how {@code up} and {@code down} handle processes, ports and files, using real processes
+ * that imitate nodes ({@link FakeNode}). Tagged slow because it starts JVMs.
  */
 @Tag("slow")
 final class UpDownTest {
@@ -64,8 +70,8 @@ final class UpDownTest {
   private int execute(String... args) {
     out = new StringWriter();
     err = new StringWriter();
-    Context context =
-        new Context(
+    CliContext context =
+        new CliContext(
             new PrintWriter(out),
             new PrintWriter(err),
             environment,
@@ -90,7 +96,7 @@ final class UpDownTest {
   }
 
   @Test
-  void aSecondUpStartsOnlyWhatDoesNotRunAndDownStopsAll() throws IOException {
+  void secondUpStartsOnlyStoppedNodesAndDownStopsAll() throws IOException {
     assertThat(up()).as(() -> err.toString()).isEqualTo(0);
     JsonNode first = JSON.readTree(out.toString());
     assertThat(first.at("/nodes/2/client").asString()).isEqualTo("127.0.0.1:" + (port + 2));
@@ -109,12 +115,12 @@ final class UpDownTest {
     assertThat(again.at("/nodes/1/started").asBoolean()).isTrue();
 
     assertThat(execute("up", "--nodes", "2")).isEqualTo(ExitCode.USAGE.number());
-    assertThat(err.toString()).contains("--nodes is 3 there, not 2");
+    assertThat(err.toString()).contains("it has --nodes 3, not 2");
 
     assertThat(execute("down")).isEqualTo(0);
     assertThat(out.toString()).contains("n1 (pid ").contains(") stopped");
     for (int node = 0; node < 3; node++) {
-      // What has ended is a child of this process until it is waited for.
+      // An exited child remains a zombie until this process reaps it.
       long pid = again.at("/nodes/" + node + "/pid").asLong();
       Awaitility.await()
           .until(() -> ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isEmpty());
@@ -124,20 +130,20 @@ final class UpDownTest {
   }
 
   @Test
-  void aNodeThatRefusesItsDataIsReportedWithItsLastWords() throws IOException {
+  void failedNodeIsReportedWithLogTail() throws IOException {
     assertThat(up()).as(() -> err.toString()).isEqualTo(0);
     assertThat(execute("down")).isEqualTo(0);
     Files.createFile(directory.resolve(".flotilla/n3/refuse"));
     assertThat(execute("up")).isEqualTo(ExitCode.LOCAL_FAILURE.number());
     assertThat(err.toString())
-        .contains("n3 ended")
+        .contains("n3 exited")
         .contains("The log of shard 1 is shorter than its marker says")
-        .contains("The others serve.");
-    assertThat(out.toString()).contains("ended").contains("2 nodes and 3 shards serve");
+        .contains("The remaining nodes are serving.");
+    assertThat(out.toString()).contains("ended").contains("2 nodes, 3 shards");
   }
 
   @Test
-  void aNodeWithoutItsDataIsReportedWithTheCommandThatRebuildsIt() throws IOException {
+  void emptyNodeIsReportedWithReplaceCommand() throws IOException {
     assertThat(up()).as(() -> err.toString()).isEqualTo(0);
     assertThat(execute("down")).isEqualTo(0);
     Files.createFile(directory.resolve(".flotilla/n1/empty"));
@@ -148,9 +154,9 @@ final class UpDownTest {
   }
 
   @Test
-  void aTakenPortIsNamedBeforeAnythingIsStarted() throws IOException {
-    try (ServerSocket squatter = new ServerSocket()) {
-      squatter.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port + 301));
+  void portConflictIsReportedBeforeStartingNodes() throws IOException {
+    try (ServerSocket holder = new ServerSocket()) {
+      holder.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port + 301));
       assertThat(up()).isEqualTo(ExitCode.LOCAL_FAILURE.number());
     }
     JsonNode error = JSON.readTree(err.toString());
@@ -162,34 +168,34 @@ final class UpDownTest {
   }
 
   @Test
-  void aReusedPidIsLeftAlone() throws IOException {
+  void downIgnoresReusedPid() throws IOException {
     LocalCluster cluster = LocalCluster.at(directory.resolve(".flotilla"));
-    ClusterPlan plan = ClusterPlan.of(1, 0, 0, port);
+    LocalClusterPlan plan = LocalClusterPlan.of(1, 0, 0, port);
     cluster.create(plan, List.of());
     NodePlan node = plan.nodes().getFirst();
-    Process stranger = new ProcessBuilder("sleep", "100").start();
+    Process unrelated = new ProcessBuilder("sleep", "100").start();
     try {
-      long start = stranger.info().startInstant().orElseThrow().toEpochMilli();
+      long start = unrelated.info().startInstant().orElseThrow().toEpochMilli();
       for (String text :
           List.of(
-              stranger.pid() + " " + start, // the command line is another one
-              ProcessHandle.current().pid() + " 1000", // began at another time
+              unrelated.pid() + " " + start, // different command line
+              ProcessHandle.current().pid() + " 1000", // different start time
               "nonsense",
               "999999999 " + start)) {
         Files.writeString(cluster.pidFileOf(node), text + "\n", StandardCharsets.UTF_8);
         assertThat(execute("down")).isEqualTo(0);
         assertThat(out.toString()).contains("n1 was not running");
       }
-      assertThat(stranger.isAlive()).isTrue();
+      assertThat(unrelated.isAlive()).isTrue();
     } finally {
-      stranger.destroyForcibly();
+      unrelated.destroyForcibly();
     }
   }
 
   @Test
-  void withoutALauncherItSaysWhatToDo() {
+  void missingLauncherErrorSuggestsFix() {
     environment.remove("FLOTILLA_LAUNCHER");
     assertThat(up()).isEqualTo(ExitCode.LOCAL_FAILURE.number());
-    assertThat(err.toString()).contains("Call this through bin/flotilla");
+    assertThat(err.toString()).contains("Run this command through bin/flotilla");
   }
 }

@@ -2,39 +2,40 @@ package io.flotilla.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.cli.command.UpgradeCommand;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.UpgradeStatus;
 import org.junit.jupiter.api.Test;
 
-/** An operator who asks how far the upgrade is, hears what to do next. */
+/** The upgrade status includes the operator's next step. */
 final class UpgradeCommandTest {
-  private static UpgradeStatus upgrade(int level, int... known) {
+  private static UpgradeStatus upgrade(int level, int... supported) {
     UpgradeStatus.Builder status = UpgradeStatus.newBuilder().setFeatureLevel(level);
-    for (int i = 0; i < known.length; i++) {
+    for (int i = 0; i < supported.length; i++) {
       status
-          .setNewestLevel(Math.max(status.getNewestLevel(), known[i]))
-          .addNodes(NodeProgram.newBuilder().setName("n" + (i + 1)).setFeatureLevel(known[i]));
+          .setNewestLevel(Math.max(status.getNewestLevel(), supported[i]))
+          .addNodes(NodeProgram.newBuilder().setName("n" + (i + 1)).setFeatureLevel(supported[i]));
     }
     return status.build();
   }
 
   @Test
-  void nothingIsNextWhereTheNewestLevelIsReached() {
-    assertThat(UpgradeCommand.whatIsNext(upgrade(2, 2, 2)))
-        .isEqualTo("The cluster is at feature level 2, the newest that its nodes know.");
+  void noNextStepAtHighestLevel() {
+    assertThat(UpgradeCommand.nextStep(upgrade(2, 2, 2)))
+        .isEqualTo("The cluster is at feature level 2, the highest that its nodes support.");
   }
 
   @Test
-  void nodesWithTheOldProgramAreNamed() {
-    assertThat(UpgradeCommand.whatIsNext(upgrade(1, 2, 1, 1)))
-        .contains("can still go back")
-        .endsWith("Level 2 needs the new program on n2, n3 too.");
+  void listsNodesOnOldVersion() {
+    assertThat(UpgradeCommand.nextStep(upgrade(1, 2, 1, 1)))
+        .contains("can still be rolled back")
+        .endsWith("To enable level 2, first upgrade n2, n3.");
   }
 
   @Test
-  void whenAllNodesKnowTheLevelItCanBeRaised() {
-    assertThat(UpgradeCommand.whatIsNext(upgrade(1, 2, 2)))
-        .contains("can still go back")
+  void suggestsFinalizeWhenAllNodesSupportLevel() {
+    assertThat(UpgradeCommand.nextStep(upgrade(1, 2, 2)))
+        .contains("can still be rolled back")
         .contains("`flotilla upgrade finalize`");
   }
 }

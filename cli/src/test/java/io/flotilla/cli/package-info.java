@@ -1,4 +1,4 @@
-/** What the operator's hand is held to. */
+/** Tests for the CLI. */
 @NullMarked
 package io.flotilla.cli;
 

@@ -3,6 +3,10 @@ package io.flotilla.node;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.Halt;
+import io.flotilla.node.recovery.DirectoryRecovery;
+import io.flotilla.node.server.NodeExitCode;
+import io.flotilla.node.server.RunningNode;
+import io.flotilla.node.server.StartupException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,61 +16,65 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The entrance of a node's process: {@code --config FILE}, or settings in the environment, or both.
+ * Entry point of the node process. Reads settings from {@code --config FILE}, the environment, or
+ * both.
  *
- * <p>Ends with an {@link ExitCode}. SIGTERM and SIGINT stop it in good order: the hook asks the
- * main thread to stop the node, waits for it, and lets the process end with the code that the main
- * thread found, because the JVM's own would be 143 for every stop.
+ * <p>Exits with an {@link NodeExitCode}. SIGTERM and SIGINT cause a graceful shutdown: the hook
+ * signals the main thread to stop the node, waits for it, and exits with the main thread's code,
+ * because the JVM would otherwise always exit with 143.
  */
 public final class Main {
   private static final Logger log = LoggerFactory.getLogger(Main.class);
 
   /**
-   * The gRPC inside Ratis writes to the JDK's own logging, past logback; kept here, because that
-   * holds its loggers weakly.
+   * Ratis's shaded gRPC logs through java.util.logging, bypassing logback. Retained here because
+   * java.util.logging references loggers weakly.
    */
-  private static final java.util.logging.Logger GRPC_OF_RATIS =
+  private static final java.util.logging.Logger RATIS_GRPC_LOGGER =
       java.util.logging.Logger.getLogger("org.apache.ratis.thirdparty");
 
-  /** What {@code flotilla unsafe-recover} adds: the directory is mended, and no node runs. */
+  /**
+   * Flag added by {@code flotilla unsafe-recover}: recover the directory instead of running a node.
+   */
   private static final String RECOVER = "--unsafe-recover";
 
   private Main() {}
 
   /** Runs a node until it is stopped. */
   public static void main(String[] arguments) {
-    List<String> words = new ArrayList<>(List.of(arguments));
-    boolean recovers = words.remove(RECOVER);
-    boolean yes = recovers && words.remove("--yes");
-    boolean hasFile = words.size() == 2 && words.get(0).equals("--config");
-    if (!hasFile && (!words.isEmpty() || !NodeConfig.isIn(System.getenv()))) {
+    List<String> args = new ArrayList<>(List.of(arguments));
+    boolean recovers = args.remove(RECOVER);
+    boolean confirmed = recovers && args.remove("--yes");
+    boolean hasFile = args.size() == 2 && args.get(0).equals("--config");
+    if (!hasFile && (!args.isEmpty() || !NodeConfig.hasSettings(System.getenv()))) {
       System.err.println(
-          "usage: flotilla node --config FILE, or settings as variables, FLOTILLA_SET_NODE_NAME=n1");
-      end(ExitCode.USAGE);
+          "usage: flotilla node --config FILE, or pass settings as environment variables,"
+              + " e.g. FLOTILLA_SET_NODE_NAME=n1");
+      exit(NodeExitCode.USAGE);
       return;
     }
     NodeConfig config;
     try {
-      config = NodeConfig.read(hasFile ? Path.of(words.get(1)) : null, System.getenv());
+      config = NodeConfig.read(hasFile ? Path.of(args.get(1)) : null, System.getenv());
     } catch (ConfigException e) {
-      System.err.println("flotilla: " + e.source() + " is wrong:");
+      System.err.println("flotilla: " + e.source() + " is invalid:");
       e.problems().forEach(p -> System.err.println("  " + p));
-      end(ExitCode.CONFIG);
+      exit(NodeExitCode.CONFIG);
       return;
     }
-    GRPC_OF_RATIS.setLevel(java.util.logging.Level.WARNING);
+    RATIS_GRPC_LOGGER.setLevel(java.util.logging.Level.WARNING);
     if (recovers) {
-      end(new DirectoryRecovery(config, yes, System.out).run(System.err));
+      exit(new DirectoryRecovery(config, confirmed, System.out).run(System.err));
       return;
     }
     CountDownLatch done = new CountDownLatch(1);
     Thread main = Thread.currentThread();
-    Running running = new Running();
+    ProcessState running = new ProcessState();
     Thread hook =
         Thread.ofPlatform()
             .name("flotilla-stop")
             .unstarted(() -> {
-              running.stop("a signal asked for it", main);
+              running.stop("received a signal", main);
               try {
                 done.await();
               } catch (InterruptedException e) {
@@ -80,11 +88,11 @@ public final class Main {
     System.exit(running.exitCode.code);
   }
 
-  /** What the hook and the main thread share. */
-  private static final class Running {
+  /** State shared by the shutdown hook and the main thread. */
+  private static final class ProcessState {
     private @Nullable RunningNode node;
     private boolean stopping;
-    volatile ExitCode exitCode = ExitCode.STOPPED;
+    volatile NodeExitCode exitCode = NodeExitCode.STOPPED;
 
     synchronized boolean isStopping() {
       return stopping;
@@ -93,47 +101,48 @@ public final class Main {
     synchronized void started(RunningNode started) {
       node = started;
       if (stopping) {
-        started.requestStop("it was asked to while it started");
+        started.requestStop("stop requested during startup");
       }
     }
 
-    synchronized void stop(String why, Thread main) {
+    synchronized void stop(String reason, Thread main) {
       stopping = true;
       if (node != null) {
-        node.requestStop(why);
+        node.requestStop(reason);
       } else {
         main.interrupt();
       }
     }
   }
 
-  private static ExitCode run(NodeConfig config, Running running) {
+  private static NodeExitCode run(NodeConfig config, ProcessState running) {
     try (RunningNode node = RunningNode.start(config, Halt.ofProcess())) {
       running.started(node);
-      ExitCode code = node.awaitStop();
-      if (code == ExitCode.UNTRUSTED_DATA) {
+      NodeExitCode code = node.awaitStop();
+      if (code == NodeExitCode.UNTRUSTED_DATA) {
         System.err.println(
-            "flotilla: the node stops, because a majority contradicts one of its replicas; its log says which");
+            "flotilla: stopping because a replica diverged from the majority; see the"
+                + " node's log for the shard");
       }
       return code;
-    } catch (StartException e) {
+    } catch (StartupException e) {
       if (running.isStopping()) {
-        log.info("the node was stopped while it started: {}", e.getMessage());
-        return ExitCode.STOPPED;
+        log.info("node stopped during startup: {}", e.getMessage());
+        return NodeExitCode.STOPPED;
       }
-      log.error("the node does not start: {}", e.getMessage());
+      log.error("node failed to start: {}", e.getMessage());
       System.err.println("flotilla: " + e.getMessage());
       return e.exitCode();
     } catch (InterruptedException e) {
-      return ExitCode.STOPPED;
-    } catch (RuntimeException | Error e) { // threads that have begun would keep the process
-      log.error("the node does not start", e);
-      System.err.println("flotilla: the node does not start: " + e);
-      return ExitCode.HALTED;
+      return NodeExitCode.STOPPED;
+    } catch (RuntimeException | Error e) { // threads already started would keep the process alive
+      log.error("node failed to start", e);
+      System.err.println("flotilla: node failed to start: " + e);
+      return NodeExitCode.HALTED;
     }
   }
 
-  private static void end(ExitCode code) {
+  private static void exit(NodeExitCode code) {
     System.exit(code.code);
   }
 }

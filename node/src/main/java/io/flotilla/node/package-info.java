@@ -1,4 +1,4 @@
-/** The node's process: what is made, started and stopped, and in which order. */
+/** The node process: creates, starts and stops the components in the required order. */
 @NullMarked
 package io.flotilla.node;
 

@@ -25,9 +25,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * The packages of the node and what each may never touch, as docs/architecture.md has them. A
- * package that comes later must be given its row here, and libraries stay in the rooms that own
- * them: Ratis in {@code raft}, Netty in {@code resp} and {@code peer}, gRPC in {@code admin}.
+ * Enforces the node's package list and forbidden dependencies from docs/architecture.md. Every new
+ * package must be added here. Third-party libraries stay in the packages that own them: Ratis in
+ * {@code raft}, Netty in {@code resp} and {@code peer}, gRPC in {@code admin}.
  */
 final class ArchitectureTest {
   private static final String ROOT = "io.flotilla.node";
@@ -59,7 +59,7 @@ final class ArchitectureTest {
           "metrics",
           "admin");
 
-  /** A library, and the only packages of the node that may know it. */
+  /** A library and the only node packages that may depend on it. */
   private record Library(String name, List<String> packages, List<String> owners) {}
 
   private static final List<Library> LIBRARIES =
@@ -68,35 +68,35 @@ final class ArchitectureTest {
           new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls")),
           new Library("gRPC", List.of("io.grpc.."), List.of("admin", "tls")));
 
-  /** A package of the node ("" is the wiring), and the packages that it never touches. */
-  private record Never(String who, List<String> what) {
-    static Never touches(String who, String... what) {
-      return new Never(who, List.of(what));
+  /** A node package ("" is the wiring) and the packages it must not depend on. */
+  private record ForbiddenDependencies(String source, List<String> targets) {
+    static ForbiddenDependencies of(String source, String... targets) {
+      return new ForbiddenDependencies(source, List.of(targets));
     }
   }
 
-  /** What knows the session and is known by the wiring and the command table only. */
+  /** Packages that depend on the session and are used only by the wiring and the command table. */
   private static final List<String> FEATURES =
       List.of("blocking", "pubsub", "scripts", "tracking", "acl");
 
-  private static List<Never> nevers(String root) {
-    List<Never> all = new ArrayList<>(neversOfRooms(root));
+  private static List<ForbiddenDependencies> forbiddenDependencies(String root) {
+    List<ForbiddenDependencies> all = new ArrayList<>(forbiddenCoreDependencies(root));
     for (String feature : FEATURES) {
       List<String> others = new ArrayList<>(List.of(root + ".commands..", root + ".raft.."));
       FEATURES.stream()
           .filter(other -> !other.equals(feature))
           .forEach(other -> others.add(root + "." + other + ".."));
-      all.add(new Never(feature, others));
+      all.add(new ForbiddenDependencies(feature, others));
     }
     return all;
   }
 
-  private static List<Never> neversOfRooms(String root) {
+  private static List<ForbiddenDependencies> forbiddenCoreDependencies(String root) {
     String machine = "io.flotilla.statemachine.";
     return List.of(
-        Never.touches("config", root + ".*..", "io.flotilla.statemachine.."),
-        Never.touches("resp", root + ".raft..", machine + "keyspace.."),
-        Never.touches(
+        ForbiddenDependencies.of("config", root + ".*..", "io.flotilla.statemachine.."),
+        ForbiddenDependencies.of("resp", root + ".raft..", machine + "keyspace.."),
+        ForbiddenDependencies.of(
             "session",
             root + ".raft..",
             root + ".commands..",
@@ -105,76 +105,78 @@ final class ArchitectureTest {
             root + ".scripts..",
             root + ".tracking..",
             root + ".acl.."),
-        Never.touches("commands", machine + "commands.."),
-        Never.touches(
+        ForbiddenDependencies.of("commands", machine + "commands.."),
+        ForbiddenDependencies.of(
             "routing",
             "java.io..",
             "java.nio.channels..",
             "java.nio.file..",
             "java.net..",
             root + ".raft.."),
-        Never.touches("raft", root + ".resp..", root + ".session.."),
-        Never.touches("migration", root + ".session.."),
-        Never.touches("placement", root + ".session..", root + ".raft..", root + ".admin.."),
-        Never.touches("loading", root + ".session..", root + ".raft..", root + ".admin.."),
-        Never.touches("backup", root + ".session..", root + ".admin.."),
-        Never.touches("guards", root + ".session..", root + ".raft.."),
-        Never.touches("replicas", root + ".session.."),
-        Never.touches("peer", machine + "keyspace.."));
+        ForbiddenDependencies.of("raft", root + ".resp..", root + ".session.."),
+        ForbiddenDependencies.of("migration", root + ".session.."),
+        ForbiddenDependencies.of(
+            "placement", root + ".session..", root + ".raft..", root + ".admin.."),
+        ForbiddenDependencies.of(
+            "loading", root + ".session..", root + ".raft..", root + ".admin.."),
+        ForbiddenDependencies.of("backup", root + ".session..", root + ".admin.."),
+        ForbiddenDependencies.of("guards", root + ".session..", root + ".raft.."),
+        ForbiddenDependencies.of("replicas", root + ".session.."),
+        ForbiddenDependencies.of("peer", machine + "keyspace.."));
   }
 
   private static final JavaClasses NODE =
       new ClassFileImporter().importPath(Path.of("target", "classes"));
 
   @Test
-  void everyCompiledClassWasRead() throws IOException {
+  void importerReadsEveryCompiledClass() throws IOException {
     assertThat(NODE.stream().filter(each -> each.getPackageName().startsWith(ROOT)).count())
         .isEqualTo(compiledClasses())
         .isPositive();
   }
 
   @Test
-  void everyPackageIsOneOfTheArchitecture() {
+  void everyPackageIsListedInArchitecture() {
     onlyKnownPackages(ROOT).check(NODE);
   }
 
-  /** Who reads a package must not have to read the whole node first. */
+  /** A package must be understandable without reading the whole node first. */
   @Test
-  void packagesKnowEachOtherOneWay() {
+  void packagesAreFreeOfCycles() {
     slices().matching(ROOT + ".(*)..").should().beFreeOfCycles().check(NODE);
   }
 
   @TestFactory
-  Stream<DynamicTest> onlyItsOwnersKnow() {
+  Stream<DynamicTest> onlyOwnersDependOnLibrary() {
     return LIBRARIES.stream()
         .map(library ->
             DynamicTest.dynamicTest(library.name(), () -> onlyOwners(ROOT, library).check(NODE)));
   }
 
   @TestFactory
-  Stream<DynamicTest> whatItMayNotTouchIsNotTouchedBy() {
-    return neverRules(ROOT, NODE).stream()
+  Stream<DynamicTest> packageHasNoForbiddenDependencies() {
+    return forbiddenDependencyRules(ROOT, NODE).stream()
         .map(rule -> DynamicTest.dynamicTest(rule.getDescription(), () -> rule.check(NODE)));
   }
 
   @Test
-  void nobodyDependsOnTheWiring() {
+  void noPackageDependsOnWiring() {
     wiringIsOnTop(ROOT).check(NODE);
   }
 
-  /** A check that cannot fail is no check: each rule is shown a small tree that breaks it. */
+  /** Verifies that each rule can fail by running it against a small fixture that violates it. */
   @Test
-  void theRulesBite() throws URISyntaxException {
+  void rulesDetectViolations() throws URISyntaxException {
     String root = "io.flotilla.architecture.fixture";
-    // From here only: the state machine's tests, which are on the path too, have such a tree of
-    // their own.
+    // Import from this module only: the state machine's tests are also on the class path and have
+    // their own fixture.
     URI here = ArchitectureTest.class.getProtectionDomain().getCodeSource().getLocation().toURI();
     JavaClasses fixture =
         new ClassFileImporter().importPath(Path.of(here).resolve(root.replace('.', '/')));
 
     assertThat(LIBRARIES)
         .allMatch(library -> onlyOwners(root, library).evaluate(fixture).hasViolation());
-    assertThat(neverRules(root, fixture))
+    assertThat(forbiddenDependencyRules(root, fixture))
         .hasSize(2)
         .allMatch(rule -> rule.evaluate(fixture).hasViolation());
     assertThat(wiringIsOnTop(root).evaluate(fixture).hasViolation()).isTrue();
@@ -191,8 +193,8 @@ final class ArchitectureTest {
         .should()
         .resideInAnyPackage(known.toArray(String[]::new))
         .because(
-            "each package of the node has its row in docs/architecture.md, which says what it may"
-                + " never touch")
+            "every node package needs a row in docs/architecture.md that lists its"
+                + " forbidden dependencies")
         .allowEmptyShould(false);
   }
 
@@ -209,24 +211,24 @@ final class ArchitectureTest {
         .allowEmptyShould(false);
   }
 
-  /** One rule for each package that exists by now. */
-  private static List<ArchRule> neverRules(String root, JavaClasses classes) {
-    return nevers(root).stream()
-        .filter(never ->
-            classes.stream().anyMatch(each -> resideInAPackage(within(root, never)).test(each)))
-        .<ArchRule>map(never ->
+  /** Returns one rule for each package that currently exists. */
+  private static List<ArchRule> forbiddenDependencyRules(String root, JavaClasses classes) {
+    return forbiddenDependencies(root).stream()
+        .filter(forbidden ->
+            classes.stream().anyMatch(each -> resideInAPackage(within(root, forbidden)).test(each)))
+        .<ArchRule>map(forbidden ->
             noClasses()
-                .that(resideInAPackage(within(root, never)))
+                .that(resideInAPackage(within(root, forbidden)))
                 .should()
                 .dependOnClassesThat(
-                    resideInAnyPackage(never.what().toArray(String[]::new))
-                        .and(not(resideInAPackage(within(root, never)))))
+                    resideInAnyPackage(forbidden.targets().toArray(String[]::new))
+                        .and(not(resideInAPackage(within(root, forbidden)))))
                 .allowEmptyShould(false))
         .toList();
   }
 
-  private static String within(String root, Never never) {
-    return root + "." + never.who() + "..";
+  private static String within(String root, ForbiddenDependencies forbidden) {
+    return root + "." + forbidden.source() + "..";
   }
 
   private static ArchRule wiringIsOnTop(String root) {
@@ -234,13 +236,13 @@ final class ArchitectureTest {
         .that(resideInAPackage(root + ".*.."))
         .should()
         .dependOnClassesThat(resideInAPackage(root))
-        .because("the package of Main starts and stops the others; they do not know it")
+        .because("the package of Main starts and stops the others, which must not depend on it")
         .allowEmptyShould(false);
   }
 
   /**
-   * Counts what the compiler wrote, package-info and all, so that an importer that read nothing is
-   * noticed.
+   * Counts the compiled class files, including package-info, to detect an importer that read
+   * nothing.
    */
   private static long compiledClasses() throws IOException {
     try (var files = Files.walk(Path.of("target", "classes", "io", "flotilla", "node"))) {

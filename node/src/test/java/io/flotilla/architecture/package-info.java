@@ -1,4 +1,4 @@
-/** The shape of this module, held by tests: which package may know which, and what none may use. */
+/** Tests that enforce this module's structure: allowed package dependencies and forbidden APIs. */
 @NullMarked
 package io.flotilla.architecture;
 

@@ -15,8 +15,8 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.lang.ArchRule;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.ShardId;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,18 +26,18 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /**
- * The table of packages of docs/architecture.md, held by the build.
+ * Enforces the package table in docs/architecture.md.
  *
- * <p>The table reads vocabulary first, front door last; a package may depend only on packages above
- * it. The rules are made from the table and from the packages that are really there, so a package
- * that comes later is held to its row, and one that has no row fails until someone decides where it
- * belongs.
+ * <p>The table lists layers from basic types to the entry point; a package may depend only on
+ * packages listed before it. The rules are derived from the table and the packages that actually
+ * exist, so a package added later is checked against its layer, and a package without a layer fails
+ * until it is assigned one.
  */
 final class ArchitectureTest {
   private static final String ROOT = "io.flotilla.statemachine";
 
-  /** The rows of the table, vocabulary first, front door last. */
-  private static final List<String> VOCABULARY_FIRST =
+  /** The layers of the table, from basic types to the entry point. */
+  private static final List<String> LAYERS =
       List.of(
           "bytes",
           "reply",
@@ -56,10 +56,10 @@ final class ArchitectureTest {
           "apply");
 
   /**
-   * What a row may not touch although it stands above it. The rest of the table's last column
-   * follows from the order.
+   * Dependencies that are forbidden although the target is listed earlier. The rest of the table's
+   * last column follows from the order.
    */
-  private static final Map<String, List<String>> NEVER =
+  private static final Map<String, List<String>> FORBIDDEN_DEPENDENCIES =
       Map.of(
           "datatypes", List.of("reply"),
           "keyspace", List.of("reply"),
@@ -69,17 +69,14 @@ final class ArchitectureTest {
           "metadata", List.of("keyspace"));
 
   /**
-   * The two names that every room may say: they stand in the room of the machine that gives them
-   * out, and know nothing.
+   * The two ID types that every package may use. They live in the package of the state machine that
+   * assigns them and have no dependencies.
    */
-  private static final DescribedPredicate<JavaClass> NAMES =
-      belongToAnyOf(NodeId.class, ShardId.class).as("the names of nodes and shards");
+  private static final DescribedPredicate<JavaClass> ID_TYPES =
+      belongToAnyOf(NodeId.class, ShardId.class).as("node and shard IDs");
 
-  /**
-   * All that the state machine may stand on besides the JDK. The Lua library is let into one room
-   * only.
-   */
-  private static final String[] FOUNDATIONS = {
+  /** The only allowed dependencies of the state machine. The scripting package is exempt. */
+  private static final String[] ALLOWED_PACKAGES = {
     "java..",
     "io.flotilla.statemachine..",
     "io.flotilla.proto..",
@@ -87,66 +84,66 @@ final class ArchitectureTest {
     "org.jspecify.."
   };
 
-  private static final JavaClasses MACHINE =
+  private static final JavaClasses MAIN_CLASSES =
       new ClassFileImporter().importPath(Path.of("target", "classes"));
 
   @Test
-  void everyCompiledClassWasRead() throws IOException {
-    assertThat(MACHINE.stream().filter(each -> each.getPackageName().startsWith(ROOT)).count())
+  void importerReadsAllCompiledClasses() throws IOException {
+    assertThat(MAIN_CLASSES.stream().filter(each -> each.getPackageName().startsWith(ROOT)).count())
         .isEqualTo(compiledClasses())
         .isPositive();
   }
 
   @Test
-  void everyClassStandsInARowOfTheTable() {
-    everyClassInARow(ROOT).check(MACHINE);
+  void everyClassBelongsToLayer() {
+    everyClassInLayer(ROOT).check(MAIN_CLASSES);
   }
 
   @Test
-  void packagesDependOnlyUpwardInTheTable() {
-    upwardRules(ROOT, MACHINE).forEach(rule -> rule.check(MACHINE));
+  void packagesDependOnlyOnEarlierLayers() {
+    layeringRules(ROOT, MAIN_CLASSES).forEach(rule -> rule.check(MAIN_CLASSES));
   }
 
   @Test
-  void commandFamiliesDoNotKnowEachOther() {
-    familiesAreStrangers(ROOT).check(MACHINE);
+  void commandGroupsAreIndependent() {
+    independentCommandGroups(ROOT).check(MAIN_CLASSES);
   }
 
   @Test
-  void nothingButTheJdkAndMessagesIsUnderneath() {
-    nothingForeignOutsideScripting(ROOT, FOUNDATIONS).check(MACHINE);
+  void dependsOnlyOnJdkAndProtobuf() {
+    noExternalDependenciesOutsideScripting(ROOT, ALLOWED_PACKAGES).check(MAIN_CLASSES);
   }
 
-  /** A check that cannot fail is no check: each rule is shown a small tree that breaks it. */
+  /** Verifies that each rule can fail, using a small fixture that violates it. */
   @Test
-  void theRulesBite() {
+  void rulesDetectViolations() {
     String root = "io.flotilla.architecture.fixture";
     JavaClasses fixture = new ClassFileImporter().importPackages(root);
 
-    assertThatThrownBy(() -> upwardRules(root, fixture).forEach(rule -> rule.check(fixture)))
+    assertThatThrownBy(() -> layeringRules(root, fixture).forEach(rule -> rule.check(fixture)))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("LooksDown");
-    assertThatThrownBy(() -> familiesAreStrangers(root).check(fixture))
+    assertThatThrownBy(() -> independentCommandGroups(root).check(fixture))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("SetsThatUseLists");
-    assertThatThrownBy(() -> everyClassInARow("io.flotilla.architecture").check(fixture))
+    assertThatThrownBy(() -> everyClassInLayer("io.flotilla.architecture").check(fixture))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("LooksDown");
-    assertThatThrownBy(() -> nothingForeignOutsideScripting(root, FOUNDATIONS).check(fixture))
+    assertThatThrownBy(
+            () -> noExternalDependenciesOutsideScripting(root, ALLOWED_PACKAGES).check(fixture))
         .isInstanceOf(AssertionError.class)
         .hasMessageContaining("LooksDown");
   }
 
-  private static List<ArchRule> upwardRules(String root, JavaClasses classes) {
+  private static List<ArchRule> layeringRules(String root, JavaClasses classes) {
     List<ArchRule> rules = new ArrayList<>();
-    for (int row = 0; row < VOCABULARY_FIRST.size(); row++) {
-      String name = VOCABULARY_FIRST.get(row);
-      if (classes.stream().noneMatch(each -> inRow(each, root, name))) {
+    for (int layer = 0; layer < LAYERS.size(); layer++) {
+      String name = LAYERS.get(layer);
+      if (classes.stream().noneMatch(each -> inLayer(each, root, name))) {
         continue;
       }
-      List<String> forbidden =
-          new ArrayList<>(VOCABULARY_FIRST.subList(row + 1, VOCABULARY_FIRST.size()));
-      forbidden.addAll(NEVER.getOrDefault(name, List.of()));
+      List<String> forbidden = new ArrayList<>(LAYERS.subList(layer + 1, LAYERS.size()));
+      forbidden.addAll(FORBIDDEN_DEPENDENCIES.getOrDefault(name, List.of()));
       if (forbidden.isEmpty()) {
         continue;
       }
@@ -154,25 +151,26 @@ final class ArchitectureTest {
           noClasses()
               .that(resideInAnyPackage(root + "." + name + ".."))
               .should()
-              .dependOnClassesThat(resideInAnyPackage(below(root, forbidden)).and(not(NAMES)))
+              .dependOnClassesThat(
+                  resideInAnyPackage(packagePatterns(root, forbidden)).and(not(ID_TYPES)))
               .because(
-                  "in the table of docs/architecture.md a package knows only what stands above it")
+                  "a package may depend only on packages listed before it in docs/architecture.md")
               .allowEmptyShould(false));
     }
     return rules;
   }
 
-  private static ArchRule everyClassInARow(String root) {
+  private static ArchRule everyClassInLayer(String root) {
     return classes()
         .that(resideInAnyPackage(root + ".."))
         .should()
-        .resideInAnyPackage(below(root, VOCABULARY_FIRST))
+        .resideInAnyPackage(packagePatterns(root, LAYERS))
         .because(
-            "each package has its row in the table of docs/architecture.md, which says what it may know")
+            "every package must be listed with its allowed dependencies in docs/architecture.md")
         .allowEmptyShould(false);
   }
 
-  private static ArchRule familiesAreStrangers(String root) {
+  private static ArchRule independentCommandGroups(String root) {
     return slices()
         .matching(root + ".commands.(*)..")
         .should()
@@ -180,29 +178,28 @@ final class ArchitectureTest {
         .allowEmptyShould(true);
   }
 
-  private static ArchRule nothingForeignOutsideScripting(String root, String... foundations) {
+  private static ArchRule noExternalDependenciesOutsideScripting(
+      String root, String... allowedPackages) {
     return noClasses()
         .that(resideInAnyPackage(root + ".."))
         .and(resideOutsideOfPackages(root + ".scripting.."))
         .should()
         .dependOnClassesThat(
-            not(resideInAnyPackage(foundations)).as("stand outside of %s", List.of(foundations)))
+            not(resideInAnyPackage(allowedPackages))
+                .as("reside outside of %s", List.of(allowedPackages)))
         .allowEmptyShould(false);
   }
 
-  private static String[] below(String root, List<String> rows) {
-    return rows.stream().map(row -> root + "." + row + "..").toArray(String[]::new);
+  private static String[] packagePatterns(String root, List<String> layers) {
+    return layers.stream().map(layer -> root + "." + layer + "..").toArray(String[]::new);
   }
 
-  private static boolean inRow(JavaClass each, String root, String row) {
-    String own = each.getPackageName() + ".";
-    return own.startsWith(root + "." + row + ".");
+  private static boolean inLayer(JavaClass each, String root, String layer) {
+    String packagePrefix = each.getPackageName() + ".";
+    return packagePrefix.startsWith(root + "." + layer + ".");
   }
 
-  /**
-   * Counts what the compiler wrote, package-info and all, so that an importer that read nothing is
-   * noticed.
-   */
+  /** Counts all class files, including package-info, to detect an importer that read nothing. */
   private static long compiledClasses() throws IOException {
     try (var files = Files.walk(Path.of("target", "classes", "io", "flotilla", "statemachine"))) {
       return files.filter(file -> file.toString().endsWith(".class")).count();

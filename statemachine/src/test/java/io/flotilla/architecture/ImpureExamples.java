@@ -31,297 +31,297 @@ import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /**
- * One small class for each way in which a state machine stops being a function of its entries.
- * PurityTest must catch them all, and the compiler must let them be: they are wrong on purpose.
+ * One small class for each way to make a state machine nondeterministic. PurityTest must catch them
+ * all. Compiler warnings are suppressed because the classes are deliberately wrong.
  */
 @SuppressWarnings("all")
 final class ImpureExamples {
   private ImpureExamples() {}
 
-  static final class AsksTheWallClock {
-    long seen() {
+  static final class ReadsWallClock {
+    long value() {
       return System.currentTimeMillis();
     }
   }
 
-  static final class HandsOverTheMonotonicClock {
-    LongSupplier seen() {
+  static final class ReferencesMonotonicClock {
+    LongSupplier value() {
       return System::nanoTime;
     }
   }
 
-  static final class AsksForTheInstant {
-    Instant seen() {
+  static final class CallsInstantNow {
+    Instant value() {
       return Instant.now();
     }
   }
 
-  static final class AsksForTheDate {
-    LocalDate seen() {
+  static final class CallsLocalDateNow {
+    LocalDate value() {
       return LocalDate.now();
     }
   }
 
-  static final class HoldsAClock {
-    Clock seen() {
+  static final class UsesClock {
+    Clock value() {
       return Clock.systemUTC();
     }
   }
 
-  static final class MakesADate {
-    Object seen() {
+  static final class CreatesDate {
+    Object value() {
       return new Date();
     }
   }
 
-  static final class ReadsAProperty {
-    Object seen() {
+  static final class ReadsSystemProperty {
+    Object value() {
       return System.getProperty("user.name");
     }
   }
 
-  static final class ReadsTheEnvironment {
-    Object seen() {
+  static final class ReadsEnvironment {
+    Object value() {
       return System.getenv("USER");
     }
   }
 
-  static final class CountsProcessors {
-    int seen() {
+  static final class ReadsCpuCount {
+    int value() {
       return Runtime.getRuntime().availableProcessors();
     }
   }
 
-  static final class ReadsAPropertyAsNumber {
-    Object seen() {
+  static final class ReadsIntegerProperty {
+    Object value() {
       return Integer.getInteger("limit");
     }
   }
 
-  static final class AsksForTheLocale {
-    Object seen() {
+  static final class ReadsDefaultLocale {
+    Object value() {
       return Locale.getDefault();
     }
   }
 
-  static final class AsksForTheTimeZone {
-    Object seen() {
+  static final class ReadsDefaultTimeZone {
+    Object value() {
       return ZoneId.systemDefault();
     }
   }
 
-  static final class ThrowsUnseededDice {
-    int seen() {
+  static final class UsesUnseededRandom {
+    int value() {
       return new Random().nextInt();
     }
   }
 
-  static final class ThrowsTheDiceOfMath {
-    double seen() {
+  static final class UsesMathRandom {
+    double value() {
       return Math.random();
     }
   }
 
-  static final class ThrowsTheDiceOfTheThread {
-    int seen() {
+  static final class UsesThreadLocalRandom {
+    int value() {
       return ThreadLocalRandom.current().nextInt();
     }
   }
 
-  static final class ThrowsSecureDice {
-    Object seen() {
+  static final class UsesSecureRandom {
+    Object value() {
       return new SecureRandom();
     }
   }
 
-  static final class MakesAnId {
-    Object seen() {
+  static final class CreatesRandomUuid {
+    Object value() {
       return UUID.randomUUID();
     }
   }
 
-  static final class StartsAThread {
-    Object seen() {
+  static final class CreatesThread {
+    Object value() {
       return new Thread(() -> {});
     }
   }
 
-  static final class StartsAnExecutor {
-    Object seen() {
+  static final class CreatesExecutor {
+    Object value() {
       return Executors.newSingleThreadExecutor();
     }
   }
 
-  static final class CountsAtomically {
-    Object seen() {
+  static final class UsesAtomicLong {
+    Object value() {
       return new AtomicLong();
     }
   }
 
-  static final class KeepsSomethingPerThread {
-    Object seen() {
+  static final class UsesThreadLocal {
+    Object value() {
       return ThreadLocal.withInitial(() -> 1);
     }
   }
 
-  static final class WalksInParallel {
-    Object seen() {
+  static final class UsesParallelStream {
+    Object value() {
       return List.of(1, 2).parallelStream();
     }
   }
 
-  static final class NamesAFile {
-    Object seen() {
+  static final class UsesFile {
+    Object value() {
       return new File("data");
     }
   }
 
-  static final class NamesAPath {
-    Object seen() {
+  static final class UsesPath {
+    Object value() {
       return Path.of("data");
     }
   }
 
-  static final class ReadsAFile {
-    boolean seen() {
+  static final class ReadsFile {
+    boolean value() {
       return Files.exists(Path.of("data"));
     }
   }
 
-  static final class OpensASocket {
-    Object seen() {
+  static final class OpensSocket {
+    Object value() {
       return new Socket();
     }
   }
 
-  static final class HoldsALogger {
-    Object seen() {
+  static final class UsesSlf4jLogger {
+    Object value() {
       return LoggerFactory.getLogger("machine");
     }
   }
 
-  static final class HoldsALoggerOfTheJdk {
-    Object seen() {
+  static final class UsesJdkLogger {
+    Object value() {
       return Logger.getLogger("machine");
     }
   }
 
-  static final class HoldsASystemLogger {
-    Object seen() {
+  static final class UsesSystemLogger {
+    Object value() {
       return System.getLogger("machine");
     }
   }
 
-  static final class Prints {
-    PrintStream seen() {
+  static final class UsesSystemOut {
+    PrintStream value() {
       return System.out;
     }
   }
 
-  static final class AsksForTheAddress {
-    int seen() {
+  static final class UsesIdentityHashCode {
+    int value() {
       return System.identityHashCode(this);
     }
   }
 
-  static final class KeysByIdentity {
-    Object seen() {
+  static final class UsesIdentityHashMap {
+    Object value() {
       return new IdentityHashMap<Object, Object>();
     }
   }
 
-  static final class ForgetsWhenTheCollectorRuns {
-    Object seen() {
+  static final class UsesWeakReference {
+    Object value() {
       return new WeakReference<>(this);
     }
   }
 
-  static final class KeepsAHashMap {
-    Object seen() {
+  static final class UsesHashMap {
+    Object value() {
       return new HashMap<String, String>();
     }
   }
 
-  static final class KeepsAHashSet {
-    Object seen() {
+  static final class UsesHashSet {
+    Object value() {
       return new HashSet<String>();
     }
   }
 
-  static final class KeepsASaltedSet {
-    Object seen() {
+  static final class UsesSaltedSet {
+    Object value() {
       return Set.of("a", "b");
     }
   }
 
-  static final class KeepsASaltedMap {
-    Object seen() {
+  static final class UsesSaltedMap {
+    Object value() {
       return Map.of("a", 1, "b", 2);
     }
   }
 
-  static final class CollectsIntoASet {
-    Object seen() {
+  static final class CollectsToSet {
+    Object value() {
       return Stream.of("a", "b").collect(Collectors.toSet());
     }
   }
 
-  static final class GroupsIntoAHashMap {
-    Object seen() {
+  static final class GroupsIntoHashMap {
+    Object value() {
       return Stream.of("a", "b").collect(Collectors.groupingBy(String::length));
     }
   }
 
-  static final class FormatsByLocale {
-    Object seen() {
+  static final class FormatsWithDefaultLocale {
+    Object value() {
       return String.format("%d", 1);
     }
   }
 
-  static final class FormatsItselfByLocale {
-    Object seen() {
+  static final class CallsFormatted {
+    Object value() {
       return "%d".formatted(1);
     }
   }
 
-  static final class LowersByLocale {
-    Object seen() {
+  static final class LowercasesWithDefaultLocale {
+    Object value() {
       return "I".toLowerCase();
     }
   }
 
-  static final class EncodesByDefault {
-    Object seen() {
+  static final class EncodesWithDefaultCharset {
+    Object value() {
       return "a".getBytes();
     }
   }
 
-  static final class DecodesByDefault {
-    Object seen() {
+  static final class DecodesWithDefaultCharset {
+    Object value() {
       return new String(new byte[] {65});
     }
   }
 
-  static final class FormatsADouble {
-    Object seen() {
+  static final class CallsDoubleToString {
+    Object value() {
       return Double.toString(1.5);
     }
   }
 
-  static final class FormatsAnyDouble {
-    Object seen() {
+  static final class CallsValueOfDouble {
+    Object value() {
       return String.valueOf(1.5);
     }
   }
 
-  static final class AppendsADouble {
-    Object seen() {
+  static final class AppendsDouble {
+    Object value() {
       return new StringBuilder().append(1.5);
     }
   }
 
-  static final class RaisesByMath {
-    double seen() {
+  static final class UsesMathPow {
+    double value() {
       return Math.pow(2, 0.5);
     }
   }

@@ -23,24 +23,24 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * The law of the state machine, as far as class files show it: a reply and the new state are a
- * function of the old state and the entry, of nothing else. What is banned here would give two
- * replicas two answers, or one replica two answers on two days.
+ * Checks the state machine's determinism as far as class files can show it: the reply and the new
+ * state depend only on the old state and the log entry. The APIs banned here could give different
+ * results on two replicas, or on one replica at different times.
  *
- * <p>{@link ImpureExamples} holds a small class for each ban, so that every ban is seen to bite.
+ * <p>{@link ImpureExamples} has a small class for each ban, to verify that the ban is enforced.
  */
 final class PurityTest {
-  private static final JavaClasses MACHINE =
+  private static final JavaClasses MAIN_CLASSES =
       new ClassFileImporter().importPath(Path.of("target", "classes"));
   private static final JavaClasses EXAMPLES =
       new ClassFileImporter().importClasses(ImpureExamples.class.getDeclaredClasses());
 
-  /** A thing that a class of the state machine may not use, and why. */
-  private record Ban(String name, String why, Predicate<Use> forbids) {}
+  /** An API that state machine classes must not use, with the reason. */
+  private record Ban(String name, String reason, Predicate<Use> forbids) {}
 
   /**
-   * One use of a type or of a method: {@code method} is empty where only the type is mentioned,
-   * {@code <init>} for a constructor.
+   * One use of a type or method. {@code method} is empty for a plain type reference and {@code
+   * <init>} for a constructor.
    */
   private record Use(
       JavaClass user, String type, String method, List<String> parameters, String description) {
@@ -56,7 +56,7 @@ final class PurityTest {
       return type.equals(owner) && List.of(methods).contains(method);
     }
 
-    boolean callsWithout(int parameterCount, String owner, String... methods) {
+    boolean callsWithArity(int parameterCount, String owner, String... methods) {
       return calls(owner, methods) && parameters.size() == parameterCount;
     }
 
@@ -70,10 +70,10 @@ final class PurityTest {
   }
 
   /**
-   * Functions that {@code Math} may compute otherwise on another processor or JDK; {@code
-   * StrictMath} may not.
+   * {@code Math} functions whose results may differ between CPUs or JDKs, unlike those of {@code
+   * StrictMath}.
    */
-  private static final Set<String> PLATFORM_DEPENDENT_MATHS =
+  private static final Set<String> PLATFORM_DEPENDENT_MATH =
       Set.of(
           "sin", "cos", "tan", "asin", "acos", "atan", "atan2", "sinh", "cosh", "tanh", "exp",
           "expm1", "log", "log10", "log1p", "pow", "cbrt", "hypot");
@@ -82,7 +82,7 @@ final class PurityTest {
       List.of(
           new Ban(
               "clock",
-              "time comes with the entry: machine time",
+              "time must come from the replicated clock in the log entry",
               use ->
                   use.ofAny(
                           "java.time.Clock",
@@ -93,7 +93,7 @@ final class PurityTest {
                       || (use.of("java.time.") && use.method().equals("now"))),
           new Ban(
               "environment",
-              "what the machine, the process or its settings say differs between replicas",
+              "host, process and system settings differ between replicas",
               use ->
                   (use.of("java.lang.System")
                           && !use.method().isEmpty()
@@ -110,20 +110,20 @@ final class PurityTest {
                       || use.calls("java.lang.Long", "getLong")
                       || use.calls("java.lang.Boolean", "getBoolean")),
           new Ban(
-              "chance",
-              "chance comes from a generator that is seeded from the group and the log index",
+              "randomness",
+              "randomness must come from a PRNG seeded with the group and the log index",
               use ->
-                  use.callsWithout(0, "java.util.Random", "<init>")
-                      || use.callsWithout(0, "java.util.SplittableRandom", "<init>")
+                  use.callsWithArity(0, "java.util.Random", "<init>")
+                      || use.callsWithArity(0, "java.util.SplittableRandom", "<init>")
                       || use.of("java.security.SecureRandom")
                       || use.calls("java.lang.Math", "random")
                       || use.calls("java.lang.StrictMath", "random")
                       || use.calls("java.util.UUID", "randomUUID")
                       || use.calls("java.util.random.RandomGenerator", "getDefault", "of")
-                      || use.callsWithout(1, "java.util.Collections", "shuffle")),
+                      || use.callsWithArity(1, "java.util.Collections", "shuffle")),
           new Ban(
               "threads",
-              "one thread calls, and knows of no other",
+              "the state machine is single-threaded",
               use ->
                   use.ofAny(
                           "java.lang.Thread",
@@ -137,7 +137,7 @@ final class PurityTest {
                       || (use.of("java.util.stream.") && use.method().equals("parallel"))),
           new Ban(
               "files and network",
-              "reading and writing, and their failures, belong to the node",
+              "I/O and its failures belong in the node",
               use ->
                   use.ofAny(
                           "java.nio.file.",
@@ -148,7 +148,7 @@ final class PurityTest {
                       || use.type().startsWith("java.io.File")),
           new Ban(
               "logging",
-              "the machine answers; what is worth a line is said by the node",
+              "the state machine returns results; the node does the logging",
               use ->
                   use.ofAny(
                           "org.slf4j.",
@@ -158,14 +158,14 @@ final class PurityTest {
                       || use.method().equals("printStackTrace")),
           new Ban(
               "identity and garbage collection",
-              "addresses and the collector's hours differ between replicas",
+              "object addresses and GC timing differ between replicas",
               use ->
                   use.ofAny("java.util.IdentityHashMap", "java.util.WeakHashMap", "java.lang.ref.")
                       || use.calls("java.lang.System", "identityHashCode")),
           new Ban(
               "hash order",
-              "these have an order of their own: by salt (Set.of, Map.of) or by history (HashMap, HashSet); take a List, an EnumSet, a"
-                  + " LinkedHashMap, a TreeMap, or a switch",
+              "iteration order depends on a salt (Set.of, Map.of) or on history (HashMap,"
+                  + " HashSet); use a List, an EnumSet, a LinkedHashMap, a TreeMap, or a switch",
               use ->
                   use.calls("java.util.HashMap", "<init>", "newHashMap")
                       || use.calls("java.util.HashSet", "<init>", "newHashSet")
@@ -180,22 +180,22 @@ final class PurityTest {
                           "toSet",
                           "toUnmodifiableSet",
                           "toUnmodifiableMap")
-                      || use.callsWithout(2, "java.util.stream.Collectors", "toMap", "groupingBy")
-                      || use.callsWithout(3, "java.util.stream.Collectors", "toMap")
-                      || use.callsWithout(1, "java.util.stream.Collectors", "groupingBy")),
+                      || use.callsWithArity(2, "java.util.stream.Collectors", "toMap", "groupingBy")
+                      || use.callsWithArity(3, "java.util.stream.Collectors", "toMap")
+                      || use.callsWithArity(1, "java.util.stream.Collectors", "groupingBy")),
           new Ban(
               "default locale or charset",
-              "Locale.ROOT and a named charset, or bytes",
+              "use Locale.ROOT and an explicit charset, or bytes",
               use ->
                   (use.calls("java.lang.String", "format") && !use.takes("java.util.Locale"))
                       || use.calls("java.lang.String", "formatted")
-                      || use.callsWithout(
+                      || use.callsWithArity(
                           0, "java.lang.String", "toLowerCase", "toUpperCase", "getBytes")
                       || (use.calls("java.lang.String", "<init>")
                           && use.parameters().equals(List.of("[B")))),
           new Ban(
-              "text of floats",
-              "numbers are formatted as Redis does, by the package bytes",
+              "floating-point formatting",
+              "numbers must be formatted as in Redis, using the bytes package",
               use ->
                   !use.inPackage("bytes")
                       && (use.calls("java.lang.Double", "toString")
@@ -204,18 +204,18 @@ final class PurityTest {
                                   || use.calls("java.lang.StringBuilder", "append"))
                               && (use.takes("double") || use.takes("float"))))),
           new Ban(
-              "platform-dependent mathematics",
-              "StrictMath answers the same everywhere",
-              use -> use.of("java.lang.Math") && PLATFORM_DEPENDENT_MATHS.contains(use.method())));
+              "platform-dependent math",
+              "StrictMath gives the same results on every platform",
+              use -> use.of("java.lang.Math") && PLATFORM_DEPENDENT_MATH.contains(use.method())));
 
   @TestFactory
-  Stream<DynamicTest> theMachineUsesNo() {
+  Stream<DynamicTest> stateMachineAvoidsBannedApis() {
     return BANS.stream()
-        .map(ban -> DynamicTest.dynamicTest(ban.name(), () -> rule(ban).check(MACHINE)));
+        .map(ban -> DynamicTest.dynamicTest(ban.name(), () -> rule(ban).check(MAIN_CLASSES)));
   }
 
   @TestFactory
-  Stream<DynamicTest> eachBanBites() {
+  Stream<DynamicTest> eachBanDetectsViolation() {
     return BANS.stream()
         .map(ban ->
             DynamicTest.dynamicTest(
@@ -233,16 +233,16 @@ final class PurityTest {
   }
 
   @Test
-  void nothingIsSharedBetweenThreadsOrMachines() {
+  void noStateIsSharedBetweenThreadsOrStateMachines() {
     List<ArchRule> rules =
-        List.of(noVolatileFields(), noSharedVariables(), noSynchronizedMethods());
+        List.of(noVolatileFields(), noMutableStaticFields(), noSynchronizedMethods());
 
-    assertThat(rules).allSatisfy(rule -> rule.check(MACHINE));
+    assertThat(rules).allSatisfy(rule -> rule.check(MAIN_CLASSES));
     JavaClasses shared = new ClassFileImporter().importClasses(SharedExample.class);
     assertThat(rules).allMatch(rule -> rule.evaluate(shared).hasViolation());
   }
 
-  /** Breaks each of the rules about sharing. */
+  /** Violates every shared-state rule. */
   static final class SharedExample {
     static int count;
     volatile int seen;
@@ -256,8 +256,8 @@ final class PurityTest {
     return noFields().should().haveModifier(JavaModifier.VOLATILE).allowEmptyShould(false);
   }
 
-  /** Several machines live in one process: a static variable would join them. */
-  private static ArchRule noSharedVariables() {
+  /** Several state machines run in one process and would share a mutable static field. */
+  private static ArchRule noMutableStaticFields() {
     return noFields()
         .that()
         .areStatic()
@@ -282,7 +282,7 @@ final class PurityTest {
                         use -> events.add(SimpleConditionEvent.violated(item, use.description())));
               }
             })
-        .because(ban.why())
+        .because(ban.reason())
         .allowEmptyShould(false);
   }
 

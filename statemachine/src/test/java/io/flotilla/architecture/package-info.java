@@ -1,4 +1,4 @@
-/** The shape of this module, held by tests: which package may know which, and what none may use. */
+/** Architecture tests for this module: allowed package dependencies and banned APIs. */
 @NullMarked
 package io.flotilla.architecture;
 

@@ -12,16 +12,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Whether what comments and pages refer to is there: pages, their headings, files, folders,
- * decisions, sections of the architecture, and in pages also classes. A reader who follows a name
- * that has gone has lost the way, and nobody else would notice.
+ * Checks that references in comments and Markdown pages resolve: pages, headings, files,
+ * directories, decisions, architecture sections and, in pages, class names. Broken references
+ * mislead readers and would otherwise go unnoticed.
  */
 final class Citations {
-  /** Folders at the top. A path that begins with one of them is meant as a path. */
+  /** Top-level directories. Text that starts with one of them is treated as a path. */
   private static final String TOP =
       "(?:docs|bin|bench|deploy|proto|node|statemachine|cli|chaos-tests)";
 
-  /** A path from the top, or a page by its name; not one with a placeholder in it. */
+  /** A path from the repository root, or a page name; excludes paths with placeholders. */
   private static final Pattern PATH =
       Pattern.compile(
           "(?<![\\w./$}:-])(" + TOP + "/\\w[\\w./-]*|[\\w./-]*\\b[\\w-]+\\.md)\\b(?![*<{…])");
@@ -31,26 +31,26 @@ final class Citations {
   private static final Pattern SECTION = Pattern.compile("ARCHITECTURE[\\s*#/]+§(\\d+)");
   private static final Pattern DECISION = Pattern.compile("\\b[Dd]ecision[\\s*#/]+(\\d{4})\\b");
 
-  /** In a page a word of this kind, written as code, is a class. */
+  /** In a page, a capitalized word formatted as code is a class name. */
   private static final Pattern CLASS = Pattern.compile("`([A-Z][a-z][A-Za-z0-9]*)`");
 
   private static final Pattern DECLARED =
       Pattern.compile("\\b(?:class|record|interface|enum)\\s+([A-Z]\\w+)");
 
-  /** In a page a file's name, written as code; other kinds are often files of users. */
+  /** In a page, a file name formatted as code. Other extensions often refer to users' files. */
   private static final Pattern FILE =
       Pattern.compile("`([\\w./-]+\\.(?:txt|json|tcl|sh|proto|xml|java))`");
 
-  /** Classes of others that pages speak of: the JDK's, Ratis', phpredis'. */
-  private static final Set<String> FOREIGN =
+  /** External classes that pages mention, from the JDK, Ratis and phpredis. */
+  private static final Set<String> EXTERNAL_CLASSES =
       Set.of("HashMap", "StrictMath", "NotLeaderException", "RedisCluster");
 
-  /** Where programs write, so that it may be missing. */
-  private static final Set<String> WRITTEN = Set.of("bench/results");
+  /** Output directories, which may be missing. */
+  private static final Set<String> GENERATED_PATHS = Set.of("bench/results");
 
   private final Map<String, String> texts;
-  private final Set<String> paths = new TreeSet<>(WRITTEN);
-  private final Set<String> classes = new TreeSet<>(FOREIGN);
+  private final Set<String> paths = new TreeSet<>(GENERATED_PATHS);
+  private final Set<String> classes = new TreeSet<>(EXTERNAL_CLASSES);
 
   /**
    * @param texts the text of each file by its path, relative to the repository's root
@@ -68,46 +68,46 @@ final class Citations {
     });
   }
 
-  /** One line for each that leads nowhere, beginning with {@code path:line}. */
-  List<String> complaints() {
-    List<String> complaints = new ArrayList<>();
-    texts.forEach((path, text) -> complaints.addAll(complaints(path, text)));
-    return complaints;
+  /** Returns one line per broken reference, starting with {@code path:line}. */
+  List<String> violations() {
+    List<String> violations = new ArrayList<>();
+    texts.forEach((path, text) -> violations.addAll(violations(path, text)));
+    return violations;
   }
 
-  private List<String> complaints(String path, String text) {
-    List<String> complaints = new ArrayList<>();
-    String words = path.endsWith(".md") ? text : comments(path, text);
-    look(path, words, PATH, found -> isThere(path, found.group(1)), complaints);
-    look(path, words, SECTION, found -> hasSection(found.group(1)), complaints);
-    look(path, words, DECISION, found -> hasDecision(found.group(1)), complaints);
+  private List<String> violations(String path, String text) {
+    List<String> violations = new ArrayList<>();
+    String prose = path.endsWith(".md") ? text : comments(path, text);
+    check(path, prose, PATH, found -> pathExists(path, found.group(1)), violations);
+    check(path, prose, SECTION, found -> hasSection(found.group(1)), violations);
+    check(path, prose, DECISION, found -> hasDecision(found.group(1)), violations);
     if (path.endsWith(".md")) {
-      look(path, words, LINK, found -> leadsSomewhere(path, found), complaints);
-      // A decision is a record of its day, and is not rewritten.
+      check(path, prose, LINK, found -> linkResolves(path, found), violations);
+      // Decisions are historical records and are not updated.
       if (!path.startsWith("docs/decisions/")) {
-        look(path, words, CLASS, found -> classes.contains(found.group(1)), complaints);
-        look(path, words, FILE, found -> isNamed(found.group(1)), complaints);
+        check(path, prose, CLASS, found -> classes.contains(found.group(1)), violations);
+        check(path, prose, FILE, found -> fileExists(found.group(1)), violations);
       }
     }
-    return complaints;
+    return violations;
   }
 
-  private static void look(
+  private static void check(
       String path,
-      String words,
+      String prose,
       Pattern pattern,
-      Predicate<MatchResult> isRight,
-      List<String> complaints) {
-    Matcher matcher = pattern.matcher(words);
+      Predicate<MatchResult> isValid,
+      List<String> violations) {
+    Matcher matcher = pattern.matcher(prose);
     while (matcher.find()) {
-      if (!isRight.test(matcher)) {
-        long line = 1 + words.substring(0, matcher.start()).chars().filter(c -> c == '\n').count();
-        complaints.add(path + ":" + line + " cites what is not there: " + matcher.group());
+      if (!isValid.test(matcher)) {
+        long line = 1 + prose.substring(0, matcher.start()).chars().filter(c -> c == '\n').count();
+        violations.add(path + ":" + line + " has a broken reference: " + matcher.group());
       }
     }
   }
 
-  /** The text with everything blank that is no comment, so that lines keep their numbers. */
+  /** Blanks everything except comments, preserving line numbers. */
   private static String comments(String path, String text) {
     Pattern comment =
         path.endsWith(".java") || path.endsWith(".proto")
@@ -121,13 +121,13 @@ final class Citations {
     return comments.toString();
   }
 
-  /** From the top or from where it is cited; a page may be named without its ending. */
-  private boolean isThere(String from, String cited) {
-    String beside = resolve(from, cited);
-    return paths.contains(cited) || paths.contains(cited + ".md") || paths.contains(beside);
+  /** Resolves a path from the root or from the citing file. A page may omit its extension. */
+  private boolean pathExists(String from, String cited) {
+    String relative = resolve(from, cited);
+    return paths.contains(cited) || paths.contains(cited + ".md") || paths.contains(relative);
   }
 
-  private boolean isNamed(String name) {
+  private boolean fileExists(String name) {
     return paths.stream().anyMatch(path -> path.equals(name) || path.endsWith("/" + name));
   }
 
@@ -139,10 +139,10 @@ final class Citations {
     return paths.stream().anyMatch(path -> path.startsWith("docs/decisions/" + number + "-"));
   }
 
-  private boolean leadsSomewhere(String from, MatchResult link) {
+  private boolean linkResolves(String from, MatchResult link) {
     String target = link.group(1);
     if (target.contains(":")) {
-      return true; // another site's
+      return true; // external URL
     }
     String path = target.isEmpty() ? from : resolve(from, target);
     String heading = link.group(2);
@@ -154,7 +154,7 @@ final class Citations {
                 .anyMatch(found -> anchor(found.group(1)).equals(heading)));
   }
 
-  /** What a heading is called in links. */
+  /** The link anchor of a heading. */
   private static String anchor(String heading) {
     return heading.toLowerCase(Locale.ROOT).replaceAll("[^\\p{L}\\p{N}_ -]", "").replace(' ', '-');
   }

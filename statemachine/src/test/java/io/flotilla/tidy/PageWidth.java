@@ -6,22 +6,21 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * How long the lines of a page may be: whoever reads it in a terminal, or in a difference, should
- * not have to scroll. Tables and code may be longer, since they cannot be wrapped, and so may what
- * a program writes.
+ * Checks the line length of Markdown pages, so that they can be read in a terminal or a diff
+ * without scrolling. Tables and code, which cannot be wrapped, and generated text are exempt.
  */
 final class PageWidth {
   private static final Pattern RULE =
       Pattern.compile("\\[\\*\\.md]\\s+max_line_length\\s*=\\s*(\\d+)");
 
-  private final int most;
+  private final int maxLength;
 
-  /** At most so many characters. */
-  PageWidth(int most) {
-    this.most = most;
+  /** Creates a check with this maximum number of characters per line. */
+  PageWidth(int maxLength) {
+    this.maxLength = maxLength;
   }
 
-  /** As an {@code .editorconfig} has it for pages. */
+  /** Reads the limit for Markdown from an {@code .editorconfig}. */
   static PageWidth of(String editorconfig) {
     Matcher rule = RULE.matcher(editorconfig);
     if (!rule.find()) {
@@ -30,14 +29,14 @@ final class PageWidth {
     return new PageWidth(Integer.parseInt(rule.group(1)));
   }
 
-  /** One line for each that is too long, beginning with {@code path:line}. */
-  List<String> complaints(String path, String text) {
-    List<String> complaints = new ArrayList<>();
+  /** Returns one message per overlong line, starting with {@code path:line}. */
+  List<String> violations(String path, String text) {
+    List<String> violations = new ArrayList<>();
     if (!path.endsWith(".md") || path.startsWith("docs/reference/")) {
-      return complaints;
+      return violations;
     }
     boolean fenced = false;
-    boolean written = false;
+    boolean generated = false;
     boolean code = false;
     boolean afterBlank = true;
     String[] lines = text.split("\n", -1);
@@ -46,16 +45,17 @@ final class PageWidth {
       if (line.startsWith("```")) {
         fenced = !fenced;
       } else if (line.startsWith("<!--")) {
-        written = line.contains("writes this");
+        generated = line.contains("writes this");
       }
       code = line.startsWith("    ") && (code || afterBlank);
       afterBlank = line.isBlank();
-      boolean mayBeLong = fenced || written || code || line.startsWith("|");
+      boolean mayBeLong = fenced || generated || code || line.startsWith("|");
       boolean canBeWrapped = line.strip().indexOf(' ') >= 0;
-      if (!mayBeLong && canBeWrapped && line.codePointCount(0, line.length()) > most) {
-        complaints.add(path + ":" + (i + 1) + " is longer than " + most + " characters: wrap it");
+      if (!mayBeLong && canBeWrapped && line.codePointCount(0, line.length()) > maxLength) {
+        violations.add(
+            path + ":" + (i + 1) + " is longer than " + maxLength + " characters: wrap it");
       }
     }
-    return complaints;
+    return violations;
   }
 }

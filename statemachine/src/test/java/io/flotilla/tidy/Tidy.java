@@ -5,14 +5,13 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * The hygiene of one text file: a function from its path and content to the complaints about it.
+ * Lint rules for one text file: maps its path and content to a list of violations.
  *
- * <p>The words that are looked for are written here in pieces, so that this file passes its own
- * check.
+ * <p>The patterns are written so that this file passes its own check.
  */
 final class Tidy {
-  /** A line that must not be, in the files whose paths match. */
-  private record Ban(Pattern where, Pattern what, String complaint) {}
+  /** A forbidden line pattern for files whose paths match. */
+  private record Ban(Pattern pathPattern, Pattern linePattern, String message) {}
 
   private static final String ANYWHERE = ".*";
   private static final String TESTS = ".*/src/test/.*|chaos-tests/.*";
@@ -25,8 +24,8 @@ final class Tidy {
           ban(
               ANYWHERE,
               "\\b(TO" + "DO|FIX" + "ME|XX" + "X)\\b",
-              "parks a debt: do it, or say in the open what is missing"),
-          ban(ANYWHERE, "@Dis" + "abled\\b", "parks a test: mend it, or delete it"),
+              "has a technical debt marker: do the work, or document what is missing"),
+          ban(ANYWHERE, "@Dis" + "abled\\b", "disables a test: fix it, or delete it"),
           ban(
               TESTS,
               "\\bThread\\s*\\.\\s*sl" + "eep\\b",
@@ -38,40 +37,40 @@ final class Tidy {
           ban(
               ANYWHERE,
               "(^|[\\s\"'=(`:])/(ro" + "ot|ho" + "me|wo" + "rk|Us" + "ers)/[A-Za-z0-9]",
-              "names a path of one machine"));
+              "contains a host-specific path"));
 
   private Tidy() {}
 
   /**
-   * Says what is wrong with a file.
+   * Checks a file.
    *
    * @param path relative to the repository's root, with slashes
    * @param text the whole content
-   * @return one line for each complaint, beginning with {@code path:line}
+   * @return one line per violation, starting with {@code path:line}
    */
-  static List<String> complaints(String path, String text) {
-    List<String> complaints = new ArrayList<>();
+  static List<String> violations(String path, String text) {
+    List<String> violations = new ArrayList<>();
     String[] lines = text.split("\n", -1);
     for (Ban ban : BANS) {
-      if (!ban.where().matcher(path).matches()) {
+      if (!ban.pathPattern().matcher(path).matches()) {
         continue;
       }
       for (int i = 0; i < lines.length; i++) {
-        if (ban.what().matcher(lines[i]).find()) {
-          complaints.add(path + ":" + (i + 1) + " " + ban.complaint());
+        if (ban.linePattern().matcher(lines[i]).find()) {
+          violations.add(path + ":" + (i + 1) + " " + ban.message());
         }
       }
     }
     if (!text.isEmpty() && !text.endsWith("\n")) {
-      complaints.add(path + ":" + lines.length + " does not end in a newline");
+      violations.add(path + ":" + lines.length + " does not end in a newline");
     }
     if (text.endsWith("\n\n")) {
-      complaints.add(path + ":" + (lines.length - 1) + " ends in an empty line");
+      violations.add(path + ":" + (lines.length - 1) + " ends in an empty line");
     }
-    return complaints;
+    return violations;
   }
 
-  private static Ban ban(String where, String what, String complaint) {
-    return new Ban(Pattern.compile(where), Pattern.compile(what), complaint);
+  private static Ban ban(String pathPattern, String linePattern, String message) {
+    return new Ban(Pattern.compile(pathPattern), Pattern.compile(linePattern), message);
   }
 }

@@ -17,16 +17,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * Keeps the files of the repository clean, whatever module they are in, and shows that each check
- * can fail.
- */
+/** Lints the files of all modules in the repository, and verifies that each check can fail. */
 final class TidyTest {
-  /** The stock script of the Maven wrapper: it came as it is, with tabs in a here-document. */
-  private static final Set<String> NOT_OURS = Set.of("mvnw");
+  /** The unmodified Maven wrapper script, which has tabs in a here-document. */
+  private static final Set<String> THIRD_PARTY_FILES = Set.of("mvnw");
 
-  /** Written by builds, editors and git, or by running nodes; never ours to clean. */
-  private static final Set<String> OUTSIDE =
+  /** Directories written by builds, editors, git or running nodes; never checked. */
+  private static final Set<String> IGNORED_DIRECTORIES =
       Set.of("target", ".git", ".flotilla", ".idea", ".vscode", ".settings", "results");
 
   private static final Path ROOT = root();
@@ -34,12 +31,12 @@ final class TidyTest {
   @Test
   void filesAreTidy() throws IOException {
     List<Path> files = files();
-    List<String> complaints = new ArrayList<>();
+    List<String> violations = new ArrayList<>();
     for (Path file : files) {
       String text = Files.readString(file, StandardCharsets.ISO_8859_1);
       String path = ROOT.relativize(file).toString().replace('\\', '/');
-      if (text.indexOf('\0') < 0 && !NOT_OURS.contains(path)) {
-        complaints.addAll(Tidy.complaints(path, path.endsWith(".patch") ? ownLines(text) : text));
+      if (text.indexOf('\0') < 0 && !THIRD_PARTY_FILES.contains(path)) {
+        violations.addAll(Tidy.violations(path, path.endsWith(".patch") ? ownLines(text) : text));
       }
     }
 
@@ -47,34 +44,33 @@ final class TidyTest {
         .as("files that were read")
         .hasSizeGreaterThan(50)
         .contains(ROOT.resolve("pom.xml"));
-    assertThat(complaints).isEmpty();
+    assertThat(violations).isEmpty();
   }
 
-  /** Blanks the context and the removed lines of a patch, which are another project's. */
+  /** Blanks the context and removed lines of a patch, which belong to another project. */
   private static String ownLines(String patch) {
     return patch.replaceAll("(?m)^[ -].*$", "-");
   }
 
-  /** Pages are read in terminals and differences too; .editorconfig says how wide they are. */
+  /** Pages are also read in terminals and diffs; .editorconfig sets their width. */
   @Test
-  void pagesAreNoWiderThanTheEditorIsTold() throws IOException {
+  void pagesRespectEditorconfigLineLength() throws IOException {
     Map<String, String> texts = texts();
     PageWidth width = PageWidth.of(texts.getOrDefault(".editorconfig", ""));
-    List<String> complaints = new ArrayList<>();
-    texts.forEach((path, text) -> complaints.addAll(width.complaints(path, text)));
+    List<String> violations = new ArrayList<>();
+    texts.forEach((path, text) -> violations.addAll(width.violations(path, text)));
 
     assertThat(texts).containsKey("README.md");
-    assertThat(complaints).isEmpty();
-  }
-
-  /** A reader who follows a name that has gone has lost the way. */
-  @Test
-  void whatCommentsAndPagesCiteIsThere() throws IOException {
-    assertThat(new Citations(texts()).complaints()).isEmpty();
+    assertThat(violations).isEmpty();
   }
 
   @Test
-  void everyPackageSaysWhatItIsFor() throws IOException {
+  void referencesInCommentsAndPagesResolve() throws IOException {
+    assertThat(new Citations(texts()).violations()).isEmpty();
+  }
+
+  @Test
+  void everyPackageHasPackageInfo() throws IOException {
     Set<String> packages = new TreeSet<>();
     Set<String> described = new TreeSet<>();
     for (Path file : files()) {
@@ -116,15 +112,15 @@ final class TidyTest {
         "docs/a.md            | \"a\"                                     | newline",
         "docs/a.md            | \"a\\n\\n\"                               | empty",
       })
-  void eachCheckBites(String path, String escaped, String complaint) {
+  void eachRuleDetectsViolation(String path, String escaped, String violation) {
     String text =
         escaped.replace("_", "").replace("\\t", "\t").replace("\\r", "\r").replace("\\n", "\n");
 
-    assertThat(Tidy.complaints(path, text)).singleElement().asString().contains(complaint);
+    assertThat(Tidy.violations(path, text)).singleElement().asString().contains(violation);
   }
 
   @Test
-  void onlyWhatCanBeWrappedIsTooWide() {
+  void lineLengthAppliesOnlyToWrappableLines() {
     PageWidth width = PageWidth.of("[*.md]\nmax_line_length = 10\n");
     String page =
         """
@@ -142,10 +138,10 @@ final class TidyTest {
         averylongword
         """;
 
-    assertThat(width.complaints("docs/a.md", page))
-        .extracting(complaint -> complaint.substring(0, complaint.indexOf(' ')))
+    assertThat(width.violations("docs/a.md", page))
+        .extracting(violation -> violation.substring(0, violation.indexOf(' ')))
         .containsExactly("docs/a.md:2", "docs/a.md:6", "docs/a.md:7", "docs/a.md:11");
-    assertThat(width.complaints("node/A.java", page)).isEmpty();
+    assertThat(width.violations("node/A.java", page)).isEmpty();
   }
 
   @ParameterizedTest
@@ -167,7 +163,7 @@ final class TidyTest {
         "bin/a       | \"cat docs/gone.md # and docs/a.md\"               | \"\"",
         "bin/a       | \"cat docs/a.md # and docs/gone.md\"               | docs/gone.md",
       })
-  void citationThatLeadsNowhereIsFound(String path, String text, String missing) {
+  void brokenReferenceIsReported(String path, String text, String missing) {
     Map<String, String> texts = new TreeMap<>();
     texts.put("docs/a.md", "# Two words!\n");
     texts.put("docs/architecture.md", "# A\n\n## §1 One\n");
@@ -176,32 +172,32 @@ final class TidyTest {
     texts.put("node/known.txt", "");
     texts.put(path, text);
 
-    List<String> complaints = new Citations(texts).complaints();
+    List<String> violations = new Citations(texts).violations();
 
     if (missing.isEmpty()) {
-      assertThat(complaints).isEmpty();
+      assertThat(violations).isEmpty();
     } else {
-      assertThat(complaints).isNotEmpty().allMatch(complaint -> complaint.contains(missing));
+      assertThat(violations).isNotEmpty().allMatch(violation -> violation.contains(missing));
     }
   }
 
   @Test
-  void whatIsFineIsLeftAlone() {
+  void cleanFilesHaveNoViolations() {
     assertThat(
-            Tidy.complaints(
+            Tidy.violations(
                 "node/src/main/A.java", "Thread.sl".concat("eep(1); // SET key value XX\n")))
         .isEmpty();
-    assertThat(Tidy.complaints("bin/a", "#!/usr/bin/env bash\nexec /usr/bin/java\n")).isEmpty();
-    assertThat(Tidy.complaints("docs/empty", "")).isEmpty();
+    assertThat(Tidy.violations("bin/a", "#!/usr/bin/env bash\nexec /usr/bin/java\n")).isEmpty();
+    assertThat(Tidy.violations("docs/empty", "")).isEmpty();
   }
 
-  /** All texts by their paths. */
+  /** The contents of all files, by path. */
   private static Map<String, String> texts() throws IOException {
     Map<String, String> texts = new TreeMap<>();
     for (Path file : files()) {
       String text = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
       String path = ROOT.relativize(file).toString().replace('\\', '/');
-      texts.put(path, text.indexOf('\0') < 0 && !NOT_OURS.contains(path) ? text : "");
+      texts.put(path, text.indexOf('\0') < 0 && !THIRD_PARTY_FILES.contains(path) ? text : "");
     }
     return texts;
   }
@@ -215,7 +211,8 @@ final class TidyTest {
   private static void collect(Path directory, List<Path> files) throws IOException {
     try (Stream<Path> entries = Files.list(directory)) {
       for (Path entry : entries.sorted().toList()) {
-        if (OUTSIDE.contains(entry.getFileName().toString()) || Files.isSymbolicLink(entry)) {
+        if (IGNORED_DIRECTORIES.contains(entry.getFileName().toString())
+            || Files.isSymbolicLink(entry)) {
           continue;
         }
         if (Files.isDirectory(entry)) {
@@ -233,7 +230,7 @@ final class TidyTest {
       directory = directory.getParent();
       if (directory == null) {
         throw new IllegalStateException(
-            "no mvnw in any directory above the working directory: where is the repository?");
+            "cannot find the repository root: no mvnw in the working directory or above it");
       }
     }
     return directory;

@@ -1,4 +1,4 @@
-/** Checks of the repository's files themselves: what no compiler looks at. */
+/** Lint checks of the repository's files that no compiler covers. */
 @NullMarked
 package io.flotilla.tidy;
 

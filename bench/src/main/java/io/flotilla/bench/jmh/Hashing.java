@@ -10,12 +10,15 @@ import org.openjdk.jmh.annotations.OutputTimeUnit;
 import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.State;
 
-/** The two hashes that every key is put through: the slot's CRC16, and the keyed one within it. */
+/**
+ * Benchmarks the two hashes computed for every key: CRC16 for the slot, and SipHash within the
+ * slot.
+ */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.NANOSECONDS)
 public class Hashing {
-  private final byte[][] keys = Sets.keys(1024);
+  private final byte[][] keys = SetWorkload.keys(1024);
   private final SipHash hash = new SipHash(3, 4);
   private int next;
 
@@ -24,13 +27,13 @@ public class Hashing {
     return keys[next];
   }
 
-  /** The slot of a key of nine bytes or so. */
+  /** Computes the slot of a key of about nine bytes. */
   @Benchmark
   public int slot() {
     return HashSlot.of(key());
   }
 
-  /** The keyed hash of the same. */
+  /** Computes the SipHash of the same keys. */
   @Benchmark
   public long sipHash() {
     return hash.hash(key());

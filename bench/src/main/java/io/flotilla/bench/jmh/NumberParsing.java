@@ -11,7 +11,7 @@ import org.openjdk.jmh.annotations.OutputTimeUnit;
 import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.State;
 
-/** Scores of sorted sets, from what a client sends and into what it is answered. */
+/** Benchmarks parsing and formatting of sorted set scores. */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.NANOSECONDS)
@@ -21,7 +21,7 @@ public class NumberParsing {
   private final byte[][] fractions = new byte[numbers.length][];
   private int next;
 
-  /** The same numbers in both notations. */
+  /** Prepares the same numbers in integer and fractional notation. */
   public NumberParsing() {
     for (int i = 0; i < numbers.length; i++) {
       whole[i] = Ascii.bytes(Long.toString((long) numbers[i]));
@@ -34,19 +34,19 @@ public class NumberParsing {
     return next;
   }
 
-  /** A score that is a whole number, as most are. */
+  /** Parses an integer score, the common case. */
   @Benchmark
   public double parseWhole() {
     return Doubles.parse(whole[next()]);
   }
 
-  /** A score of 17 significant digits. */
+  /** Parses a score with 17 significant digits. */
   @Benchmark
   public double parseFraction() {
     return Doubles.parse(fractions[next()]);
   }
 
-  /** The shortest digits that mean a number. */
+  /** Formats a number with the fewest digits that round-trip. */
   @Benchmark
   public String format() {
     return Doubles.format(numbers[next()]);

@@ -15,7 +15,9 @@ import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.infra.Blackhole;
 
-/** Bytes of a pipeline into requests: what a connection's loop does with them first. */
+/**
+ * Benchmarks decoding pipelined bytes into requests, the first step on a connection's event loop.
+ */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.NANOSECONDS)
@@ -27,8 +29,8 @@ public class RequestDecoding {
 
   private static byte[] pipeline() {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    for (byte[] key : Sets.keys(PIPELINE)) {
-      byte[][] command = Sets.command(key);
+    for (byte[] key : SetWorkload.keys(PIPELINE)) {
+      byte[][] command = SetWorkload.command(key);
       out.writeBytes(latin1("*" + command.length + "\r\n"));
       for (byte[] argument : command) {
         out.writeBytes(latin1("$" + argument.length + "\r\n"));
@@ -43,7 +45,7 @@ public class RequestDecoding {
     return text.getBytes(StandardCharsets.ISO_8859_1);
   }
 
-  /** One SET of a pipeline of 64 that has arrived as a whole. */
+  /** Decodes one SET from a fully received pipeline of 64. */
   @Benchmark
   @OperationsPerInvocation(PIPELINE)
   public void next(Blackhole hole) throws ProtocolException {
@@ -53,9 +55,9 @@ public class RequestDecoding {
       hole.consume(request);
       requests++;
     }
-    decoder.settle();
+    decoder.releaseInput();
     if (requests != PIPELINE) {
-      throw new AssertionError(requests + " requests out of a pipeline of " + PIPELINE);
+      throw new AssertionError(requests + " requests decoded from a pipeline of " + PIPELINE);
     }
   }
 }

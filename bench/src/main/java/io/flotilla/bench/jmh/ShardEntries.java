@@ -6,9 +6,9 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -23,22 +23,23 @@ import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.State;
 
 /**
- * A batch of 1000 SETs from the log's bytes into a shard of 100 000 keys, and GETs from there.
+ * Benchmarks decoding and applying a batch of 1,000 SETs on a shard with 100,000 keys, and GETs on
+ * that shard.
  *
- * <p>An entry is decoded again for each time that it is applied, as on a follower, since the
- * keyspace keeps the arrays that an entry brings. So what the machine alone takes is {@link
- * #decodeAndApply} less {@link #decode}.
+ * <p>As on a follower, an entry is decoded each time it is applied, because the keyspace retains
+ * the entry's arrays. The state machine's own cost is therefore {@link #decodeAndApply} minus
+ * {@link #decode}.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.NANOSECONDS)
 public class ShardEntries {
-  /** Enough that no key is met again before a hundred thousand others were. */
+  /** Enough batches that the key sequence repeats only after 100,000 keys. */
   private static final int BATCHES = 100;
 
   private final ByteBuffer[] batches = new ByteBuffer[BATCHES];
-  private final byte[][] keys = Sets.keys(BATCHES * Sets.BATCH);
-  private final CommandTable table = new CommandTable(Families.ALL);
+  private final byte[][] keys = SetWorkload.keys(BATCHES * SetWorkload.BATCH);
+  private final CommandTable table = new CommandTable(CommandGroups.ALL);
   private final ShardMachine machine = new ShardMachine(table, 1, check -> {});
   private final byte[] name = Ascii.bytes("GET");
   private final Command get = Objects.requireNonNull(table.find(name));
@@ -46,53 +47,57 @@ public class ShardEntries {
   private int nextBatch;
   private int nextKey;
 
-  /** A shard that owns every slot and holds every key. */
+  /** Creates a shard that owns every slot and holds every key. */
   public ShardEntries() {
-    machine.apply(1, ++index, new Entry.Genesis(Sets.NOW_MILLIS, new SipHash(3, 4)));
+    machine.apply(1, ++index, new LogEntry.Genesis(SetWorkload.NOW_MILLIS, new SipHash(3, 4)));
     machine.apply(
         1,
         ++index,
-        new Entry.Own(Sets.NOW_MILLIS, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
-    byte[][] all = new byte[Sets.KEYS][];
+        new LogEntry.Own(
+            SetWorkload.NOW_MILLIS, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    byte[][] all = new byte[SetWorkload.KEYS][];
     for (int i = 0; i < all.length; i++) {
-      all[i] = Sets.key(i);
+      all[i] = SetWorkload.key(i);
     }
-    for (int from = 0; from < all.length; from += Sets.BATCH) {
+    for (int from = 0; from < all.length; from += SetWorkload.BATCH) {
       index++;
-      machine.apply(1, index, EntryCodec.decode(ByteBuffer.wrap(Sets.batch(index, all, from))));
+      machine.apply(
+          1, index, EntryCodec.decode(ByteBuffer.wrap(SetWorkload.batch(index, all, from))));
     }
     for (int i = 0; i < BATCHES; i++) {
-      batches[i] = ByteBuffer.wrap(Sets.batch(i, keys, i * Sets.BATCH));
+      batches[i] = ByteBuffer.wrap(SetWorkload.batch(i, keys, i * SetWorkload.BATCH));
     }
-    if (machine.keys() != Sets.KEYS) {
-      throw new AssertionError(machine.keys() + " keys instead of " + Sets.KEYS);
+    if (machine.keys() != SetWorkload.KEYS) {
+      throw new AssertionError(machine.keys() + " keys instead of " + SetWorkload.KEYS);
     }
   }
 
-  private Entry next() {
+  private LogEntry next() {
     nextBatch = (nextBatch + 1) % BATCHES;
     return EntryCodec.decode(batches[nextBatch].duplicate());
   }
 
-  /** One SET of a batch, from its bytes. */
+  /** Decodes one SET of a batch. */
   @Benchmark
-  @OperationsPerInvocation(Sets.BATCH)
-  public Entry decode() {
+  @OperationsPerInvocation(SetWorkload.BATCH)
+  public LogEntry decode() {
     return next();
   }
 
-  /** One SET of a batch, from its bytes into the keyspace. */
+  /** Decodes and applies one SET of a batch. */
   @Benchmark
-  @OperationsPerInvocation(Sets.BATCH)
+  @OperationsPerInvocation(SetWorkload.BATCH)
   public Reply[] decodeAndApply() {
     return machine.apply(1, ++index, next());
   }
 
-  /** One GET of a key by chance, without log and round: hashing, the lookup, and the reply. */
+  /**
+   * Runs one GET of a random key: hashing, lookup and reply, without the log or a ReadIndex round.
+   */
   @Benchmark
   public Reply read() {
     nextKey = (nextKey + 1) % keys.length;
     byte[][] argv = {name, keys[nextKey]};
-    return Objects.requireNonNull(machine.read(get, argv, Sets.NOW_MILLIS, 1));
+    return Objects.requireNonNull(machine.read(get, argv, SetWorkload.NOW_MILLIS, 1));
   }
 }

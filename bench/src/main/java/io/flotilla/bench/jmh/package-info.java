@@ -1,6 +1,6 @@
 /**
- * Structures and codecs by themselves, measured with JMH: classes that its generator extends, hence
- * public and not final.
+ * JMH microbenchmarks of data structures and codecs. JMH's generator extends these classes, so they
+ * are public and not final.
  */
 @NullMarked
 package io.flotilla.bench.jmh;

@@ -1,49 +1,49 @@
 package io.flotilla.chaos.check;
 
-/** Something in a history that the promise rules out. */
+/** A consistency violation found in a history. */
 public record Anomaly(Kind kind, String explanation) {
-  /** The names of Adya's thesis, and Elle's, for what goes wrong between transactions. */
+  /** Transactional anomalies, named as in Adya's thesis and Elle. */
   public enum Kind {
-    /** A transaction does not see what itself has read or written before. */
+    /** Internal inconsistency: a read contradicts its own transaction's reads or writes. */
     INTERNAL(true),
-    /** A value of a transaction that certainly was not done was read. */
+    /** Aborted read: a read observed a value from a failed transaction. */
     G1A(true),
-    /** A value that its transaction had followed by another one was read as the last. */
+    /** Intermediate read: a read ended with a value that was not its writer's final append. */
     G1B(true),
-    /** A value was read that nobody had appended. */
+    /** Garbage read: a read observed a value that was never appended. */
     GARBAGE(true),
-    /** A value stands twice in a list. */
+    /** A list contains the same value twice. */
     DUPLICATE(true),
-    /** Two reads of a list of which neither begins with the other. */
+    /** Two reads of a list where neither is a prefix of the other. */
     INCOMPATIBLE_ORDER(true),
-    /** An acknowledged value is not there in the end. */
+    /** An acknowledged value is missing from the final read. */
     LOST_APPEND(true),
-    /** A cycle of writes. */
+    /** A cycle of write-write dependencies. */
     G0(true),
-    /** A cycle of writes and reads of what was written. */
+    /** A cycle of write-write and write-read dependencies. */
     G1C(true),
-    /** A cycle with exactly one read that missed a write. */
+    /** A cycle with exactly one read-write anti-dependency. */
     G_SINGLE(true),
-    /** A cycle with several reads that missed writes. */
+    /** A cycle with several read-write anti-dependencies. */
     G2(true),
-    /** {@link #G0} if what had ended before another began counts too. */
+    /** {@link #G0} with real-time edges. */
     G0_REALTIME(false),
-    /** {@link #G1C}, likewise. */
+    /** {@link #G1C} with real-time edges. */
     G1C_REALTIME(false),
-    /** {@link #G_SINGLE}, likewise: a stale read. */
+    /** {@link #G_SINGLE} with real-time edges: a stale read. */
     G_SINGLE_REALTIME(false),
-    /** {@link #G2}, likewise. */
+    /** {@link #G2} with real-time edges. */
     G2_REALTIME(false);
 
-    private final boolean refutesSerializability;
+    private final boolean violatesSerializability;
 
-    Kind(boolean refutesSerializability) {
-      this.refutesSerializability = refutesSerializability;
+    Kind(boolean violatesSerializability) {
+      this.violatesSerializability = violatesSerializability;
     }
 
-    /** Whether not even some order regardless of time explains it. */
-    public boolean refutesSerializability() {
-      return refutesSerializability;
+    /** Whether the anomaly violates serializability even without real-time order. */
+    public boolean violatesSerializability() {
+      return violatesSerializability;
     }
   }
 

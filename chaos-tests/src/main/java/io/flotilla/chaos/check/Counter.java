@@ -1,6 +1,6 @@
 package io.flotilla.chaos.check;
 
-/** A counter that begins at 0. Each action answers the value that stands after it. */
+/** Model of a counter that starts at 0. Each action returns the resulting value. */
 public record Counter() implements Model<Long, Counter.Action, Long> {
   /** Adds to the counter; 0 is a read. */
   public record Action(String key, long add) {}

@@ -3,20 +3,20 @@ package io.flotilla.chaos.check;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A queue of whole numbers, empty at first: what was pushed first is popped first. */
+/** Model of an initially empty FIFO queue of integers. */
 public record Fifo() implements Model<List<Long>, Fifo.Action, Long> {
-  /** The answer of a pop that found nothing; pushed values are not negative. */
+  /** Result of a pop from an empty queue; pushed values are never negative. */
   public static final long NOTHING = -1;
 
-  /** What can be asked of a queue. */
+  /** An operation on a queue. */
   public sealed interface Action {
     String key();
   }
 
-  /** Puts a value behind the others; answers how many there are then. */
+  /** Enqueues a value and returns the new length. */
   public record Push(String key, long value) implements Action {}
 
-  /** Takes the foremost value and answers it, or {@link #NOTHING}. */
+  /** Dequeues and returns the oldest value, or {@link #NOTHING}. */
   public record Pop(String key) implements Action {}
 
   @Override

@@ -2,29 +2,29 @@ package io.flotilla.chaos.check;
 
 import java.util.TreeSet;
 
-/** A set of whole numbers, empty at first. */
+/** Model of an initially empty set of integers. */
 public record GrowingSet()
     implements Model<GrowingSet.Members, GrowingSet.Action, GrowingSet.Members> {
-  /** What can be asked of a set. */
+  /** An operation on a set. */
   public sealed interface Action {
     String key();
   }
 
-  /** Adds an element; answers it alone if it is new, and nothing if it was there. */
+  /** Adds an element. Returns a singleton if it was new, otherwise the empty set. */
   public record Add(String key, long element) implements Action {}
 
-  /** Removes an element; answers it alone if it was there, and nothing if not. */
+  /** Removes an element. Returns a singleton if it was present, otherwise the empty set. */
   public record Remove(String key, long element) implements Action {}
 
-  /** Answers all elements. */
+  /** Returns all elements. */
   public record Read(String key) implements Action {}
 
-  /** Elements in order, never changed. */
+  /** A sorted set of elements, never modified. */
   public record Members(TreeSet<Long> elements) {
-    /** No element. */
+    /** The empty set. */
     public static final Members NONE = of();
 
-    /** These. */
+    /** Returns a set of the given elements. */
     public static Members of(long... elements) {
       TreeSet<Long> set = new TreeSet<>();
       for (long element : elements) {

@@ -1,6 +1,6 @@
 package io.flotilla.chaos.check;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -16,41 +16,42 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a history of one thing is linearizable: whether each operation can be given an instant
- * between its invocation and its end, so that a single client doing them in that order would have
- * got the same answers.
+ * Checks that the history of one object is linearizable: each operation can be assigned an instant
+ * between its invocation and its completion such that sequential execution in that order gives the
+ * same results.
  *
- * <p>The search is Wing and Gong's with Lowe's memoisation, with the entry list of Porcupine. Calls
- * and returns stand in one doubly linked list by time, calls first where times are equal. From the
- * head, each call that stands before the first return may be next:
+ * <p>The search is Wing and Gong's, with Lowe's memoization and Porcupine's entry list. Calls and
+ * returns form one doubly linked list sorted by time, calls first on ties. Starting from the head,
+ * any call before the first return may be linearized next:
  *
  * <pre>
  *   head → call a → call b → return b → call c → return a → …
  *           │        │         │
- *           │        └ try b: is its answer the model's? has (what is done, state) been seen?
- *           │          then lift b's call and return out of the list, begin again at the head
- *           └ try a  └ a return is reached: its call had to be before. Undo the last one tried,
- *                      go on behind it; nothing to undo: not linearizable
+ *           │        └ try b: if its result matches the model and (linearized set, state) is new,
+ *           │          lift b's call and return out of the list and restart at the head
+ *           └ try a  └ reached a return whose call is not linearized: undo the last choice and
+ *                      continue after it; nothing to undo: not linearizable
  * </pre>
  *
- * <p>An operation of unknown outcome has no return. It may be put anywhere behind its invocation,
- * or nowhere: the history is explained as soon as all answered ones are. It is tried only where no
- * answered one can be next, which keeps searches short where many outcomes are open. A certain
- * failure is left out. What has been seen is kept whole and compared whole, never by hash alone.
+ * <p>An indeterminate (info) operation has no return. It may be linearized anywhere after its
+ * invocation, or not at all: the search succeeds as soon as all ok operations are linearized. It is
+ * tried only when no ok operation can be next, which keeps the search short when many operations
+ * are indeterminate. Failed operations are skipped. Visited configurations are stored and compared
+ * in full, never by hash alone.
  *
- * <p>The worst case is exponential in how many operations are open at once, so the search has a
- * budget; when it is used up, the verdict is {@link Verdict.Unknown}.
+ * <p>The worst case is exponential in the number of concurrent operations, so the search has a time
+ * budget. When the budget is exhausted, the verdict is {@link Verdict.Unknown}.
  *
  * <p>J. Wing, C. Gong, "Testing and Verifying Concurrent Objects", 1993; G. Lowe, "Testing for
  * Linearizability", 2017; A. Horn, D. Kroening, "Faster linearizability checking via
  * P-compositionality", 2015.
  */
 public final class Linearizability {
-  /** How often the clock is looked at. */
-  private static final int STEPS_PER_LOOK = 1024;
+  /** Number of steps between two checks of the time budget. */
+  private static final int STEPS_PER_CLOCK_CHECK = 1024;
 
-  /** How many operations of an explanation are told. */
-  private static final int TOLD = 12;
+  /** Maximum number of operations shown in an explanation. */
+  private static final int MAX_SHOWN = 12;
 
   private Linearizability() {}
 
@@ -58,7 +59,7 @@ public final class Linearizability {
   private static final class Entry {
     private final int id;
     private final boolean call;
-    private @Nullable Entry match; // a call's return; none if it is open for ever
+    private @Nullable Entry match; // a call's return; null if it is indeterminate
     private @Nullable Entry next;
     private @Nullable Entry previous;
 
@@ -67,38 +68,38 @@ public final class Linearizability {
       this.call = call;
     }
 
-    /** Whether it is a call of unknown outcome. */
-    private boolean isOpen() {
+    /** Whether this is the call of an indeterminate operation. */
+    private boolean isIndeterminate() {
       return call && match == null;
     }
   }
 
-  /** What is done and where that led: equal only if both are. */
-  private static final class Seen<S> {
-    private final long[] done;
+  /** A visited configuration: the set of linearized operations and the resulting state. */
+  private static final class Configuration<S> {
+    private final long[] linearized;
     private final S state;
 
-    private Seen(long[] done, S state) {
-      this.done = done;
+    private Configuration(long[] linearized, S state) {
+      this.linearized = linearized;
       this.state = state;
     }
 
     @Override
     public boolean equals(@Nullable Object other) {
-      return other instanceof Seen<?> seen
-          && Arrays.equals(done, seen.done)
-          && state.equals(seen.state);
+      return other instanceof Configuration<?> visited
+          && Arrays.equals(linearized, visited.linearized)
+          && state.equals(visited.state);
     }
 
     @Override
     public int hashCode() {
-      return 31 * Arrays.hashCode(done) + state.hashCode();
+      return 31 * Arrays.hashCode(linearized) + state.hashCode();
     }
   }
 
-  private record Tried<S>(Entry entry, S before) {}
+  private record Choice<S>(Entry entry, S before) {}
 
-  /** Judges each part for itself, which is sound where every operation touches one part only. */
+  /** Checks each partition independently, which is sound if every operation touches only one. */
   public static <S, A, R, K> Verdict checkParts(
       Model<S, A, R> model,
       List<Operation<A, R>> history,
@@ -119,37 +120,37 @@ public final class Linearizability {
           return new Verdict.Illegal(part.getKey() + ": " + illegal.explanation());
         }
         case Verdict.Unknown unknown ->
-            worst = new Verdict.Unknown(part.getKey() + ": " + unknown.why());
+            worst = new Verdict.Unknown(part.getKey() + ": " + unknown.reason());
       }
     }
     return worst;
   }
 
-  /** Judges a history of one thing. */
+  /** Checks the history of one object. */
   public static <S, A, R> Verdict check(
       Model<S, A, R> model, List<Operation<A, R>> history, Duration budget) {
-    List<Operation<A, R>> kept = history.stream().filter(o -> matters(model, o)).toList();
-    return new Search<>(model, kept, budget).run();
+    List<Operation<A, R>> relevant = history.stream().filter(o -> matters(model, o)).toList();
+    return new Search<>(model, relevant, budget).run();
   }
 
   private static <S, A, R> boolean matters(Model<S, A, R> model, Operation<A, R> operation) {
-    return switch (operation.ending()) {
-      case Ending.Ok<R> ok -> true;
-      case Ending.Fail<R> fail -> false;
-      case Ending.Info<R> info -> model.changes(operation.action());
+    return switch (operation.completion()) {
+      case Completion.Ok<R> ok -> true;
+      case Completion.Fail<R> fail -> false;
+      case Completion.Info<R> info -> model.changes(operation.action());
     };
   }
 
-  /** One search, on one thread. */
+  /** A single-threaded search. */
   private static final class Search<S, A, R> {
     private final Model<S, A, R> model;
     private final List<Operation<A, R>> operations;
     private final long budgetNanos;
     private final Entry head = new Entry(-1, false);
-    private final long[] done;
-    private final Deque<Tried<S>> tried = new ArrayDeque<>();
-    private final Set<Seen<S>> seen = new HashSet<>();
-    private int answeredLeft;
+    private final long[] linearized;
+    private final Deque<Choice<S>> choices = new ArrayDeque<>();
+    private final Set<Configuration<S>> visited = new HashSet<>();
+    private int okRemaining;
     private List<Integer> longest = List.of();
     private @Nullable Operation<A, R> stuckAt;
 
@@ -157,7 +158,7 @@ public final class Linearizability {
       this.model = model;
       this.operations = operations;
       this.budgetNanos = budget.toNanos();
-      this.done = new long[(operations.size() + 63) / 64];
+      this.linearized = new long[(operations.size() + 63) / 64];
       link();
     }
 
@@ -168,10 +169,10 @@ public final class Linearizability {
         Operation<A, R> operation = operations.get(id);
         Entry call = new Entry(id, true);
         timed.add(new Timed(operation.invokedNanos(), call));
-        if (operation.ending() instanceof Ending.Ok<R>) {
+        if (operation.completion() instanceof Completion.Ok<R>) {
           call.match = new Entry(id, false);
-          timed.add(new Timed(operation.endedNanos(), call.match));
-          answeredLeft++;
+          timed.add(new Timed(operation.completedNanos(), call.match));
+          okRemaining++;
         }
       }
       // Closed intervals: at the same instant, calls come before returns.
@@ -188,44 +189,49 @@ public final class Linearizability {
     }
 
     private Verdict run() {
-      long began = System.nanoTime();
+      long startNanos = System.nanoTime();
       long steps = 0;
       S state = model.initial();
       Entry entry = head.next;
-      boolean openOnes = false;
-      while (answeredLeft > 0) {
-        if (++steps % STEPS_PER_LOOK == 0 && System.nanoTime() - began > budgetNanos) {
+      boolean tryIndeterminate = false;
+      while (okRemaining > 0) {
+        if (++steps % STEPS_PER_CLOCK_CHECK == 0 && System.nanoTime() - startNanos > budgetNanos) {
           return new Verdict.Unknown(
-              "given up after " + steps + " steps with " + seen.size() + " states seen");
+              "gave up after "
+                  + steps
+                  + " steps with "
+                  + visited.size()
+                  + " configurations visited");
         }
         if (entry != null && entry.call) {
-          S after = entry.isOpen() == openOnes ? maybeAfter(state, entry.id) : null;
+          S after =
+              entry.isIndeterminate() == tryIndeterminate ? maybeAfter(state, entry.id) : null;
           if (after != null && isNew(entry.id, after)) {
-            tried.push(new Tried<>(entry, state));
+            choices.push(new Choice<>(entry, state));
             state = after;
             lift(entry);
             entry = head.next;
-            openOnes = false;
+            tryIndeterminate = false;
           } else {
             entry = entry.next;
           }
           continue;
         }
-        if (!openOnes) {
-          // No answered one can be next: perhaps one of those whose outcome is open was before.
-          openOnes = true;
+        if (!tryIndeterminate) {
+          // No ok operation can be next, so try the indeterminate ones.
+          tryIndeterminate = true;
           entry = head.next;
           continue;
         }
-        // A return whose call is not done yet, or the end of what can be tried: one step back.
+        // Reached a return whose call is not linearized, or the end of the list: backtrack.
         remember(entry);
-        Tried<S> last = tried.poll();
+        Choice<S> last = choices.poll();
         if (last == null) {
           return new Verdict.Illegal(explanation());
         }
         state = last.before;
         unlift(last.entry);
-        openOnes = last.entry.isOpen();
+        tryIndeterminate = last.entry.isIndeterminate();
         entry = last.entry.next;
       }
       return new Verdict.Linearizable();
@@ -234,22 +240,23 @@ public final class Linearizability {
     private @Nullable S maybeAfter(S state, int id) {
       Operation<A, R> operation = operations.get(id);
       Model.Step<S, R> step = model.step(state, operation.action());
-      return switch (operation.ending()) {
-        case Ending.Ok<R> ok -> step.result().equals(ok.result()) ? step.state() : null;
-        // One that changes nothing here is as good as one that did not happen.
-        case Ending.Info<R> info -> step.state().equals(state) ? null : step.state();
-        case Ending.Fail<R> fail -> throw new AssertionError("left out before: " + operation);
+      return switch (operation.completion()) {
+        case Completion.Ok<R> ok -> step.result().equals(ok.result()) ? step.state() : null;
+        // An indeterminate operation that changes nothing here is equivalent to one that never ran.
+        case Completion.Info<R> info -> step.state().equals(state) ? null : step.state();
+        case Completion.Fail<R> fail ->
+            throw new AssertionError("failed operation was not filtered out: " + operation);
       };
     }
 
-    /** Marks it as done if this has not been seen. */
+    /** Marks the operation as linearized unless the resulting configuration was visited before. */
     private boolean isNew(int id, S after) {
-      long[] with = done.clone();
+      long[] with = linearized.clone();
       with[id >> 6] |= 1L << id;
-      if (!seen.add(new Seen<>(with, after))) {
+      if (!visited.add(new Configuration<>(with, after))) {
         return false;
       }
-      done[id >> 6] |= 1L << id;
+      linearized[id >> 6] |= 1L << id;
       return true;
     }
 
@@ -257,17 +264,17 @@ public final class Linearizability {
       unlink(call);
       if (call.match != null) {
         unlink(call.match);
-        answeredLeft--;
+        okRemaining--;
       }
     }
 
     private void unlift(Entry call) {
       if (call.match != null) {
         relink(call.match);
-        answeredLeft++;
+        okRemaining++;
       }
       relink(call);
-      done[call.id >> 6] &= ~(1L << call.id);
+      linearized[call.id >> 6] &= ~(1L << call.id);
     }
 
     private static void unlink(Entry entry) {
@@ -289,9 +296,9 @@ public final class Linearizability {
     }
 
     private void remember(@Nullable Entry stuck) {
-      if (stuck != null && (stuckAt == null || tried.size() > longest.size())) {
+      if (stuck != null && (stuckAt == null || choices.size() > longest.size())) {
         List<Integer> order = new ArrayList<>();
-        tried.descendingIterator().forEachRemaining(t -> order.add(t.entry.id));
+        choices.descendingIterator().forEachRemaining(t -> order.add(t.entry.id));
         longest = order;
         stuckAt = operations.get(stuck.id);
       }
@@ -302,30 +309,32 @@ public final class Linearizability {
       for (int id : longest) {
         state = model.step(state, operations.get(id).action()).state();
       }
-      List<String> told =
-          longest.subList(Math.max(0, longest.size() - TOLD), longest.size()).stream()
+      List<String> shown =
+          longest.subList(Math.max(0, longest.size() - MAX_SHOWN), longest.size()).stream()
               .map(id -> describe(operations.get(id)))
               .toList();
       return longest.size()
           + " of "
           + operations.size()
-          + " operations can be ordered; the last of them are "
-          + String.join("; ", told)
+          + " operations can be linearized; the last ones are "
+          + String.join("; ", shown)
           + "; the state is then "
           + state
-          + ", and nothing explains "
+          + ", and the search cannot linearize "
           + (stuckAt == null ? "the rest" : describe(stuckAt));
     }
 
     private static <A, R> String describe(Operation<A, R> operation) {
-      String answer =
-          switch (operation.ending()) {
-            case Ending.Ok<R> ok -> " → " + ok.result();
-            case Ending.Fail<R> fail -> " failed: " + fail.why();
-            case Ending.Info<R> info -> " of unknown outcome";
+      String outcome =
+          switch (operation.completion()) {
+            case Completion.Ok<R> ok -> " → " + ok.result();
+            case Completion.Fail<R> fail -> " failed: " + fail.reason();
+            case Completion.Info<R> info -> " indeterminate";
           };
       String end =
-          operation.endedNanos() == Operation.NEVER ? "…" : Long.toString(operation.endedNanos());
+          operation.completedNanos() == Operation.NEVER
+              ? "…"
+              : Long.toString(operation.completedNanos());
       return "process "
           + operation.process()
           + " ["
@@ -334,7 +343,7 @@ public final class Linearizability {
           + end
           + "] "
           + operation.action()
-          + answer;
+          + outcome;
     }
   }
 }

@@ -1,8 +1,8 @@
 package io.flotilla.chaos.check;
 
 import io.flotilla.chaos.check.Anomaly.Kind;
-import io.flotilla.chaos.check.Dependencies.Edge;
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.check.DependencyGraph.Edge;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
 import java.util.ArrayList;
@@ -17,39 +17,40 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether transactions over growing lists are strictly serializable, told from what they answered.
+ * Checks list-append transactions for strict serializability, using only their results.
  *
- * <p>Values are appended once, and a read answers a whole list, so a read tells its list's history:
- * the longest read of a key is the order of its versions, and every other read must be a beginning
- * of it. From that follow the dependencies between transactions:
+ * <p>Each value is appended once and each read returns the whole list, so a read reveals the list's
+ * history: the longest read of a key gives its version order, and every other read must be a prefix
+ * of it. The dependencies between transactions follow from that:
  *
  * <pre>
  *   x: [1 2 3]         append x 1  ──ww→  append x 2  ──ww→  append x 3
  *                           │                 ↑
  *                          wr                rw
- *                           └→  read x [1]  ──┘        and T ──rt→ U where T ended before U began
+ *                           └→  read x [1]  ──┘        and T ──rt→ U if T completed before U began
  * </pre>
  *
- * <p>What is acknowledged and in no read of a key stands behind all that the longest read has, as
- * lists only grow; that gives its dependencies too. A cycle of dependencies has no order that
- * explains it, and its kind follows from its edges ({@link Dependencies}).
+ * <p>Lists only grow, so an acknowledged append that no read observed comes after everything in the
+ * longest read; that gives its dependencies too. A dependency cycle rules out any serial order, and
+ * its edges determine the kind of anomaly ({@link DependencyGraph}).
  *
- * <p>Transactions that certainly were not done give no dependencies, and their values must not be
- * seen. Those of unknown outcome take part only if one of their values was seen: then they were
- * done.
+ * <p>Failed transactions add no dependencies, and their values must never be read. An indeterminate
+ * transaction takes part only if one of its values was read, which proves that it committed.
  *
- * <p>After K. Kingsbury, P. Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
- * Observations", 2020; the names are A. Adya's, 1999. The time is about linear in the history.
+ * <p>Based on K. Kingsbury, P. Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
+ * Observations", 2020; the anomaly names are from A. Adya, 1999. Runs in roughly linear time.
  */
 public final class ListAppend {
-  /** As many are told of each kind; one is enough to refute, more only help to see a pattern. */
-  private static final int TOLD_PER_KIND = 5;
+  /**
+   * Limit on reported anomalies per kind. One fails the check; more only help to show a pattern.
+   */
+  private static final int MAX_REPORTED_PER_KIND = 5;
 
-  private final List<Operation<Transaction, Transaction.Answer>> history;
+  private final List<Operation<Transaction, Transaction.Result>> history;
   private final List<Anomaly> anomalies = new ArrayList<>();
   private final Map<Kind, Integer> found = new HashMap<>();
 
-  /** Who appended a value: the place of the operation in the history. */
+  /** Maps each value to the history index of the operation that appended it. */
   private final Map<Value, Integer> appenders = new HashMap<>();
 
   /** The longest read of each key. */
@@ -59,16 +60,16 @@ public final class ListAppend {
 
   private record Value(String key, long value) {}
 
-  /** A read from outside its transaction: without what the transaction itself had appended. */
-  private record OutsideRead(int reader, String key, int length) {}
+  /** An external read: a read without the values that its own transaction had appended. */
+  private record ExternalRead(int reader, String key, int length) {}
 
-  private ListAppend(List<Operation<Transaction, Transaction.Answer>> history) {
+  private ListAppend(List<Operation<Transaction, Transaction.Result>> history) {
     this.history = history;
   }
 
-  /** All that is wrong; empty if the history is strictly serializable. */
-  public static List<Anomaly> check(List<Operation<Transaction, Transaction.Answer>> history) {
-    List<Operation<Transaction, Transaction.Answer>> byInvocation = new ArrayList<>(history);
+  /** Returns all anomalies; empty if the history is strictly serializable. */
+  public static List<Anomaly> check(List<Operation<Transaction, Transaction.Result>> history) {
+    List<Operation<Transaction, Transaction.Result>> byInvocation = new ArrayList<>(history);
     byInvocation.sort(Comparator.comparingLong(Operation::invokedNanos));
     History.requireWellFormed(byInvocation);
     return new ListAppend(byInvocation).run();
@@ -76,15 +77,15 @@ public final class ListAppend {
 
   private List<Anomaly> run() {
     findAppenders();
-    List<OutsideRead> reads = readAll();
+    List<ExternalRead> reads = readAll();
     comparePrefixes();
     compareOrderOfSteps();
     findLost();
     if (found.containsKey(Kind.INCOMPATIBLE_ORDER) || found.containsKey(Kind.DUPLICATE)) {
-      // There is no order of versions to build dependencies from, and the case is clear.
+      // There is no version order to infer dependencies from, and the history is already invalid.
       return List.copyOf(anomalies);
     }
-    Dependencies graph = new Dependencies(history.size());
+    DependencyGraph graph = new DependencyGraph(history.size());
     addVersions(graph);
     addReads(graph, reads);
     addRealtime(graph);
@@ -93,7 +94,7 @@ public final class ListAppend {
   }
 
   private void report(Anomaly anomaly) {
-    if (found.merge(anomaly.kind(), 1, Integer::sum) <= TOLD_PER_KIND) {
+    if (found.merge(anomaly.kind(), 1, Integer::sum) <= MAX_REPORTED_PER_KIND) {
       anomalies.add(anomaly);
     }
   }
@@ -115,24 +116,26 @@ public final class ListAppend {
     }
   }
 
-  private static Transaction.@Nullable Answer answerOf(
-      Operation<Transaction, Transaction.Answer> operation) {
-    return operation.ending() instanceof Ending.Ok<Transaction.Answer> ok ? ok.result() : null;
+  private static Transaction.@Nullable Result resultOf(
+      Operation<Transaction, Transaction.Result> operation) {
+    return operation.completion() instanceof Completion.Ok<Transaction.Result> ok
+        ? ok.result()
+        : null;
   }
 
-  /** Judges each read by itself, and finds the longest one of each key. */
-  private List<OutsideRead> readAll() {
-    List<OutsideRead> reads = new ArrayList<>();
+  /** Checks each read in isolation and finds the longest read of each key. */
+  private List<ExternalRead> readAll() {
+    List<ExternalRead> reads = new ArrayList<>();
     for (int i = 0; i < history.size(); i++) {
-      Transaction.Answer answer = answerOf(history.get(i));
-      if (answer != null) {
-        readOne(i, answer, reads);
+      Transaction.Result result = resultOf(history.get(i));
+      if (result != null) {
+        readOne(i, result, reads);
       }
     }
     return reads;
   }
 
-  private void readOne(int reader, Transaction.Answer answer, List<OutsideRead> reads) {
+  private void readOne(int reader, Transaction.Result result, List<ExternalRead> reads) {
     Map<String, List<Long>> known = new HashMap<>();
     Map<String, List<Long>> own = new HashMap<>();
     int next = 0;
@@ -143,7 +146,7 @@ public final class ListAppend {
         continue;
       }
       String key = step.key();
-      List<Long> read = answer.reads().get(next++);
+      List<Long> read = result.reads().get(next++);
       List<Long> expected = known.get(key);
       List<Long> appended = own.getOrDefault(key, List.of());
       if (expected != null ? !read.equals(expected) : !endsWith(read, appended)) {
@@ -158,22 +161,22 @@ public final class ListAppend {
                 + (expected != null ? "it had been " + expected : "appending " + appended));
       }
       known.put(key, read);
-      judgeValues(reader, key, read);
-      judgeFuture(reader, key, read, appended);
+      checkValues(reader, key, read);
+      checkFutureRead(reader, key, read, appended);
       List<Long> longest = versions.get(key);
       if (longest == null || read.size() > longest.size()) {
         versions.put(key, read);
       }
       if (endsWith(read, appended)) {
-        int outside = read.size() - appended.size();
-        judgeIntermediate(reader, key, read.subList(0, outside));
-        reads.add(new OutsideRead(reader, key, outside));
+        int external = read.size() - appended.size();
+        checkIntermediateRead(reader, key, read.subList(0, external));
+        reads.add(new ExternalRead(reader, key, external));
       }
     }
   }
 
-  /** A transaction that reads what itself appends only later. */
-  private void judgeFuture(int reader, String key, List<Long> read, List<Long> appended) {
+  /** Reports a transaction that reads a value before it appends that value. */
+  private void checkFutureRead(int reader, String key, List<Long> read, List<Long> appended) {
     for (long value : appendedBy(reader, key)) {
       if (read.contains(value) && !appended.contains(value)) {
         report(
@@ -194,7 +197,7 @@ public final class ListAppend {
         && list.subList(list.size() - end.size(), list.size()).equals(end);
   }
 
-  private void judgeValues(int reader, String key, List<Long> read) {
+  private void checkValues(int reader, String key, List<Long> read) {
     Set<Long> distinct = new HashSet<>();
     for (long value : read) {
       if (!distinct.add(value)) {
@@ -206,8 +209,8 @@ public final class ListAppend {
       if (appender == null) {
         report(
             Kind.GARBAGE,
-            describe(reader) + " read " + value + " in " + key + ", which nobody appended");
-      } else if (history.get(appender).ending() instanceof Ending.Fail<?> fail) {
+            describe(reader) + " read " + value + " in " + key + ", which was never appended");
+      } else if (history.get(appender).completion() instanceof Completion.Fail<?> fail) {
         report(
             Kind.G1A,
             describe(reader)
@@ -217,17 +220,17 @@ public final class ListAppend {
                 + key
                 + ", but "
                 + describe(appender)
-                + " was told that it was not done: "
-                + fail.why());
+                + " failed: "
+                + fail.reason());
       }
     }
   }
 
-  private void judgeIntermediate(int reader, String key, List<Long> outside) {
-    if (outside.isEmpty()) {
+  private void checkIntermediateRead(int reader, String key, List<Long> external) {
+    if (external.isEmpty()) {
       return;
     }
-    long last = outside.getLast();
+    long last = external.getLast();
     Integer appender = appenders.get(new Value(key, last));
     if (appender == null || appender == reader) {
       return;
@@ -237,11 +240,11 @@ public final class ListAppend {
       report(
           Kind.G1B,
           describe(reader)
-              + " read "
+              + " read intermediate value "
               + last
-              + " as the last of "
+              + " as the last element of "
               + key
-              + ", in the middle of "
+              + ", written by "
               + describe(appender));
     }
   }
@@ -258,26 +261,32 @@ public final class ListAppend {
 
   private void comparePrefixes() {
     for (int i = 0; i < history.size(); i++) {
-      Transaction.Answer answer = answerOf(history.get(i));
-      if (answer == null) {
+      Transaction.Result result = resultOf(history.get(i));
+      if (result == null) {
         continue;
       }
       int next = 0;
       for (Transaction.Step step : history.get(i).action().steps()) {
         if (step instanceof Transaction.Read) {
-          List<Long> read = answer.reads().get(next++);
+          List<Long> read = result.reads().get(next++);
           List<Long> longest = versions.getOrDefault(step.key(), List.of());
           if (!longest.subList(0, read.size()).equals(read)) {
             report(
                 Kind.INCOMPATIBLE_ORDER,
-                step.key() + ": " + describe(i) + " read " + read + ", another one " + longest);
+                step.key()
+                    + ": "
+                    + describe(i)
+                    + " read "
+                    + read
+                    + ", but another transaction read "
+                    + longest);
           }
         }
       }
     }
   }
 
-  /** What one transaction appended stands in its own order. */
+  /** Checks that the appends of one transaction appear in program order. */
   private void compareOrderOfSteps() {
     versions.forEach((key, order) -> {
       for (int i = 1; i < order.size(); i++) {
@@ -289,7 +298,7 @@ public final class ListAppend {
                 Kind.INCOMPATIBLE_ORDER,
                 key
                     + ": "
-                    + shown(order)
+                    + abbreviate(order)
                     + " has the values of "
                     + describe(appender)
                     + " reversed");
@@ -299,37 +308,37 @@ public final class ListAppend {
     });
   }
 
-  /** What was acknowledged, and is not in a key that was read after everything had been healed. */
+  /** Reports acknowledged appends that are missing from the final read of their key. */
   private void findLost() {
-    Set<String> readLast = new LinkedHashSet<>();
-    for (Operation<Transaction, Transaction.Answer> operation : history) {
-      if (operation.action().last() && answerOf(operation) != null) {
-        operation.action().steps().forEach(step -> readLast.add(step.key()));
+    Set<String> finallyRead = new LinkedHashSet<>();
+    for (Operation<Transaction, Transaction.Result> operation : history) {
+      if (operation.action().isFinal() && resultOf(operation) != null) {
+        operation.action().steps().forEach(step -> finallyRead.add(step.key()));
       }
     }
     for (int i = 0; i < history.size(); i++) {
-      if (answerOf(history.get(i)) == null) {
+      if (resultOf(history.get(i)) == null) {
         continue;
       }
       for (Transaction.Step step : history.get(i).action().steps()) {
         if (step instanceof Transaction.Append append
-            && readLast.contains(append.key())
+            && finallyRead.contains(append.key())
             && !seen.contains(new Value(append.key(), append.value()))) {
           report(
               Kind.LOST_APPEND,
-              describe(i) + " was acknowledged, and " + append.value() + " is nowhere");
+              describe(i) + " was acknowledged, but " + append.value() + " is lost");
         }
       }
     }
   }
 
-  /** Whether a transaction is known to have been done. */
-  private boolean isDone(int i) {
-    Operation<Transaction, Transaction.Answer> operation = history.get(i);
-    return switch (operation.ending()) {
-      case Ending.Ok<Transaction.Answer> ok -> true;
-      case Ending.Fail<Transaction.Answer> fail -> false;
-      case Ending.Info<Transaction.Answer> info ->
+  /** Whether a transaction is known to have committed. */
+  private boolean isCommitted(int i) {
+    Operation<Transaction, Transaction.Result> operation = history.get(i);
+    return switch (operation.completion()) {
+      case Completion.Ok<Transaction.Result> ok -> true;
+      case Completion.Fail<Transaction.Result> fail -> false;
+      case Completion.Info<Transaction.Result> info ->
           operation.action().steps().stream()
               .anyMatch(step ->
                   step instanceof Transaction.Append append
@@ -337,35 +346,35 @@ public final class ListAppend {
     };
   }
 
-  /** What is known to have been appended, and was never read, by key. */
+  /** Returns, by key, the committed transactions with an append that was never read. */
   private Map<String, List<Integer>> unseenAppenders() {
     Map<String, List<Integer>> unseen = new LinkedHashMap<>();
     appenders.forEach((value, appender) -> {
-      if (!seen.contains(value) && isDone(appender)) {
+      if (!seen.contains(value) && isCommitted(appender)) {
         unseen.computeIfAbsent(value.key, k -> new ArrayList<>()).add(appender);
       }
     });
     return unseen;
   }
 
-  private void addVersions(Dependencies graph) {
+  private void addVersions(DependencyGraph graph) {
     versions.forEach((key, order) -> {
       for (int i = 1; i < order.size(); i++) {
         addEdge(graph, writer(key, order, i - 1), writer(key, order, i), Edge.WW);
       }
     });
     unseenAppenders()
-        .forEach((key, behind) -> {
+        .forEach((key, laterAppenders) -> {
           List<Long> order = versions.getOrDefault(key, List.of());
-          for (int appender : behind) {
+          for (int appender : laterAppenders) {
             addEdge(graph, writer(key, order, order.size() - 1), appender, Edge.WW);
           }
         });
   }
 
-  private void addReads(Dependencies graph, List<OutsideRead> reads) {
+  private void addReads(DependencyGraph graph, List<ExternalRead> reads) {
     Map<String, List<Integer>> unseen = unseenAppenders();
-    for (OutsideRead read : reads) {
+    for (ExternalRead read : reads) {
       List<Long> order = versions.getOrDefault(read.key, List.of());
       addEdge(graph, writer(read.key, order, read.length - 1), read.reader, Edge.WR);
       if (read.length < order.size()) {
@@ -378,35 +387,35 @@ public final class ListAppend {
     }
   }
 
-  /** Who wrote a version, or -1. */
-  private int writer(String key, List<Long> order, int place) {
-    if (place < 0 || place >= order.size()) {
+  /** Returns the transaction that wrote a version, or -1. */
+  private int writer(String key, List<Long> order, int index) {
+    if (index < 0 || index >= order.size()) {
       return -1;
     }
-    Integer appender = appenders.get(new Value(key, order.get(place)));
+    Integer appender = appenders.get(new Value(key, order.get(index)));
     return appender == null ? -1 : appender;
   }
 
-  private static void addEdge(Dependencies graph, int from, int to, Edge edge) {
+  private static void addEdge(DependencyGraph graph, int from, int to, Edge edge) {
     if (from >= 0 && to >= 0 && from != to) {
       graph.add(from, to, edge);
     }
   }
 
   /**
-   * From each transaction to those that began after it had ended, but only where no third one
-   * stands between: the rest follows. The frontier holds what has ended and is behind nothing else
-   * that has.
+   * Adds the transitive reduction of the real-time order: an edge from each transaction to those
+   * invoked after it completed, unless a third one falls in between. The frontier holds the
+   * completed transactions that precede no other completed one.
    */
-  private void addRealtime(Dependencies graph) {
+  private void addRealtime(DependencyGraph graph) {
     record Event(long nanos, boolean call, int transaction) {}
     List<Event> events = new ArrayList<>();
     for (int i = 0; i < history.size(); i++) {
-      if (isDone(i)) {
-        Operation<Transaction, Transaction.Answer> operation = history.get(i);
+      if (isCommitted(i)) {
+        Operation<Transaction, Transaction.Result> operation = history.get(i);
         events.add(new Event(operation.invokedNanos(), true, i));
-        if (operation.endedNanos() != Operation.NEVER) {
-          events.add(new Event(operation.endedNanos(), false, i));
+        if (operation.completedNanos() != Operation.NEVER) {
+          events.add(new Event(operation.completedNanos(), false, i));
         }
       }
     }
@@ -428,9 +437,9 @@ public final class ListAppend {
   }
 
   private String describe(int i) {
-    Operation<Transaction, Transaction.Answer> operation = history.get(i);
+    Operation<Transaction, Transaction.Result> operation = history.get(i);
     StringBuilder text = new StringBuilder("T").append(i).append('{');
-    Transaction.Answer answer = answerOf(operation);
+    Transaction.Result result = resultOf(operation);
     int next = 0;
     for (Transaction.Step step : operation.action().steps()) {
       switch (step) {
@@ -438,8 +447,8 @@ public final class ListAppend {
             text.append(" append ").append(append.key()).append(' ').append(append.value());
         case Transaction.Read read -> {
           text.append(" read ").append(read.key());
-          if (answer != null) {
-            text.append(' ').append(shown(answer.reads().get(next++)));
+          if (result != null) {
+            text.append(' ').append(abbreviate(result.reads().get(next++)));
           }
         }
       }
@@ -447,7 +456,7 @@ public final class ListAppend {
     return text.append(" process ").append(operation.process()).append('}').toString();
   }
 
-  private static String shown(List<Long> list) {
+  private static String abbreviate(List<Long> list) {
     int size = list.size();
     return size <= 6 ? list.toString() : "[… " + list.subList(size - 5, size) + ", " + size + "]";
   }

@@ -8,12 +8,14 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/** The liveness rule: a group whose live voters are a connected majority serves within a limit. */
+/**
+ * The liveness rule: a group whose live voters form a connected quorum serves within a time limit.
+ */
 public final class Liveness {
   /** Covers several elections. */
   public static final Duration LIMIT = Duration.ofSeconds(10);
 
-  /** Between two attempts. */
+  /** Delay between two attempts. */
   public static final Duration PAUSE = Duration.ofMillis(100);
 
   private Liveness() {}
@@ -50,9 +52,9 @@ public final class Liveness {
       BooleanSupplier write, Runnable pause, LongSupplier nanoTime) {
     Duration elapsed = Duration.ZERO;
     while (true) {
-      long beganNanos = nanoTime.getAsLong();
+      long startNanos = nanoTime.getAsLong();
       boolean acknowledged = write.getAsBoolean();
-      elapsed = elapsed.plusNanos(nanoTime.getAsLong() - beganNanos);
+      elapsed = elapsed.plusNanos(nanoTime.getAsLong() - startNanos);
       if (elapsed.compareTo(LIMIT) > 0) {
         return Optional.empty();
       }

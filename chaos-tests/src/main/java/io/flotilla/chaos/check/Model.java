@@ -1,27 +1,26 @@
 package io.flotilla.chaos.check;
 
 /**
- * What a thing does when it is used by one client at a time: the sequential specification against
- * which a concurrent history is judged.
+ * The sequential specification of an object, against which a concurrent history is checked.
  *
- * <p>States are immutable, with {@code equals} and {@code hashCode}. {@link #step} answers for
- * every action in every state, so that an operation of unknown outcome, whose answer nobody has
- * seen, can be tried at every place.
+ * <p>States are immutable and implement {@code equals} and {@code hashCode}. {@link #step} is
+ * defined for every action in every state, so that an indeterminate operation, whose result is
+ * unknown, can be tried at any point.
  *
  * @param <S> states
  * @param <A> actions
  * @param <R> results
  */
 public interface Model<S, A, R> {
-  /** Before anything happened. */
+  /** Returns the initial state. */
   S initial();
 
-  /** What an action does in a state, and what it answers. */
+  /** Applies an action to a state and returns the next state and the result. */
   Step<S, R> step(S state, A action);
 
-  /** Whether an action may change a state: one of unknown outcome that cannot is left out. */
+  /** Whether an action may change the state. Indeterminate operations that cannot are skipped. */
   boolean changes(A action);
 
-  /** A state and the answer that came with it. */
+  /** The next state and the action's result. */
   record Step<S, R>(S state, R result) {}
 }

@@ -1,6 +1,6 @@
 package io.flotilla.chaos.check;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What subscriptions heard of what was published. Delivery is at most once, so a message that
- * nobody heard breaks no promise and is counted; one that was heard twice, out of its sender's
- * order, or that nobody sent, does.
+ * Checks what subscriptions received against what was published. Delivery is at most once, so a
+ * lost message is counted but is not a violation. A message that is duplicated, out of publisher
+ * order, or never published is a violation.
  */
 public final class PubSubDelivery {
   private PubSubDelivery() {}
@@ -20,23 +20,26 @@ public final class PubSubDelivery {
   /**
    * A message.
    *
-   * @param stay the time that one sender stayed with one node: within it, messages are in order
-   * @param number ascends within a stay
+   * @param session identifies a period in which one publisher used one node; messages are ordered
+   *     within it
+   * @param number increases within a session
    */
-  public record Message(String channel, long stay, long number) {}
+  public record Message(String channel, long session, long number) {}
 
   /**
-   * What one connection heard on one channel, from the answer to SUBSCRIBE to its end.
+   * The messages that one connection received on one channel, from the SUBSCRIBE reply until it
+   * closed.
    *
-   * @param toNanos when it was last known to stand
+   * @param toNanos the last time it was known to be connected
    */
-  public record Subscription(String channel, long fromNanos, long toNanos, List<Message> heard) {}
+  public record Subscription(
+      String channel, long fromNanos, long toNanos, List<Message> received) {}
 
   /**
-   * How many deliveries there were, of those that a network without faults would have made.
+   * Actual deliveries compared with those expected on a fault-free network.
    *
-   * @param expected for each message that was acknowledged, the subscriptions that stood from
-   *     before it was sent until after it was answered
+   * @param expected the sum, over acknowledged messages, of the subscriptions that were active from
+   *     before the publish until after its reply
    */
   public record Statistics(long published, long expected, long delivered) {
     @Override
@@ -45,45 +48,45 @@ public final class PubSubDelivery {
     }
   }
 
-  /** All that is wrong. */
+  /** Returns all violations. */
   public static List<String> check(
       List<Operation<Message, Long>> published, List<Subscription> subscriptions) {
     Map<Message, Operation<Message, Long>> sent = sent(published);
     List<String> violations = new ArrayList<>();
     for (Subscription subscription : subscriptions) {
       Map<Long, Message> last = new HashMap<>();
-      Set<Message> heard = new HashSet<>();
-      for (Message message : subscription.heard()) {
-        Operation<Message, Long> by = sent.get(message);
-        if (by == null) {
-          violations.add("nobody ever published " + message);
-        } else if (by.ending() instanceof Ending.Fail<Long> fail) {
-          violations.add(message + " was said not to be published: " + fail.why());
+      Set<Message> received = new HashSet<>();
+      for (Message message : subscription.received()) {
+        Operation<Message, Long> publish = sent.get(message);
+        if (publish == null) {
+          violations.add("received a message that was never published: " + message);
+        } else if (publish.completion() instanceof Completion.Fail<Long> fail) {
+          violations.add(message + " was received although its publish failed: " + fail.reason());
         }
         if (!message.channel().equals(subscription.channel())) {
-          violations.add(message + " was heard on channel " + subscription.channel());
+          violations.add(message + " was received on channel " + subscription.channel());
         }
-        Message before = last.put(message.stay(), message);
-        if (!heard.add(message)) {
-          violations.add(message + " was heard twice");
+        Message before = last.put(message.session(), message);
+        if (!received.add(message)) {
+          violations.add(message + " was received twice");
         } else if (before != null && before.number() > message.number()) {
-          violations.add(message + " was heard behind " + before);
+          violations.add(message + " was received out of order, after " + before);
         }
       }
     }
     return violations;
   }
 
-  /** What was heard of what could have been. */
+  /** Counts actual and expected deliveries. */
   public static Statistics statistics(
       List<Operation<Message, Long>> published, List<Subscription> subscriptions) {
     long expected = 0;
     long delivered = 0;
     long acknowledged = 0;
-    List<Set<Message>> heard = new ArrayList<>();
-    subscriptions.forEach(s -> heard.add(new HashSet<>(s.heard())));
+    List<Set<Message>> received = new ArrayList<>();
+    subscriptions.forEach(s -> received.add(new HashSet<>(s.received())));
     for (Operation<Message, Long> each : published) {
-      if (!(each.ending() instanceof Ending.Ok<Long>)) {
+      if (!(each.completion() instanceof Completion.Ok<Long>)) {
         continue;
       }
       acknowledged++;
@@ -91,9 +94,9 @@ public final class PubSubDelivery {
         Subscription subscription = subscriptions.get(i);
         if (subscription.channel().equals(each.action().channel())
             && subscription.fromNanos() < each.invokedNanos()
-            && subscription.toNanos() > each.endedNanos()) {
+            && subscription.toNanos() > each.completedNanos()) {
           expected++;
-          delivered += heard.get(i).contains(each.action()) ? 1 : 0;
+          delivered += received.get(i).contains(each.action()) ? 1 : 0;
         }
       }
     }
@@ -105,7 +108,7 @@ public final class PubSubDelivery {
     Map<Message, Operation<Message, Long>> sent = new HashMap<>();
     for (Operation<Message, Long> each : published) {
       if (sent.put(each.action(), each) != null) {
-        throw new IllegalArgumentException(each.action() + " is there twice");
+        throw new IllegalArgumentException(each.action() + " occurs twice in the history");
       }
     }
     return sent;

@@ -1,52 +1,52 @@
 package io.flotilla.chaos.check;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
 /**
- * A register with compare-and-set, over whole numbers.
+ * Model of an integer register with compare-and-set.
  *
- * <p>Results: a read answers the value, a write the value that it wrote, a compare-and-set 1 if it
- * took place and 0 if not.
+ * <p>A read returns the value, a write returns the value written, and a compare-and-set returns 1
+ * if it succeeded and 0 otherwise.
  *
- * @param start the value before anything happened
+ * @param start the initial value
  */
 public record Register(long start) implements Model<Long, Register.Action, Long> {
-  /** What can be asked of a register. */
+  /** An operation on a register. */
   public sealed interface Action {
     String key();
   }
 
-  /** Answers the value. */
+  /** Returns the value. */
   public record Read(String key) implements Action {}
 
   /** Sets the value. */
   public record Write(String key, long value) implements Action {}
 
-  /** Sets the value if it is as expected. */
+  /** Sets the value if the current value equals the expected one. */
   public record CompareAndSet(String key, long expected, long value) implements Action {}
 
   /**
-   * The same history of reads and writes without the writes of unknown outcome whose value nobody
-   * has read; it is linearizable if and only if this one is.
+   * Removes indeterminate writes whose value was never read from a history of reads and writes. The
+   * result is linearizable if and only if the input is.
    *
-   * <p>Such a write may not have happened. And where it is put nevertheless, nothing between it and
-   * the next write reads, so it can be taken out again. A leader that is cut off gives clients many
-   * of them, and each one doubles the search.
+   * <p>Such a write may not have happened. If it is linearized anyway, no read falls between it and
+   * the next write, so it can be removed. A partitioned leader produces many of these writes, and
+   * each one doubles the search.
    *
-   * @throws IllegalArgumentException if there is a compare-and-set among them: one that was not
-   *     done has seen something too
+   * @throws IllegalArgumentException if the history has a compare-and-set, because even an
+   *     unsuccessful one observes the value
    */
-  public static List<Operation<Action, Long>> withoutUnseen(
+  public static List<Operation<Action, Long>> withoutUnobservedWrites(
       List<Operation<Action, Long>> readsAndWrites) {
     Set<Long> read = new HashSet<>();
     for (Operation<Action, Long> each : readsAndWrites) {
       switch (each.action()) {
         case Read r -> {
-          if (each.ending() instanceof Ending.Ok<Long> ok) {
+          if (each.completion() instanceof Completion.Ok<Long> ok) {
             read.add(ok.result());
           }
         }
@@ -57,7 +57,7 @@ public record Register(long start) implements Model<Long, Register.Action, Long>
     }
     return readsAndWrites.stream()
         .filter(each ->
-            !(each.ending() instanceof Ending.Info<Long>)
+            !(each.completion() instanceof Completion.Info<Long>)
                 || !(each.action() instanceof Write write)
                 || read.contains(write.value))
         .toList();

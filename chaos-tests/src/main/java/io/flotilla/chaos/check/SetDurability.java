@@ -1,6 +1,6 @@
 package io.flotilla.chaos.check;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -9,12 +9,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Whether sets that only grow keep what was added: linear where {@link Linearizability} is not, so
- * that it can judge long runs.
+ * Checks that grow-only sets never lose an element. Unlike {@link Linearizability} it runs in
+ * linear time, so it can check long runs.
  *
- * <p>An element is known from the moment at which its addition was acknowledged, or at which the
- * first read that has it ended. Every read that begins later has it. What was certainly not added
- * is in no read, nor is what nobody added, nor what was added only later.
+ * <p>An element is known once its add is acknowledged or the first read containing it completes.
+ * Every read invoked later must contain it. No read may contain an element whose add failed, was
+ * never invoked, or was invoked after the read completed.
  */
 public final class SetDurability {
   private static final long NEVER_KNOWN = Long.MAX_VALUE;
@@ -30,7 +30,7 @@ public final class SetDurability {
     }
   }
 
-  /** All that is wrong; removals are not for this checker. */
+  /** Returns all violations. Removals are not supported. */
   public static List<String> check(List<Operation<GrowingSet.Action, GrowingSet.Members>> history) {
     Map<String, List<Operation<GrowingSet.Action, GrowingSet.Members>>> byKey =
         new LinkedHashMap<>();
@@ -51,30 +51,29 @@ public final class SetDurability {
       switch (operation.action()) {
         case GrowingSet.Add add -> {
           if (elements.put(add.element(), new Element(operation)) != null) {
-            throw new IllegalArgumentException(add + " is there twice");
+            throw new IllegalArgumentException(add + " occurs twice in the history");
           }
-          if (operation.ending() instanceof Ending.Ok<GrowingSet.Members> ok) {
-            elements.get(add.element()).knownNanos = operation.endedNanos();
+          if (operation.completion() instanceof Completion.Ok<GrowingSet.Members> ok) {
+            elements.get(add.element()).knownNanos = operation.completedNanos();
             if (!ok.result().elements().contains(add.element())) {
-              violations.add(
-                  "set " + key + ": " + add.element() + " was there before it was added");
+              violations.add("set " + key + ": " + add.element() + " existed before it was added");
             }
           }
         }
         case GrowingSet.Read read -> {}
         case GrowingSet.Remove remove ->
-            throw new IllegalArgumentException("this set only grows: " + remove);
+            throw new IllegalArgumentException("removal from a grow-only set: " + remove);
       }
     }
     for (Operation<GrowingSet.Action, GrowingSet.Members> operation : operations) {
       if (operation.action() instanceof GrowingSet.Read
-          && operation.ending() instanceof Ending.Ok<GrowingSet.Members> ok) {
-        seen(key, operation, ok.result(), elements, violations);
+          && operation.completion() instanceof Completion.Ok<GrowingSet.Members> ok) {
+        checkRead(key, operation, ok.result(), elements, violations);
       }
     }
     for (Operation<GrowingSet.Action, GrowingSet.Members> operation : operations) {
       if (operation.action() instanceof GrowingSet.Read
-          && operation.ending() instanceof Ending.Ok<GrowingSet.Members> ok) {
+          && operation.completion() instanceof Completion.Ok<GrowingSet.Members> ok) {
         elements.forEach((value, element) -> {
           if (element.knownNanos < operation.invokedNanos()
               && !ok.result().elements().contains(value)) {
@@ -85,18 +84,18 @@ public final class SetDurability {
                     + value
                     + " was known at "
                     + element.knownNanos
-                    + ", and the read from "
+                    + ", but the read from "
                     + operation.invokedNanos()
                     + " to "
-                    + operation.endedNanos()
-                    + " does not have it");
+                    + operation.completedNanos()
+                    + " does not contain it");
           }
         });
       }
     }
   }
 
-  private static void seen(
+  private static void checkRead(
       String key,
       Operation<GrowingSet.Action, GrowingSet.Members> read,
       GrowingSet.Members members,
@@ -105,13 +104,14 @@ public final class SetDurability {
     for (long value : members.elements()) {
       Element element = elements.get(value);
       if (element == null) {
-        violations.add("set " + key + ": nobody ever added " + value);
-      } else if (element.addition.ending() instanceof Ending.Fail<?> fail) {
-        violations.add("set " + key + ": " + value + " was said not to be added: " + fail.why());
-      } else if (read.endedNanos() < element.addition.invokedNanos()) {
+        violations.add("set " + key + ": read an element that was never added: " + value);
+      } else if (element.addition.completion() instanceof Completion.Fail<?> fail) {
+        violations.add(
+            "set " + key + ": " + value + " was read although its add failed: " + fail.reason());
+      } else if (read.completedNanos() < element.addition.invokedNanos()) {
         violations.add("set " + key + ": " + value + " was read before it was added");
       } else {
-        element.knownNanos = Math.min(element.knownNanos, read.endedNanos());
+        element.knownNanos = Math.min(element.knownNanos, read.completedNanos());
       }
     }
   }

@@ -3,13 +3,12 @@ package io.flotilla.chaos.check;
 import java.util.List;
 
 /**
- * A transaction over lists that only grow at their ends: appends and whole reads, in order, all
- * done at once.
+ * A list-append transaction: a sequence of appends and whole-list reads, executed atomically.
  *
- * @param last whether it was invoked after everything had been healed, so that whatever was
- *     acknowledged before must be in what it reads
+ * @param isFinal whether it is a final read, invoked after all faults were healed, which must
+ *     observe every acknowledged append
  */
-public record Transaction(List<Step> steps, boolean last) {
+public record Transaction(List<Step> steps, boolean isFinal) {
   /** One step of a transaction. */
   public sealed interface Step {
     String key();
@@ -21,16 +20,16 @@ public record Transaction(List<Step> steps, boolean last) {
   /** Reads a whole list. */
   public record Read(String key) implements Step {}
 
-  /** What a transaction answered: a list for each read, in order. */
-  public record Answer(List<List<Long>> reads) {}
+  /** The result of a transaction: one list for each read, in order. */
+  public record Result(List<List<Long>> reads) {}
 
-  /** One while the test runs. */
+  /** Returns a regular transaction. */
   public static Transaction of(Step... steps) {
     return new Transaction(List.of(steps), false);
   }
 
-  /** A read after everything has been healed. */
-  public static Transaction lastRead(String key) {
+  /** Returns a final read, for use after all faults are healed. */
+  public static Transaction finalRead(String key) {
     return new Transaction(List.of(new Read(key)), true);
   }
 }

@@ -1,24 +1,25 @@
 package io.flotilla.chaos.check;
 
 /**
- * What a linearizability checker says. {@link Unknown} is no pass: a run that could not be judged
- * has failed.
+ * Result of a linearizability check. {@link Unknown} is not a pass: a run that could not be checked
+ * fails.
  */
 public sealed interface Verdict {
-  /** There is an order of the operations that explains everything. */
+  /** A linearization exists. */
   record Linearizable() implements Verdict {}
 
   /**
-   * There is none.
+   * No linearization exists.
    *
-   * @param explanation the longest order that was found, and what could not follow it
+   * @param explanation the longest linearizable prefix found, and the operation that could not
+   *     follow it
    */
   record Illegal(String explanation) implements Verdict {}
 
-  /** The search was given up. */
-  record Unknown(String why) implements Verdict {}
+  /** The search exhausted its budget. */
+  record Unknown(String reason) implements Verdict {}
 
-  /** Whether all is well, which nothing but {@link Linearizable} says. */
+  /** Whether the verdict is {@link Linearizable}. */
   default boolean passes() {
     return this instanceof Linearizable;
   }

@@ -1,4 +1,4 @@
-/** Checkers of histories: linearizability, list-append, and what single workloads promise. */
+/** History checkers: linearizability, list-append, and the invariants of individual workloads. */
 @NullMarked
 package io.flotilla.chaos.check;
 

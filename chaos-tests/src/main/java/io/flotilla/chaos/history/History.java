@@ -10,80 +10,83 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Operations while they happen: clients of one workload report to it from threads of their own.
+ * Records the operations of one workload as its client threads invoke and complete them.
  *
- * <p>What was invoked and has not ended when the history is taken is of unknown outcome, so that
- * nothing that was sent is ever forgotten. Safe for several threads.
+ * <p>An operation that is still in flight when the history is read counts as indeterminate, so no
+ * request is ever omitted. Thread-safe.
  */
 public final class History<A, R> {
-  private final List<Operation<A, R>> ended = new ArrayList<>();
-  private final Set<Open> open = new HashSet<>();
+  private final List<Operation<A, R>> completed = new ArrayList<>();
+  private final Set<Pending> pending = new HashSet<>();
   private final AtomicInteger processes;
 
   /**
-   * @param processes where new process ids come from; histories that are judged together share it
+   * @param processes the source of new process IDs; shared by histories that are checked together
    */
   public History(AtomicInteger processes) {
     this.processes = processes;
   }
 
-  /** An id that no process had before. */
+  /** Returns an unused process ID. */
   public int newProcess() {
     return processes.incrementAndGet();
   }
 
-  /** An operation that is under way. */
-  public final class Open {
+  /** An operation in flight. */
+  public final class Pending {
     private final int process;
     private final A action;
     private final long invokedNanos;
 
-    private Open(int process, A action, long invokedNanos) {
+    private Pending(int process, A action, long invokedNanos) {
       this.process = process;
       this.action = action;
       this.invokedNanos = invokedNanos;
     }
 
-    /** The whole answer has been read. */
+    /** Completes the operation as ok. Call after the whole reply has been read. */
     public void ok(R result) {
-      end(Operation.ok(process, invokedNanos, System.nanoTime(), action, result));
+      complete(Operation.ok(process, invokedNanos, System.nanoTime(), action, result));
     }
 
-    /** It was certainly not done. */
-    public void fail(String why) {
-      end(Operation.fail(process, invokedNanos, System.nanoTime(), action, why));
+    /** Completes the operation as failed: it definitely did not take effect. */
+    public void fail(String reason) {
+      complete(Operation.fail(process, invokedNanos, System.nanoTime(), action, reason));
     }
 
-    /** Nobody knows; the client goes on as a {@link #newProcess}. */
-    public void info(String why) {
-      end(Operation.info(process, invokedNanos, action, why));
+    /**
+     * Completes the operation as indeterminate. The client must continue as a {@link #newProcess}.
+     */
+    public void info(String reason) {
+      complete(Operation.info(process, invokedNanos, action, reason));
     }
 
-    private void end(Operation<A, R> operation) {
+    private void complete(Operation<A, R> operation) {
       synchronized (History.this) {
-        if (!open.remove(this)) {
-          throw new IllegalStateException("it has ended before: " + operation);
+        if (!pending.remove(this)) {
+          throw new IllegalStateException("operation already completed: " + operation);
         }
-        ended.add(operation);
+        completed.add(operation);
       }
     }
   }
 
-  /** To be called before the first byte is written. */
-  public Open invoke(int process, A action) {
+  /** Records an invocation. Call before the first byte is written. */
+  public Pending invoke(int process, A action) {
     synchronized (this) {
-      // The clock is read last: an interval that begins too late would be unsound.
-      Open operation = new Open(process, action, System.nanoTime());
-      open.add(operation);
+      // Read the clock last, but before the request is sent: an interval that starts too late would
+      // be unsound.
+      Pending operation = new Pending(process, action, System.nanoTime());
+      pending.add(operation);
       return operation;
     }
   }
 
-  /** All that was asked so far, by time of invocation. */
+  /** Returns all operations so far, sorted by invocation time. */
   public synchronized List<Operation<A, R>> operations() {
-    List<Operation<A, R>> all = new ArrayList<>(ended);
-    for (Open each : open) {
-      all.add(Operation.info(each.process, each.invokedNanos, each.action, "still under way"));
+    List<Operation<A, R>> all = new ArrayList<>(completed);
+    for (Pending each : pending) {
+      all.add(Operation.info(each.process, each.invokedNanos, each.action, "still in flight"));
     }
     all.sort(Comparator.comparingLong(Operation::invokedNanos));
     requireWellFormed(all);
@@ -91,16 +94,21 @@ public final class History<A, R> {
   }
 
   /**
-   * Refuses a history in which a process has two operations at once, or goes on after an unknown
-   * outcome: no judgement over it would mean anything.
+   * Rejects a history in which a process has two concurrent operations or continues after an
+   * indeterminate one. Checking such a history would be meaningless.
    */
   public static <A, R> void requireWellFormed(List<Operation<A, R>> byInvocation) {
     Map<Integer, Operation<A, R>> last = new HashMap<>();
     for (Operation<A, R> operation : byInvocation) {
       Operation<A, R> before = last.put(operation.process(), operation);
-      if (before != null && before.endedNanos() > operation.invokedNanos()) {
+      if (before != null && before.completedNanos() > operation.invokedNanos()) {
         throw new IllegalArgumentException(
-            "process " + operation.process() + " has two at once: " + before + ", " + operation);
+            "process "
+                + operation.process()
+                + " has two concurrent operations: "
+                + before
+                + ", "
+                + operation);
       }
     }
   }

@@ -1,56 +1,62 @@
 package io.flotilla.chaos.history;
 
 /**
- * One operation of one process, from before its first byte was written until after its answer was
+ * One operation of one process, from before its first byte was written until after its reply was
  * read.
  *
- * <p>Times are of one clock (nanoseconds of {@link System#nanoTime}) for all processes. The
- * interval is closed: operations that share an instant are concurrent.
+ * <p>All processes use the same clock ({@link System#nanoTime}). The interval is closed: operations
+ * that share an instant are concurrent.
  *
- * @param process who asked; a process has one operation under way at a time, and an operation whose
- *     ending is {@link Ending.Info} is its last
- * @param action what was asked
+ * @param process the invoking process; it has one operation in flight at a time, and an operation
+ *     that completes as {@link Completion.Info} is its last
+ * @param action the requested action
  * @param invokedNanos before the first byte was written
- * @param endedNanos after the whole answer was read; {@link #NEVER} if it is open for ever
+ * @param completedNanos after the whole reply was read; {@link #NEVER} if the operation is
+ *     indeterminate
  */
 public record Operation<A, R>(
-    int process, A action, Ending<R> ending, long invokedNanos, long endedNanos) {
-  /** The end of an operation whose outcome stays open: it may take effect at any time. */
+    int process, A action, Completion<R> completion, long invokedNanos, long completedNanos) {
+  /** Completion time of an indeterminate operation, which may take effect at any time. */
   public static final long NEVER = Long.MAX_VALUE;
 
   public Operation {
-    if (endedNanos < invokedNanos) {
-      throw new IllegalArgumentException("ended " + endedNanos + " before " + invokedNanos);
+    if (completedNanos < invokedNanos) {
+      throw new IllegalArgumentException(
+          "completed at " + completedNanos + ", before its invocation at " + invokedNanos);
     }
-    if (ending instanceof Ending.Info<R> && endedNanos != NEVER) {
-      throw new IllegalArgumentException("an operation of unknown outcome never ends");
+    if (completion instanceof Completion.Info<R> && completedNanos != NEVER) {
+      throw new IllegalArgumentException(
+          "an indeterminate operation must not have a completion time");
     }
   }
 
-  /** An operation that was answered. */
+  /** Returns a successful operation. */
   public static <A, R> Operation<A, R> ok(
-      int process, long invokedNanos, long endedNanos, A action, R result) {
-    return new Operation<>(process, action, new Ending.Ok<>(result), invokedNanos, endedNanos);
+      int process, long invokedNanos, long completedNanos, A action, R result) {
+    return new Operation<>(
+        process, action, new Completion.Ok<>(result), invokedNanos, completedNanos);
   }
 
-  /** An operation that was certainly not done. */
+  /** Returns an operation that definitely did not take effect. */
   public static <A, R> Operation<A, R> fail(
-      int process, long invokedNanos, long endedNanos, A action, String why) {
-    return new Operation<>(process, action, new Ending.Fail<>(why), invokedNanos, endedNanos);
+      int process, long invokedNanos, long completedNanos, A action, String reason) {
+    return new Operation<>(
+        process, action, new Completion.Fail<>(reason), invokedNanos, completedNanos);
   }
 
-  /** An operation of which nobody knows. */
-  public static <A, R> Operation<A, R> info(int process, long invokedNanos, A action, String why) {
-    return new Operation<>(process, action, new Ending.Info<>(why), invokedNanos, NEVER);
+  /** Returns an indeterminate operation. */
+  public static <A, R> Operation<A, R> info(
+      int process, long invokedNanos, A action, String reason) {
+    return new Operation<>(process, action, new Completion.Info<>(reason), invokedNanos, NEVER);
   }
 
-  /** The same operation, this much later. */
+  /** Returns the same operation shifted later in time. */
   public Operation<A, R> shifted(long nanos) {
     return new Operation<>(
         process,
         action,
-        ending,
+        completion,
         invokedNanos + nanos,
-        endedNanos == NEVER ? NEVER : endedNanos + nanos);
+        completedNanos == NEVER ? NEVER : completedNanos + nanos);
   }
 }

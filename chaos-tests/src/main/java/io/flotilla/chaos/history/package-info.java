@@ -1,4 +1,7 @@
-/** What clients asked, when, and what they were told: the evidence that checkers judge. */
+/**
+ * Histories of client operations, with their invocations and completions: the input of the
+ * checkers.
+ */
 @NullMarked
 package io.flotilla.chaos.history;
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * No legal request ends a node with a small heap, or keeps it from restarting.
+ * Checks that no valid request crashes a node with a small heap or keeps it from restarting.
  *
  * <p>For the soak tests, {@code -Damplification.only=REGEX} selects cases by name, {@code
  * -Damplification.parts} splits them, {@code -Damplification.first} skips the parts before that
@@ -50,7 +50,7 @@ final class AmplificationTest {
   @TempDir private Path directory = Path.of("");
 
   @Test
-  void knownAmplifiersAndASampleOfTheTableEndNoNode() throws IOException {
+  void knownAmplifiersAndSampledCasesCrashNoNode() throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
       CaseRunner runner = new CaseRunner(cluster);
       assertThat(runner.commandsWithoutCase()).as("commands without a line in Forms").isEmpty();
@@ -76,7 +76,7 @@ final class AmplificationTest {
   @ParameterizedTest
   @MethodSource("parts")
   @Tag("soak")
-  void noCommandEndsANode(int part) throws IOException {
+  void noCommandCrashesNode(int part) throws IOException {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, HEAP_MEBIBYTES)) {
       CaseRunner runner = new CaseRunner(cluster);
       List<Case> cases =
@@ -97,7 +97,7 @@ final class AmplificationTest {
 
   @Test
   @Tag("soak")
-  void tenThousandBlockedReadersAreServedOneLargeEntry() {
+  void tenThousandBlockedReadersReceiveLargeEntry() {
     try (SmallHeapCluster cluster = SmallHeapCluster.start(directory, 512)) {
       assertAllReadersAreServed(cluster, 10_000);
       cluster.assertAgreesAndRestarts();

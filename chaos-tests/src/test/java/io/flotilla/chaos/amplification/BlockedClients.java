@@ -31,7 +31,7 @@ final class BlockedClients implements Closeable {
     this.node = node;
   }
 
-  /** Sends the commands, and returns when each is blocked or answered. */
+  /** Sends the commands and returns when each has blocked or received a reply. */
   void block(List<List<String>> commands) throws IOException {
     if (commands.isEmpty()) {
       return;
@@ -56,10 +56,10 @@ final class BlockedClients implements Closeable {
     return replies.stream().map(Future::resultNow).toList();
   }
 
-  private void awaitBlocked(String what, LongPredicate condition) throws IOException {
+  private void awaitBlocked(String description, LongPredicate condition) throws IOException {
     try (RespConnection observer =
         RespConnection.open(node.getHostString(), node.getPort(), TestTimeouts.WAIT)) {
-      Awaitility.await(what)
+      Awaitility.await(description)
           .atMost(TestTimeouts.WAIT)
           .pollDelay(Duration.ZERO)
           .pollInterval(Duration.ofMillis(10))

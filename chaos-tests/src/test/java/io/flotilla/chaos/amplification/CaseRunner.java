@@ -46,25 +46,27 @@ final class CaseRunner {
   /** The datasets on the cluster; null if a case may have changed them. */
   private @Nullable Set<Dataset> loaded;
 
-  private Duration tookAlone = Duration.ZERO;
+  private Duration singleRunTime = Duration.ZERO;
 
   /** The trials that have run, by name. */
   private final Map<String, Trial> trials = new HashMap<>();
 
-  private record Trial(Case tried, Mode mode) {}
+  private record Trial(Case testCase, Mode mode) {}
 
   CaseRunner(SmallHeapCluster cluster) throws IOException {
     this.cluster = cluster;
     names =
-        RespValue.elements(cluster.ask("COMMAND", "LIST")).stream()
+        RespValue.elements(cluster.call("COMMAND", "LIST")).stream()
             .map(RespValue::text)
             .collect(toSet());
-    String nodeId = RespValue.text(cluster.ask("CLUSTER", "MYID"));
+    String nodeId = RespValue.text(cluster.call("CLUSTER", "MYID"));
     cases.addAll(CaseGenerator.shardCases(SCALE));
     cases.addAll(CaseGenerator.nodeCases(SCALE, cluster.leader().getPort(), nodeId));
   }
 
-  /** The commands of the node's table, containers aside, that have no case and are not excluded. */
+  /**
+   * Returns the node's commands, except container commands, that have no case and are not excluded.
+   */
   Set<String> commandsWithoutCase() {
     Set<String> missing = new TreeSet<>(names);
     missing.removeIf(name -> names.stream().anyMatch(other -> other.startsWith(name + "|")));
@@ -73,23 +75,23 @@ final class CaseRunner {
     return missing;
   }
 
-  /** All cases in a seeded order in which every command has a turn before any has another. */
+  /** Returns all cases in a seeded order that goes round-robin over the commands. */
   List<Case> cases(long seed) {
     List<Case> shuffled = new ArrayList<>(cases);
     Collections.shuffle(shuffled, new Random(seed));
-    Map<String, Integer> turns = new HashMap<>();
-    Map<String, Integer> turnOfCase = new HashMap<>();
+    Map<String, Integer> counts = new HashMap<>();
+    Map<String, Integer> roundOfCase = new HashMap<>();
     shuffled.forEach(
-        each -> turnOfCase.put(each.name(), turns.merge(commandOf(each), 1, Integer::sum)));
-    shuffled.sort(Comparator.comparing(each -> turnOfCase.getOrDefault(each.name(), 0)));
+        each -> roundOfCase.put(each.name(), counts.merge(commandOf(each), 1, Integer::sum)));
+    shuffled.sort(Comparator.comparing(each -> roundOfCase.getOrDefault(each.name(), 0)));
     return shuffled;
   }
 
   /** The full name of the command under test. */
-  String commandOf(Case tried) {
-    List<String> words = tried.command();
-    String name = words.getFirst().toLowerCase(Locale.ROOT);
-    String subcommand = words.size() > 1 ? name + "|" + words.get(1).toLowerCase(Locale.ROOT) : "";
+  String commandOf(Case testCase) {
+    List<String> args = testCase.command();
+    String name = args.getFirst().toLowerCase(Locale.ROOT);
+    String subcommand = args.size() > 1 ? name + "|" + args.get(1).toLowerCase(Locale.ROOT) : "";
     return names.contains(subcommand) ? subcommand : name;
   }
 
@@ -100,13 +102,13 @@ final class CaseRunner {
     Set<String> unfinished = new HashSet<>();
     int done = 0;
     for (; done < chosen.size() && since(start).compareTo(timeCap) < 0; done++) {
-      Case tried = chosen.get(done);
-      commands.add(commandOf(tried));
+      Case testCase = chosen.get(done);
+      commands.add(commandOf(testCase));
       for (Mode mode : Mode.values()) {
-        if (tried.supports(mode)) {
-          String name = tried + " (" + mode + ")";
-          trials.put(name, new Trial(tried, mode));
-          run(tried, mode, name);
+        if (testCase.supports(mode)) {
+          String name = testCase + " (" + mode + ")";
+          trials.put(name, new Trial(testCase, mode));
+          run(testCase, mode, name);
         }
       }
     }
@@ -122,11 +124,11 @@ final class CaseRunner {
   }
 
   /** Repeats the transactions and scripts that have stalled another client longest. */
-  void repeatSlowest(int count, String circumstance) {
+  void repeatSlowest(int count, String nameSuffix) {
     for (String name :
         cluster.stepsByStall().stream().filter(this::isOneItem).limit(count).toList()) {
       Trial trial = requireNonNull(trials.get(name));
-      run(trial.tried(), trial.mode(), name + " " + circumstance);
+      run(trial.testCase(), trial.mode(), name + " " + nameSuffix);
     }
   }
 
@@ -135,26 +137,28 @@ final class CaseRunner {
     return trial != null && (trial.mode() == Mode.MULTI || trial.mode() == Mode.SCRIPT);
   }
 
-  private void run(Case tried, Mode mode, String name) {
-    if (!tried.datasets().equals(loaded)) {
+  private void run(Case testCase, Mode mode, String name) {
+    if (!testCase.datasets().equals(loaded)) {
       cluster.load(
-          tried.datasets().stream().flatMap(dataset -> dataset.commands(SCALE).stream()).toList());
+          testCase.datasets().stream()
+              .flatMap(dataset -> dataset.commands(SCALE).stream())
+              .toList());
     }
     long start = System.nanoTime();
-    Outcome outcome = cluster.step(name, () -> send(tried, mode));
+    Outcome outcome = cluster.step(name, () -> send(testCase, mode));
     if (mode == Mode.ALONE) {
-      tookAlone = since(start);
-      coverage.record(commandOf(tried), tried, outcome.error());
+      singleRunTime = since(start);
+      coverage.record(commandOf(testCase), testCase, outcome.error());
     }
-    loaded = cluster.step(name, () -> isReadOnly(tried)) ? tried.datasets() : null;
+    loaded = cluster.step(name, () -> isReadOnly(testCase)) ? testCase.datasets() : null;
   }
 
-  private Outcome send(Case tried, Mode mode) throws IOException {
-    List<List<String>> requests = tried.requests(mode);
-    List<List<String>> all = new ArrayList<>(tried.prelude());
+  private Outcome send(Case testCase, Mode mode) throws IOException {
+    List<List<String>> requests = testCase.requests(mode);
+    List<List<String>> all = new ArrayList<>(testCase.prelude());
     switch (mode) {
       case PIPELINE -> {
-        long length = PIPELINE_TIME.dividedBy(tookAlone.plusNanos(1));
+        long length = PIPELINE_TIME.dividedBy(singleRunTime.plusNanos(1));
         all.addAll(requests.subList(0, Math.clamp(length, SHORTEST_PIPELINE, requests.size())));
       }
       case MULTI -> {
@@ -165,16 +169,16 @@ final class CaseRunner {
       case ALONE, SCRIPT, BLOCKED -> all.addAll(requests);
     }
     try (BlockedClients blocked = new BlockedClients(cluster.leader())) {
-      blocked.block(tried.blocked(mode));
+      blocked.block(testCase.blocked(mode));
       return cluster.send(all);
     }
   }
 
-  private boolean isReadOnly(Case tried) throws IOException {
+  private boolean isReadOnly(Case testCase) throws IOException {
     RespValue info =
-        RespValue.elements(cluster.ask("COMMAND", "INFO", commandOf(tried))).getFirst();
-    return tried.prelude().isEmpty()
-        && tried.trigger().isEmpty()
+        RespValue.elements(cluster.call("COMMAND", "INFO", commandOf(testCase))).getFirst();
+    return testCase.prelude().isEmpty()
+        && testCase.trigger().isEmpty()
         && RespValue.elements(RespValue.elements(info).get(2))
             .contains(new RespValue.Simple("readonly"));
   }

@@ -29,10 +29,10 @@ final class DrainingClient implements Closeable {
   private long bulkBytes;
 
   /**
-   * What came back.
+   * Summary of the replies received.
    *
-   * @param error the first error, also one within a reply; null if there was none
-   * @param bulkBytes the size of all bulk strings
+   * @param error the first error, including errors nested in a reply; null if there was none
+   * @param bulkBytes the total size of all bulk strings
    */
   record Outcome(@Nullable String error, long bulkBytes) {}
 
@@ -63,15 +63,15 @@ final class DrainingClient implements Closeable {
       OutputStream out = new BufferedOutputStream(socket.getOutputStream());
       for (List<String> request : requests) {
         out.write(bytes("*" + request.size() + "\r\n"));
-        for (String word : request) {
-          out.write(bytes("$" + word.length() + "\r\n"));
-          out.write(bytes(word));
+        for (String arg : request) {
+          out.write(bytes("$" + arg.length() + "\r\n"));
+          out.write(bytes(arg));
           out.write(bytes("\r\n"));
         }
       }
       out.flush();
     } catch (IOException closed) {
-      // A node may refuse a request and close the connection before it has read all of it.
+      // A node may reject a request and close the connection before it has read all of it.
     }
   }
 

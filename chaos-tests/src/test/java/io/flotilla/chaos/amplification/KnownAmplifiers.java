@@ -17,7 +17,7 @@ final class KnownAmplifiers {
 
   static List<Recipe> all() {
     List<List<String>> none = List.of();
-    List<List<String>> bitmap = List.of(words("SETBIT {a}b 40000000 1"));
+    List<List<String>> bitmap = List.of(split("SETBIT {a}b 40000000 1"));
     List<List<String>> member = List.of(List.of("SADD", "{a}s", "m".repeat(1000)));
     List<List<String>> field = List.of(List.of("HSET", "{a}h", "f", "v".repeat(1000)));
     List<List<String>> list = nCopies(100, List.of("RPUSH", "{a}l", "e".repeat(100_000)));
@@ -25,8 +25,8 @@ final class KnownAmplifiers {
         IntStream.range(0, 50)
             .mapToObj(i -> List.of("SADD", "{a}s", i + "m".repeat(100_000)))
             .toList();
-    List<String> draw = words("SRANDMEMBER {a}s -1000000");
-    List<String> range = words("LRANGE {a}l 0 -1");
+    List<String> draw = split("SRANDMEMBER {a}s -1000000");
+    List<String> range = split("LRANGE {a}l 0 -1");
     return List.of(
         new Recipe("pipelined SETRANGE", none, numbered(6, "SETRANGE {a}# 100000000 x")),
         new Recipe("pipelined SETBIT", none, numbered(7, "SETBIT {a}# 1000000000 1")),
@@ -41,10 +41,10 @@ final class KnownAmplifiers {
         new Recipe(
             "HRANDFIELD in MULTI",
             field,
-            multi(List.of(words("HRANDFIELD {a}h -1000000 WITHVALUES")))),
+            multi(List.of(split("HRANDFIELD {a}h -1000000 WITHVALUES")))),
         new Recipe("LRANGE in MULTI", list, multi(nCopies(30, range))),
         new Recipe("pipelined LRANGE", list, nCopies(40, range)),
-        new Recipe("pipelined GET", bitmap, nCopies(100, words("GET {a}b"))),
+        new Recipe("pipelined GET", bitmap, nCopies(100, split("GET {a}b"))),
         new Recipe(
             "a script of 30 MB",
             none,
@@ -55,21 +55,21 @@ final class KnownAmplifiers {
 
   /** A transaction with a write, so that it goes through the log. */
   private static List<List<String>> multi(List<List<String>> commands) {
-    List<List<String>> all = new ArrayList<>(List.of(words("MULTI"), words("INCR {a}n")));
+    List<List<String>> all = new ArrayList<>(List.of(split("MULTI"), split("INCR {a}n")));
     all.addAll(commands);
-    all.add(words("EXEC"));
+    all.add(split("EXEC"));
     return all;
   }
 
   private static List<List<String>> numbered(int count, String line) {
-    return IntStream.range(0, count).mapToObj(i -> words(line.replace("#", "" + i))).toList();
+    return IntStream.range(0, count).mapToObj(i -> split(line.replace("#", "" + i))).toList();
   }
 
   private static List<String> eval(String script) {
     return List.of("EVAL", script, "1", "{a}s");
   }
 
-  private static List<String> words(String line) {
+  private static List<String> split(String line) {
     return List.of(line.split(" "));
   }
 }

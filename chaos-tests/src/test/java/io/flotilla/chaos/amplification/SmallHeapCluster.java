@@ -45,7 +45,7 @@ final class SmallHeapCluster implements AutoCloseable {
   private final StallProbe probe = new StallProbe(this::findLeader);
   private volatile InetSocketAddress leader;
 
-  /** What {@link #step} runs. */
+  /** An action for {@link #step}. */
   interface Step<T> {
     T run() throws IOException;
   }
@@ -81,18 +81,18 @@ final class SmallHeapCluster implements AutoCloseable {
     return leader;
   }
 
-  /** Asks the leader one question. */
-  RespValue ask(String... words) throws IOException {
+  /** Sends one command to the leader. */
+  RespValue call(String... args) throws IOException {
     try (RespConnection connection =
         RespConnection.open(leader.getHostString(), leader.getPort(), TestTimeouts.WAIT)) {
-      return connection.call(words);
+      return connection.call(args);
     }
   }
 
   /** Sets the limit on the work of one command, script or transaction; returns the old one. */
   long maxSteps(long steps) throws IOException {
-    String old = RespValue.text(RespValue.elements(ask("CONFIG", "GET", MAX_STEPS)).getLast());
-    assertThat(ask("CONFIG", "SET", MAX_STEPS, Long.toString(steps)))
+    String old = RespValue.text(RespValue.elements(call("CONFIG", "GET", MAX_STEPS)).getLast());
+    assertThat(call("CONFIG", "SET", MAX_STEPS, Long.toString(steps)))
         .isEqualTo(new RespValue.Simple("OK"));
     return Long.parseLong(old);
   }
@@ -102,7 +102,7 @@ final class SmallHeapCluster implements AutoCloseable {
     return probe.activitiesByStall();
   }
 
-  /** Replaces all keys by what these commands create. */
+  /** Replaces all keys with those that the commands create. */
   void load(List<List<String>> commands) {
     List<List<String>> all = new ArrayList<>(List.of(List.of("FLUSHALL")));
     all.addAll(commands);
@@ -156,7 +156,7 @@ final class SmallHeapCluster implements AutoCloseable {
     nodes.awaitHealthy();
     List<VerifyVerdict> verdicts =
         Awaitility.await("every replica reports its digest")
-            .atMost(Cluster.PATIENCE)
+            .atMost(Cluster.HEALTH_TIMEOUT)
             .failFast(() -> !exits().isEmpty())
             .until(
                 this::verdicts,
@@ -167,7 +167,7 @@ final class SmallHeapCluster implements AutoCloseable {
 
   private List<VerifyVerdict> verdicts() {
     return nodes
-        .maybeAsk(TestTimeouts.WAIT, admin -> admin.verify(VerifyRequest.getDefaultInstance()))
+        .tryCall(TestTimeouts.WAIT, admin -> admin.verify(VerifyRequest.getDefaultInstance()))
         .stream()
         .flatMap(SmallHeapCluster::groups)
         .map(ShardVerification::getVerdict)

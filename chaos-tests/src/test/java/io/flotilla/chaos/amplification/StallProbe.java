@@ -15,7 +15,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Another client of the shard. It writes continuously, and records how long it was not served. */
+/** An independent client of the shard that writes continuously and records how long it stalls. */
 final class StallProbe implements AutoCloseable {
   private static final Duration PAUSE = Duration.ofMillis(20);
   private static final int REPORTED_STALLS = 8;
@@ -37,7 +37,7 @@ final class StallProbe implements AutoCloseable {
     Thread.ofPlatform().name("stall-probe").daemon().start(this::run);
   }
 
-  /** Names what the test does from now on. */
+  /** Sets the name of the test's current activity. */
   synchronized void during(String newActivity) {
     activity = newActivity;
   }
@@ -52,10 +52,10 @@ final class StallProbe implements AutoCloseable {
           LockSupport.parkNanos(PAUSE.toNanos());
           sending();
           served = connection.call("SET", Case.TAG + "probe", "1") instanceof RespValue.Simple;
-          ended(served);
+          recordResult(served);
         }
       } catch (IOException e) {
-        ended(false);
+        recordResult(false);
         LockSupport.parkNanos(PAUSE.toNanos());
       }
     }
@@ -65,7 +65,7 @@ final class StallProbe implements AutoCloseable {
     stalledActivity = activity;
   }
 
-  private synchronized void ended(boolean served) {
+  private synchronized void recordResult(boolean served) {
     if (!served) {
       failed++;
       return;

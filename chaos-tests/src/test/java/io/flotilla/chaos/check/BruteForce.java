@@ -1,30 +1,32 @@
 package io.flotilla.chaos.check;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Tries every order of a few operations: the dumb twin of {@link Linearizability}. */
+/**
+ * Reference implementation of {@link Linearizability} that tries every order of a few operations.
+ */
 final class BruteForce {
   private BruteForce() {}
 
   static <S, A, R> boolean isLinearizable(Model<S, A, R> model, List<Operation<A, R>> history) {
     List<Operation<A, R>> left = new ArrayList<>(history);
-    left.removeIf(o -> o.ending() instanceof Ending.Fail<R>);
+    left.removeIf(o -> o.completion() instanceof Completion.Fail<R>);
     return canBeOrdered(model, model.initial(), left);
   }
 
   private static <S, A, R> boolean canBeOrdered(
       Model<S, A, R> model, S state, List<Operation<A, R>> left) {
-    if (left.stream().noneMatch(o -> o.ending() instanceof Ending.Ok<R>)) {
+    if (left.stream().noneMatch(o -> o.completion() instanceof Completion.Ok<R>)) {
       return true;
     }
     for (Operation<A, R> next : left) {
-      boolean mayBeNext = left.stream().noneMatch(o -> o.endedNanos() < next.invokedNanos());
+      boolean mayBeNext = left.stream().noneMatch(o -> o.completedNanos() < next.invokedNanos());
       Model.Step<S, R> step = model.step(state, next.action());
       boolean explained =
-          !(next.ending() instanceof Ending.Ok<R> ok) || ok.result().equals(step.result());
+          !(next.completion() instanceof Completion.Ok<R> ok) || ok.result().equals(step.result());
       if (mayBeNext && explained) {
         List<Operation<A, R>> rest = new ArrayList<>(left);
         rest.remove(next);

@@ -9,43 +9,43 @@ import java.util.Random;
 import java.util.function.Function;
 
 /**
- * Histories that are legal by the way they are made: the operations are done one after another on
- * the model, at instants ten apart, and each interval is widened around its instant. Some answers
- * get lost, of operations that took effect at some later time and of such that never did.
+ * Generates histories that are valid by construction: operations run sequentially on the model at
+ * instants ten apart, and each interval is widened around its instant. Some operations are
+ * indeterminate; they either take effect some time after their invocation or never do.
  */
 final class LegalHistories {
-  private static final long APART = 10;
+  private static final long SPACING = 10;
 
-  /** Widths of intervals: up to about four operations at once. */
-  private static final int WIDEST = 25;
+  /** Maximum widening on each side, which allows about four concurrent operations. */
+  private static final int MAX_WIDENING = 25;
 
   private LegalHistories() {}
 
-  static <S, A, R> List<Operation<A, R>> make(
+  static <S, A, R> List<Operation<A, R>> generate(
       Model<S, A, R> model,
       Function<Random, A> actions,
       int operations,
-      double lost,
+      double lossRate,
       Random random) {
     List<Operation<A, R>> history = new ArrayList<>();
     Map<Integer, Long> freeFrom = new HashMap<>();
-    int lostOnes = 0;
+    int lostCount = 0;
     S state = model.initial();
     for (int i = 0; i < operations; i++) {
-      long instant = (i + 10) * APART;
-      long invoked = instant - random.nextInt(WIDEST);
-      long ended = instant + random.nextInt(WIDEST);
+      long instant = (i + 10) * SPACING;
+      long invoked = instant - random.nextInt(MAX_WIDENING);
+      long ended = instant + random.nextInt(MAX_WIDENING);
       A action = actions.apply(random);
-      boolean isLost = random.nextDouble() < lost;
+      boolean isLost = random.nextDouble() < lossRate;
       if (isLost && random.nextBoolean()) {
-        history.add(Operation.info(10_000 + lostOnes++, invoked, action, "never happened"));
+        history.add(Operation.info(10_000 + lostCount++, invoked, action, "never happened"));
         continue;
       }
       Model.Step<S, R> step = model.step(state, action);
       state = step.state();
       if (isLost) {
         long earlier = Math.max(0, invoked - random.nextInt(200));
-        history.add(Operation.info(10_000 + lostOnes++, earlier, action, "happened"));
+        history.add(Operation.info(10_000 + lostCount++, earlier, action, "happened"));
         continue;
       }
       int process = 0;

@@ -3,7 +3,7 @@ package io.flotilla.chaos.check;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,15 +17,18 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
 /**
- * The checker against histories that are legal by the way they are made, and against trying every
- * order. The seed of a failing history is jqwik's argument.
+ * Tests the checker against histories that are valid by construction and against brute force. The
+ * jqwik argument is the seed of the history.
  */
 final class LinearizabilityPropertiesTest {
   private static final Duration BUDGET = Duration.ofSeconds(20);
   private static final int SMALL = 7;
   private static final int LARGE = 300;
 
-  /** Where an open push went shows only when it is popped, so a long queue means a long search. */
+  /**
+   * The position of an indeterminate push is known only once it is popped, so long queues mean long
+   * searches.
+   */
   private static final int LARGE_QUEUE = 80;
 
   private static final Register REGISTER = new Register(0);
@@ -69,14 +72,14 @@ final class LinearizabilityPropertiesTest {
   private static <S, A, R> void assertLegal(
       Model<S, A, R> model, Function<Random, A> actions, int operations, long seed) {
     List<Operation<A, R>> history =
-        LegalHistories.make(model, actions, operations, 0.02, new Random(seed));
+        LegalHistories.generate(model, actions, operations, 0.02, new Random(seed));
     assertThat(Linearizability.check(model, history, BUDGET))
         .as("%s", model)
         .isEqualTo(new Verdict.Linearizable());
   }
 
   @Property(tries = 1500)
-  void smallHistoriesAreJudgedAsByTryingEveryOrder(@ForAll long seed) {
+  void smallHistoriesMatchBruteForce(@ForAll long seed) {
     Random random = new Random(seed);
     switch (random.nextInt(4)) {
       case 0 ->
@@ -106,73 +109,76 @@ final class LinearizabilityPropertiesTest {
     }
   }
 
-  /** A legal history, and the same with one answer changed. */
+  /** Compares the verdicts on a valid history and on the same history with one result changed. */
   private static <S, A, R> void compare(
       Model<S, A, R> model,
       Function<Random, A> actions,
       Function<Random, R> results,
       Random random) {
-    List<Operation<A, R>> legal = LegalHistories.make(model, actions, SMALL, 0.25, random);
+    List<Operation<A, R>> legal = LegalHistories.generate(model, actions, SMALL, 0.25, random);
     assertThat(BruteForce.isLinearizable(model, legal)).as("%s", legal).isTrue();
-    List<Operation<A, R>> changed = withOneAnswerChanged(legal, results, random);
+    List<Operation<A, R>> changed = withOneResultChanged(legal, results, random);
     assertThat(Linearizability.check(model, legal, BUDGET).passes()).as("%s", legal).isTrue();
     assertThat(Linearizability.check(model, changed, BUDGET).passes())
         .as("%s", changed)
         .isEqualTo(BruteForce.isLinearizable(model, changed));
   }
 
-  private static <A, R> List<Operation<A, R>> withOneAnswerChanged(
+  private static <A, R> List<Operation<A, R>> withOneResultChanged(
       List<Operation<A, R>> history, Function<Random, R> results, Random random) {
     List<Operation<A, R>> changed = new ArrayList<>(history);
-    int place = random.nextInt(changed.size());
-    Operation<A, R> old = changed.get(place);
-    if (old.ending() instanceof Ending.Ok<R>) {
+    int index = random.nextInt(changed.size());
+    Operation<A, R> old = changed.get(index);
+    if (old.completion() instanceof Completion.Ok<R>) {
       changed.set(
-          place,
+          index,
           Operation.ok(
               old.process(),
               old.invokedNanos(),
-              old.endedNanos(),
+              old.completedNanos(),
               old.action(),
               results.apply(random)));
     }
     return changed;
   }
 
-  /** Both verdicts must occur, else the comparison above would show little. */
+  /** Both verdicts must occur, or the comparison above would prove little. */
   @Example
-  void changedAnswersAreOftenIllegalAndSometimesNot() {
+  void changedResultsProduceBothVerdicts() {
     int illegal = 0;
     int tries = 400;
     for (int seed = 0; seed < tries; seed++) {
       Random random = new Random(seed);
       List<Operation<Register.Action, Long>> legal =
-          LegalHistories.make(
+          LegalHistories.generate(
               REGISTER, LinearizabilityPropertiesTest::registerAction, SMALL, 0.25, random);
       if (!BruteForce.isLinearizable(
-          REGISTER, withOneAnswerChanged(legal, r -> (long) r.nextInt(3), random))) {
+          REGISTER, withOneResultChanged(legal, r -> (long) r.nextInt(3), random))) {
         illegal++;
       }
     }
     assertThat(illegal).isBetween(tries / 20, tries - tries / 20);
   }
 
-  /** Few values, so that what was lost is often read all the same, from another write too. */
-  private static List<Operation<Register.Action, Long>> withLostWrites(long seed) {
+  /**
+   * Uses few values, so that an indeterminate write's value is often read, possibly from another
+   * write.
+   */
+  private static List<Operation<Register.Action, Long>> withIndeterminateWrites(long seed) {
     Random random = new Random(seed);
     Function<Random, Register.Action> readsAndWrites =
         r -> r.nextBoolean() ? new Register.Read("k") : new Register.Write("k", r.nextInt(5));
-    return withOneAnswerChanged(
-        LegalHistories.make(REGISTER, readsAndWrites, SMALL, 0.4, random),
+    return withOneResultChanged(
+        LegalHistories.generate(REGISTER, readsAndWrites, SMALL, 0.4, random),
         r -> (long) r.nextInt(5),
         random);
   }
 
   @Property(tries = 3000)
-  void writesThatNobodySawDoNotMatter(@ForAll long seed) {
-    List<Operation<Register.Action, Long>> history = withLostWrites(seed);
+  void unobservedWritesDoNotAffectVerdict(@ForAll long seed) {
+    List<Operation<Register.Action, Long>> history = withIndeterminateWrites(seed);
     boolean isLinearizable = BruteForce.isLinearizable(REGISTER, history);
-    List<Operation<Register.Action, Long>> seen = Register.withoutUnseen(history);
+    List<Operation<Register.Action, Long>> seen = Register.withoutUnobservedWrites(history);
     assertThat(BruteForce.isLinearizable(REGISTER, seen))
         .as("%s", history)
         .isEqualTo(isLinearizable);
@@ -181,14 +187,14 @@ final class LinearizabilityPropertiesTest {
         .isEqualTo(isLinearizable);
   }
 
-  /** All four must occur, else the property above would show little. */
+  /** All four combinations must occur, or the property above would prove little. */
   @Example
-  void lostWritesAreOftenUnseenAndOftenNotInLegalHistoriesAndInOthers() {
+  void generatorCoversUnobservedWritesWithBothVerdicts() {
     int[] counts = new int[4];
     int tries = 1000;
     for (int seed = 0; seed < tries; seed++) {
-      List<Operation<Register.Action, Long>> history = withLostWrites(seed);
-      boolean anyUnseen = Register.withoutUnseen(history).size() < history.size();
+      List<Operation<Register.Action, Long>> history = withIndeterminateWrites(seed);
+      boolean anyUnseen = Register.withoutUnobservedWrites(history).size() < history.size();
       counts[(anyUnseen ? 2 : 0) + (BruteForce.isLinearizable(REGISTER, history) ? 1 : 0)]++;
     }
     for (int count : counts) {
@@ -197,7 +203,7 @@ final class LinearizabilityPropertiesTest {
   }
 
   @Example
-  void onlyLostWritesAreLeftOutAndOnlyIfTheirValueWasNotRead() {
+  void onlyUnobservedIndeterminateWritesAreRemoved() {
     Operation<Register.Action, Long> seen =
         Operation.info(1, 10, new Register.Write("k", 1), "timeout");
     Operation<Register.Action, Long> unseen =
@@ -205,27 +211,27 @@ final class LinearizabilityPropertiesTest {
     Operation<Register.Action, Long> acknowledged =
         Operation.ok(3, 10, 20, new Register.Write("k", 3), 3L);
     Operation<Register.Action, Long> read = Operation.ok(4, 30, 40, new Register.Read("k"), 1L);
-    assertThat(Register.withoutUnseen(List.of(seen, unseen, acknowledged, read)))
+    assertThat(Register.withoutUnobservedWrites(List.of(seen, unseen, acknowledged, read)))
         .containsExactly(seen, acknowledged, read);
   }
 
-  /** One that was not done has seen something too, so what it was put between would matter. */
+  /** An unsuccessful compare-and-set also observes the value, so no write can be removed safely. */
   @Example
-  void historiesWithCompareAndSetAreNotThinnedOut() {
+  void pruningRejectsHistoriesWithCompareAndSet() {
     List<Operation<Register.Action, Long>> history =
         List.of(Operation.ok(1, 10, 20, new Register.CompareAndSet("k", 0, 1), 1L));
-    assertThatThrownBy(() -> Register.withoutUnseen(history))
+    assertThatThrownBy(() -> Register.withoutUnobservedWrites(history))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Property(tries = 300)
-  void theVerdictIsTheSameInPartsAndAtAnyTime(@ForAll long seed) {
+  void partitioningAndTimeShiftPreserveVerdict(@ForAll long seed) {
     Random random = new Random(seed);
     List<Operation<Register.Action, Long>> history = new ArrayList<>();
     for (String key : List.of("a", "b")) {
       List<Operation<Register.Action, Long>> part =
-          LegalHistories.make(REGISTER, r -> renamed(registerAction(r), key), 12, 0.1, random);
-      history.addAll(withOneAnswerChanged(part, r -> (long) r.nextInt(3), random));
+          LegalHistories.generate(REGISTER, r -> renamed(registerAction(r), key), 12, 0.1, random);
+      history.addAll(withOneResultChanged(part, r -> (long) r.nextInt(3), random));
     }
     boolean whole = Linearizability.check(new Registers(), history, BUDGET).passes();
     assertThat(Linearizability.checkParts(REGISTER, history, Register.Action::key, BUDGET).passes())
@@ -244,7 +250,7 @@ final class LinearizabilityPropertiesTest {
     };
   }
 
-  /** Two registers as one thing. */
+  /** Two registers modeled as one object. */
   private record Registers() implements Model<Map<String, Long>, Register.Action, Long> {
     @Override
     public Map<String, Long> initial() {

@@ -13,8 +13,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Histories whose verdicts are known, from the tests of Porcupine and Knossos and from the rules
- * for operations of unknown outcome. Were a checker wrong, it would be wrong on one of these.
+ * Histories with known verdicts, taken from the tests of Porcupine and Knossos and from the rules
+ * for indeterminate operations.
  */
 final class LinearizabilityVerdictsTest {
   private static final Duration BUDGET = Duration.ofSeconds(20);
@@ -28,7 +28,7 @@ final class LinearizabilityVerdictsTest {
     return ok(p, call, ret, new Register.Read("x"), value);
   }
 
-  private static Operation<Register.Action, Long> openPut(int p, long call, long value) {
+  private static Operation<Register.Action, Long> indeterminatePut(int p, long call, long value) {
     return info(p, call, new Register.Write("x", value), "timeout");
   }
 
@@ -37,13 +37,13 @@ final class LinearizabilityVerdictsTest {
   }
 
   @SafeVarargs
-  @SuppressWarnings("varargs") // it is only read
+  @SuppressWarnings("varargs") // the array is only read
   private static Verdict register(Operation<Register.Action, Long>... history) {
     return Linearizability.check(REGISTER, Arrays.stream(history).toList(), BUDGET);
   }
 
   @SafeVarargs
-  @SuppressWarnings("varargs") // it is only read
+  @SuppressWarnings("varargs") // the array is only read
   private static Verdict counter(Operation<Counter.Action, Long>... history) {
     return Linearizability.check(new Counter(), Arrays.stream(history).toList(), BUDGET);
   }
@@ -52,52 +52,52 @@ final class LinearizabilityVerdictsTest {
     assertThat(verdict).isEqualTo(new Verdict.Linearizable());
   }
 
-  private static void assertNot(Verdict verdict) {
+  private static void assertNotLinearizable(Verdict verdict) {
     assertThat(verdict).isInstanceOf(Verdict.Illegal.class);
   }
 
   @Test
-  void number1OverlappingReadsMaySeeTheOldAndTheNewValue() {
+  void concurrentReadsMayReturnOldOrNewValue() {
     assertLinearizable(register(put(0, 0, 100, 100), get(1, 25, 75, 100), get(2, 30, 60, 0)));
   }
 
   @Test
-  void number2TheOldValueIsGoneOnceTheNewOneWasSeen() {
-    assertNot(register(put(0, 0, 100, 200), get(1, 10, 30, 200), get(2, 40, 90, 0)));
+  void oldValueAfterNewValueIsIllegal() {
+    assertNotLinearizable(register(put(0, 0, 100, 200), get(1, 10, 30, 200), get(2, 40, 90, 0)));
   }
 
   @Test
-  void number3OperationsWithoutDurationAreConcurrentWithTheirInstant() {
+  void zeroDurationOperationsAtSameInstantAreConcurrent() {
     assertLinearizable(
         register(put(0, 0, 100, 100), get(1, 25, 75, 100), get(2, 30, 30, 0), get(3, 30, 30, 0)));
   }
 
   @Test
-  void number4OperationsWithoutDurationStillHappen() {
-    assertNot(
+  void zeroDurationOperationsConstrainOrder() {
+    assertNotLinearizable(
         register(put(0, 0, 100, 200), get(1, 10, 10, 200), get(3, 10, 10, 200), get(2, 40, 90, 0)));
   }
 
   @Test
-  void number5AValueThatNobodyWroteIsNotRead() {
-    assertNot(register(put(0, 0, 10, 0), get(1, 20, 40, 3), put(2, 30, 50, 4)));
+  void readOfUnwrittenValueIsIllegal() {
+    assertNotLinearizable(register(put(0, 0, 10, 0), get(1, 20, 40, 3), put(2, 30, 50, 4)));
   }
 
   @Test
-  void number6AValueWhoseWriteFailedIsNotRead() {
-    assertNot(
+  void readOfFailedWriteIsIllegal() {
+    assertNotLinearizable(
         register(
             get(1, 0, 30, 3), fail(2, 10, 20, new Register.Write("x", 3), "MOVED 1 127.0.0.1:1")));
   }
 
   @Test
-  void number7AValueWhoseWriteIsUnknownMayBeRead() {
-    assertLinearizable(register(get(1, 0, 30, 3), openPut(2, 10, 3)));
+  void readOfIndeterminateWriteIsLegal() {
+    assertLinearizable(register(get(1, 0, 30, 3), indeterminatePut(2, 10, 3)));
   }
 
   @Test
-  void number8ReadsOfTwoValuesThatNobodyWroteBesideCrashedOnes() {
-    assertNot(
+  void crashedOperationsDoNotExplainInvalidReads() {
+    assertNotLinearizable(
         register(
             put(4, 0, 10, 2),
             info(6, 20, new Register.Read("x"), "crashed"),
@@ -105,50 +105,52 @@ final class LinearizabilityVerdictsTest {
             get(14, 50, 60, 4),
             put(9, 70, 80, 0),
             get(19, 90, 110, 0),
-            openPut(20, 100, 1),
+            indeterminatePut(20, 100, 1),
             get(22, 120, 150, 3),
             get(21, 130, 140, 2)));
   }
 
   @Test
-  void number11AnUnknownWriteMayTakeEffectBetweenTwoReads() {
+  void indeterminateWriteMayTakeEffectBetweenReads() {
     assertLinearizable(
-        register(openPut(0, 0, 1), get(1, 10, 20, 0), get(1, 30, 40, 1), get(1, 50, 60, 1)));
-  }
-
-  @Test
-  void number12AnUnknownWriteThatTookEffectDoesNotGoAway() {
-    assertNot(register(openPut(0, 0, 1), get(1, 10, 20, 1), get(1, 30, 40, 0)));
-  }
-
-  @Test
-  void number13AnUnknownWriteHappensOnce() {
-    assertNot(
         register(
-            openPut(0, 0, 1),
-            openPut(1, 0, 2),
+            indeterminatePut(0, 0, 1), get(1, 10, 20, 0), get(1, 30, 40, 1), get(1, 50, 60, 1)));
+  }
+
+  @Test
+  void observedIndeterminateWriteCannotBeUndone() {
+    assertNotLinearizable(
+        register(indeterminatePut(0, 0, 1), get(1, 10, 20, 1), get(1, 30, 40, 0)));
+  }
+
+  @Test
+  void indeterminateWriteTakesEffectAtMostOnce() {
+    assertNotLinearizable(
+        register(
+            indeterminatePut(0, 0, 1),
+            indeterminatePut(1, 0, 2),
             get(2, 10, 20, 1),
             get(2, 30, 40, 2),
             get(2, 50, 60, 1)));
   }
 
   @Test
-  void number14TwoIncrementsAreNotToldTheSame() {
-    assertNot(counter(increment(0, 0, 10, 1), increment(1, 0, 10, 1)));
+  void twoIncrementsWithSameResultAreIllegal() {
+    assertNotLinearizable(counter(increment(0, 0, 10, 1), increment(1, 0, 10, 1)));
   }
 
   @Test
-  void number15AnUnknownIncrementExplainsASkippedNumberAndNothingElseDoes() {
+  void onlyIndeterminateIncrementExplainsSkippedValue() {
     assertLinearizable(
         counter(info(0, 0, new Counter.Action("x", 1), "EOF"), increment(1, 10, 20, 2)));
-    assertNot(counter(increment(1, 10, 20, 2)));
-    assertNot(
+    assertNotLinearizable(counter(increment(1, 10, 20, 2)));
+    assertNotLinearizable(
         counter(
             info(0, 30, new Counter.Action("x", 1), "invoked too late"), increment(1, 10, 20, 2)));
   }
 
   @Test
-  void aQueueGivesEachValueOnceAndInOrder() {
+  void queueDeliversEachValueOnceInOrder() {
     Operation<Fifo.Action, Long> one = ok(0, 0, 10, new Fifo.Push("q", 7), 1L);
     Operation<Fifo.Action, Long> two = ok(0, 20, 30, new Fifo.Push("q", 8), 2L);
     assertLinearizable(
@@ -161,10 +163,10 @@ final class LinearizabilityVerdictsTest {
                 ok(1, 60, 70, new Fifo.Pop("q"), 8L),
                 ok(1, 80, 90, new Fifo.Pop("q"), Fifo.NOTHING)),
             BUDGET));
-    assertNot(
+    assertNotLinearizable(
         Linearizability.check(
             new Fifo(), List.of(one, two, ok(1, 40, 50, new Fifo.Pop("q"), 8L)), BUDGET));
-    assertNot(
+    assertNotLinearizable(
         Linearizability.check(
             new Fifo(),
             List.of(
@@ -173,7 +175,7 @@ final class LinearizabilityVerdictsTest {
   }
 
   @Test
-  void aSetHoldsWhatWasAddedAndNotRemoved() {
+  void setContainsAddedElements() {
     Operation<GrowingSet.Action, GrowingSet.Members> add =
         ok(0, 0, 10, new GrowingSet.Add("s", 7), GrowingSet.Members.of(7));
     assertLinearizable(
@@ -181,7 +183,7 @@ final class LinearizabilityVerdictsTest {
             new GrowingSet(),
             List.of(add, ok(1, 20, 30, new GrowingSet.Read("s"), GrowingSet.Members.of(7))),
             BUDGET));
-    assertNot(
+    assertNotLinearizable(
         Linearizability.check(
             new GrowingSet(),
             List.of(add, ok(1, 20, 30, new GrowingSet.Read("s"), GrowingSet.Members.NONE)),
@@ -189,8 +191,8 @@ final class LinearizabilityVerdictsTest {
   }
 
   @Test
-  void aSearchThatIsGivenUpIsNoPass() {
-    // Fourteen writes at once, and reads that no order explains: the search would take for ever.
+  void exhaustedBudgetDoesNotPass() {
+    // 24 concurrent writes and reads that no order explains: the search would not finish.
     List<Operation<Register.Action, Long>> history = new ArrayList<>();
     for (int p = 0; p < 24; p++) {
       history.add(put(p, 0, 1000, p));
@@ -205,14 +207,14 @@ final class LinearizabilityVerdictsTest {
   }
 
   @Test
-  void anExplanationTellsWhatCannotFollow() {
+  void explanationNamesNonLinearizableOperation() {
     Verdict verdict = register(put(0, 0, 10, 5), get(1, 20, 30, 4));
     assertThat(verdict)
         .isInstanceOfSatisfying(
             Verdict.Illegal.class,
             illegal ->
                 assertThat(illegal.explanation())
-                    .contains("1 of 2 operations can be ordered")
-                    .contains("nothing explains process 1 [20, 30]"));
+                    .contains("1 of 2 operations can be linearized")
+                    .contains("cannot linearize process 1 [20, 30]"));
   }
 }

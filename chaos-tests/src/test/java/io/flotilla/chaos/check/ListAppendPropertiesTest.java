@@ -2,8 +2,8 @@ package io.flotilla.chaos.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.check.Transaction.Answer;
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.check.Transaction.Result;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.history.Operation;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -17,23 +17,23 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
 /**
- * The list-append checker against histories that are legal by the way they are made, and against
- * trying every order. Where each list is read in the end and every outcome is known, the two must
- * agree; where outcomes are open, the checker may know less but never complain of what is legal.
+ * Tests the list-append checker against histories that are valid by construction and against brute
+ * force. If every list has a final read and no operation is indeterminate, the two must agree. With
+ * indeterminate operations the checker may miss anomalies but must never reject a valid history.
  */
 final class ListAppendPropertiesTest {
   private static final Lists LISTS = new Lists();
   private static final List<String> KEYS = List.of("x", "y");
 
-  /** The lists as one thing, for generating and for trying every order. */
-  private record Lists() implements Model<Map<String, List<Long>>, Transaction, Answer> {
+  /** All lists modeled as one object, for the generator and for brute force. */
+  private record Lists() implements Model<Map<String, List<Long>>, Transaction, Result> {
     @Override
     public Map<String, List<Long>> initial() {
       return Map.of();
     }
 
     @Override
-    public Step<Map<String, List<Long>>, Answer> step(
+    public Step<Map<String, List<Long>>, Result> step(
         Map<String, List<Long>> state, Transaction transaction) {
       Map<String, List<Long>> after = new HashMap<>(state);
       List<List<Long>> reads = new ArrayList<>();
@@ -48,7 +48,7 @@ final class ListAppendPropertiesTest {
           }
         }
       }
-      return new Step<>(Map.copyOf(after), new Answer(List.copyOf(reads)));
+      return new Step<>(Map.copyOf(after), new Result(List.copyOf(reads)));
     }
 
     @Override
@@ -73,15 +73,16 @@ final class ListAppendPropertiesTest {
     };
   }
 
-  private static List<Operation<Transaction, Answer>> legal(
-      List<String> keys, int operations, double lost, Random random) {
-    List<Operation<Transaction, Answer>> history =
-        LegalHistories.make(LISTS, transactions(keys), operations, lost, random);
-    // A last read of each key: what happened in the end is what the model makes of all that did.
+  private static List<Operation<Transaction, Result>> legal(
+      List<String> keys, int operations, double lossRate, Random random) {
+    List<Operation<Transaction, Result>> history =
+        LegalHistories.generate(LISTS, transactions(keys), operations, lossRate, random);
+    // Add a final read of each key, computed by applying every operation that took effect.
     Map<String, List<Long>> state = LISTS.initial();
-    for (Operation<Transaction, Answer> operation : history) {
+    for (Operation<Transaction, Result> operation : history) {
       boolean never =
-          operation.ending() instanceof Ending.Info<Answer> i && i.why().equals("never happened");
+          operation.completion() instanceof Completion.Info<Result> i
+              && i.reason().equals("never happened");
       state = never ? state : LISTS.step(state, operation.action()).state();
     }
     long end = (operations + 100) * 10L;
@@ -91,8 +92,8 @@ final class ListAppendPropertiesTest {
               20_000,
               end,
               end + 1,
-              Transaction.lastRead(key),
-              new Answer(List.of(state.getOrDefault(key, List.of())))));
+              Transaction.finalRead(key),
+              new Result(List.of(state.getOrDefault(key, List.of())))));
       end += 10;
     }
     return history;
@@ -100,15 +101,15 @@ final class ListAppendPropertiesTest {
 
   @Property(tries = 100)
   void legalHistoriesPass(@ForAll long seed) {
-    List<Operation<Transaction, Answer>> history =
+    List<Operation<Transaction, Result>> history =
         legal(List.of("a", "b", "c", "d", "e"), 400, 0.05, new Random(seed));
     assertThat(ListAppend.check(history)).isEmpty();
   }
 
   @Property(tries = 2000)
-  void smallHistoriesAreJudgedAsByTryingEveryOrder(@ForAll long seed) {
+  void smallHistoriesMatchBruteForce(@ForAll long seed) {
     Random random = new Random(seed);
-    List<Operation<Transaction, Answer>> changed =
+    List<Operation<Transaction, Result>> changed =
         withOneReadChanged(legal(KEYS, 6, 0, random), random);
     assertThat(ListAppend.check(changed).isEmpty())
         .as("%s", changed)
@@ -116,9 +117,9 @@ final class ListAppendPropertiesTest {
   }
 
   @Property(tries = 1000)
-  void whatTheCheckerRefutesWithOpenOutcomesNoOrderExplains(@ForAll long seed) {
+  void checkerIsSoundWithIndeterminateOperations(@ForAll long seed) {
     Random random = new Random(seed);
-    List<Operation<Transaction, Answer>> changed =
+    List<Operation<Transaction, Result>> changed =
         withOneReadChanged(legal(KEYS, 6, 0.3, random), random);
     List<Anomaly> anomalies = ListAppend.check(changed);
     if (!anomalies.isEmpty()) {
@@ -128,13 +129,13 @@ final class ListAppendPropertiesTest {
     }
   }
 
-  /** One read loses its end, or shows two values in the other order, or one that is elsewhere. */
-  private static List<Operation<Transaction, Answer>> withOneReadChanged(
-      List<Operation<Transaction, Answer>> history, Random random) {
-    List<Operation<Transaction, Answer>> changed = new ArrayList<>(history);
-    int place = random.nextInt(changed.size());
-    Operation<Transaction, Answer> old = changed.get(place);
-    if (old.ending() instanceof Ending.Ok<Answer> ok && !ok.result().reads().isEmpty()) {
+  /** Mutates one read: drops its last value, swaps two values, or inserts a spurious value. */
+  private static List<Operation<Transaction, Result>> withOneReadChanged(
+      List<Operation<Transaction, Result>> history, Random random) {
+    List<Operation<Transaction, Result>> changed = new ArrayList<>(history);
+    int index = random.nextInt(changed.size());
+    Operation<Transaction, Result> old = changed.get(index);
+    if (old.completion() instanceof Completion.Ok<Result> ok && !ok.result().reads().isEmpty()) {
       List<List<Long>> reads = new ArrayList<>(ok.result().reads());
       int which = random.nextInt(reads.size());
       List<Long> read = new ArrayList<>(reads.get(which));
@@ -147,20 +148,20 @@ final class ListAppendPropertiesTest {
       }
       reads.set(which, List.copyOf(read));
       changed.set(
-          place,
+          index,
           Operation.ok(
               old.process(),
               old.invokedNanos(),
-              old.endedNanos(),
+              old.completedNanos(),
               old.action(),
-              new Answer(List.copyOf(reads))));
+              new Result(List.copyOf(reads))));
     }
     return changed;
   }
 
-  /** Both verdicts must occur, else the comparisons above would show little. */
+  /** Both verdicts must occur, or the comparisons above would prove little. */
   @Example
-  void changedReadsAreOftenIllegalAndSometimesNot() {
+  void changedReadsProduceBothVerdicts() {
     int illegal = 0;
     int tries = 400;
     for (int seed = 0; seed < tries; seed++) {
@@ -173,27 +174,34 @@ final class ListAppendPropertiesTest {
   }
 
   @Property(tries = 200)
-  void theVerdictIsTheSameAtAnyTime(@ForAll long seed) {
+  void timeShiftPreservesVerdict(@ForAll long seed) {
     Random random = new Random(seed);
-    List<Operation<Transaction, Answer>> history =
+    List<Operation<Transaction, Result>> history =
         withOneReadChanged(legal(KEYS, 30, 0.05, random), random);
     assertThat(ListAppend.check(history.stream().map(o -> o.shifted(1_000_000_007L)).toList()))
         .isEqualTo(ListAppend.check(history));
   }
 
-  /** Keys that never meet in a transaction can be judged apart, but for real time among them. */
+  /**
+   * Keys that never share a transaction can be checked separately, except for real-time order
+   * across them.
+   */
   @Property(tries = 200)
-  void keysThatNeverMeetAreJudgedAlikeApartAndTogether(@ForAll long seed) {
+  void independentKeyDoesNotAffectVerdict(@ForAll long seed) {
     Random random = new Random(seed);
-    List<Operation<Transaction, Answer>> one =
+    List<Operation<Transaction, Result>> one =
         withOneReadChanged(legal(List.of("x"), 20, 0.05, random), random);
-    List<Operation<Transaction, Answer>> other =
+    List<Operation<Transaction, Result>> other =
         legal(List.of("y"), 20, 0.05, random).stream()
             .map(o ->
                 new Operation<>(
-                    o.process() + 50_000, o.action(), o.ending(), o.invokedNanos(), o.endedNanos()))
+                    o.process() + 50_000,
+                    o.action(),
+                    o.completion(),
+                    o.invokedNanos(),
+                    o.completedNanos()))
             .toList();
-    List<Operation<Transaction, Answer>> both = new ArrayList<>(one);
+    List<Operation<Transaction, Result>> both = new ArrayList<>(one);
     both.addAll(other);
     assertThat(ListAppend.check(both).isEmpty()).isEqualTo(ListAppend.check(one).isEmpty());
   }

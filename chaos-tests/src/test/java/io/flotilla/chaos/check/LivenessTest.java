@@ -11,10 +11,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** Which groups have to serve, and when one has failed to. */
+/** Tests which groups must serve and when a group violates liveness. */
 final class LivenessTest {
   @Test
-  void onlyAStrictMajorityOfTheVotersHasToServe() {
+  void onlyStrictMajorityOfVotersMustServe() {
     List<View> three = List.of(new View(5, Set.of("a", "b", "c")));
     List<View> four = List.of(new View(5, Set.of("a", "b", "c", "d")));
 
@@ -25,7 +25,7 @@ final class LivenessTest {
   }
 
   @Test
-  void aVoterThatMissedAMembershipChangeDoesNotDecide() {
+  void staleConfigurationIsIgnored() {
     List<View> views =
         List.of(new View(5, Set.of("a", "b", "c")), new View(9, Set.of("b", "c", "d")));
 
@@ -35,22 +35,22 @@ final class LivenessTest {
   }
 
   @Test
-  void aWriteWithinTheLimitPasses() {
+  void writeWithinLimitPasses() {
     assertThat(serve(10, Duration.ofMillis(900), Liveness.PAUSE)).contains(Duration.ofMillis(9900));
   }
 
   @Test
-  void aWriteAcknowledgedAfterTheLimitIsAViolation() {
+  void lateAcknowledgmentIsViolation() {
     assertThat(serve(4, Duration.ofSeconds(3), Liveness.PAUSE)).isEmpty();
   }
 
   @Test
-  void immediateRefusalsEndInAViolation() {
+  void repeatedRejectionsAreViolation() {
     assertThat(serve(Integer.MAX_VALUE, Duration.ZERO, Liveness.PAUSE)).isEmpty();
   }
 
   @Test
-  void aStalledHarnessCausesNoViolation() {
+  void stalledHarnessCausesNoViolation() {
     assertThat(serve(3, Duration.ZERO, Duration.ofMinutes(1))).contains(Duration.ofMillis(200));
   }
 

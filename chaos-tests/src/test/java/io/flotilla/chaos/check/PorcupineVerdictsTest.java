@@ -22,9 +22,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The histories of etcd and of a key-value store that come with Porcupine, with the verdicts that
- * its tests give. They are not part of this repository: {@code bin/test --soak} downloads them, or
- * {@code FLOTILLA_PORCUPINE_DATA} names the directory {@code test_data} of a copy of
+ * Checks Porcupine's etcd and key-value histories against the verdicts in its tests. The data is
+ * not part of this repository: {@code bin/test --soak} downloads it, or {@code
+ * FLOTILLA_PORCUPINE_DATA} names the {@code test_data} directory of a copy of
  * github.com/anishathalye/porcupine.
  */
 @Tag("soak")
@@ -37,7 +37,7 @@ final class PorcupineVerdictsTest {
           2, 5, 7, 18, 25, 31, 38, 45, 48, 49, 51, 53, 56, 67, 75, 76, 80, 87, 92, 98, 100, 101,
           102);
 
-  /** The cluster of this one did not start. */
+  /** The cluster did not start in this run. */
   private static final int ABSENT = 95;
 
   private static final Pattern ETCD_LINE =
@@ -49,7 +49,7 @@ final class PorcupineVerdictsTest {
   private Path data = Path.of("");
 
   @BeforeEach
-  void findTheData() {
+  void locateData() {
     String directory = System.getenv().getOrDefault("FLOTILLA_PORCUPINE_DATA", "");
     assumeTrue(
         !directory.isEmpty(),
@@ -58,7 +58,7 @@ final class PorcupineVerdictsTest {
   }
 
   @Test
-  void number9TheLogsOfEtcdAreJudgedAsKnown() throws IOException {
+  void etcdHistoriesMatchKnownVerdicts() throws IOException {
     Set<Integer> found = new TreeSet<>();
     for (int number = 0; number <= 102; number++) {
       if (number != ABSENT) {
@@ -73,11 +73,11 @@ final class PorcupineVerdictsTest {
     assertThat(found).containsExactlyElementsOf(new TreeSet<>(LINEARIZABLE));
   }
 
-  private record Asked(long at, Register.Action action) {}
+  private record Invocation(long at, Register.Action action) {}
 
   private static List<Operation<Register.Action, Long>> etcd(Path file) throws IOException {
     List<Operation<Register.Action, Long>> history = new ArrayList<>();
-    Map<Integer, Asked> open = new HashMap<>();
+    Map<Integer, Invocation> open = new HashMap<>();
     long now = 0;
     for (String line : Files.readAllLines(file)) {
       Matcher matcher = ETCD_LINE.matcher(line);
@@ -98,29 +98,29 @@ final class PorcupineVerdictsTest {
                     "x", Long.parseLong(two[0]), Long.parseLong(two[1]));
               }
             };
-        open.put(process, new Asked(now, action));
+        open.put(process, new Invocation(now, action));
         continue;
       }
       if (value.contains("timed-out") || matcher.group(2).equals("info")) {
-        continue; // it stays open
+        continue; // indeterminate
       }
-      Asked asked = Objects.requireNonNull(open.remove(process));
+      Invocation invocation = Objects.requireNonNull(open.remove(process));
       long result =
-          switch (asked.action) {
+          switch (invocation.action) {
             case Register.Read read -> value.equals("nil") ? NIL : Long.parseLong(value);
             case Register.Write write -> write.value();
             case Register.CompareAndSet cas -> matcher.group(2).equals("ok") ? 1 : 0;
           };
-      history.add(Operation.ok(process, asked.at, now, asked.action, result));
+      history.add(Operation.ok(process, invocation.at, now, invocation.action, result));
     }
-    open.forEach((process, asked) ->
-        history.add(Operation.info(process, asked.at, asked.action, "timed out")));
+    open.forEach((process, invocation) ->
+        history.add(Operation.info(process, invocation.at, invocation.action, "timed out")));
     return history;
   }
 
-  /** A store of texts to which one can append. */
+  /** Model of a string store with get, put and append. */
   private record Store() implements Model<Map<String, String>, Store.Action, String> {
-    private record Action(String key, String what, String value) {}
+    private record Action(String key, String function, String value) {}
 
     @Override
     public Map<String, String> initial() {
@@ -130,22 +130,22 @@ final class PorcupineVerdictsTest {
     @Override
     public Step<Map<String, String>, String> step(Map<String, String> state, Action action) {
       String old = state.getOrDefault(action.key, "");
-      if (action.what.equals("get")) {
+      if (action.function.equals("get")) {
         return new Step<>(state, old);
       }
       Map<String, String> after = new HashMap<>(state);
-      after.put(action.key, action.what.equals("put") ? action.value : old + action.value);
+      after.put(action.key, action.function.equals("put") ? action.value : old + action.value);
       return new Step<>(Map.copyOf(after), "");
     }
 
     @Override
     public boolean changes(Action action) {
-      return !action.what.equals("get");
+      return !action.function.equals("get");
     }
   }
 
   @Test
-  void number10TheStoresAreJudgedAsKnown() throws IOException {
+  void keyValueHistoriesMatchKnownVerdicts() throws IOException {
     for (String clients : List.of("c01", "c10", "c50")) {
       for (String verdict : List.of("ok", "bad")) {
         List<Operation<Store.Action, String>> history =
@@ -157,7 +157,7 @@ final class PorcupineVerdictsTest {
             .isEqualTo(verdict.equals("ok"));
         if (!clients.equals("c50")) {
           assertThat(Linearizability.check(new Store(), history, BUDGET).passes())
-              .as("%s-%s as one thing", clients, verdict)
+              .as("%s-%s unpartitioned", clients, verdict)
               .isEqualTo(verdict.equals("ok"));
         }
       }
@@ -182,7 +182,11 @@ final class PorcupineVerdictsTest {
         Call call = Objects.requireNonNull(open.remove(process));
         history.add(
             Operation.ok(
-                process, call.at, now, call.action, call.action.what.equals("get") ? value : ""));
+                process,
+                call.at,
+                now,
+                call.action,
+                call.action.function.equals("get") ? value : ""));
       }
     }
     return history;

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** The linear checkers: each of their complaints can be provoked, and what is legal passes. */
+/** Tests the linear-time checkers: each violation can be triggered, and valid histories pass. */
 final class WorkloadChecksTest {
   private static final Operation<GrowingSet.Action, Members> ADDED =
       ok(0, 0, 10, new GrowingSet.Add("s", 7), Members.of(7));
@@ -22,31 +22,33 @@ final class WorkloadChecksTest {
   }
 
   @Test
-  void aSetKeepsWhatWasAddedOrSeen() {
+  void setMustRetainAddedOrObservedElements() {
     assertThat(SetDurability.check(List.of(ADDED, read(5, 20), read(30, 40, 7)))).isEmpty();
     assertThat(SetDurability.check(List.of(ADDED, read(20, 30))))
         .singleElement()
         .asString()
-        .contains("does not have it");
-    Operation<GrowingSet.Action, Members> open = info(0, 0, new GrowingSet.Add("s", 7), "timeout");
-    assertThat(SetDurability.check(List.of(open, read(20, 30), read(40, 50, 7)))).isEmpty();
-    assertThat(SetDurability.check(List.of(open, read(20, 30, 7), read(40, 50))))
+        .contains("does not contain it");
+    Operation<GrowingSet.Action, Members> indeterminate =
+        info(0, 0, new GrowingSet.Add("s", 7), "timeout");
+    assertThat(SetDurability.check(List.of(indeterminate, read(20, 30), read(40, 50, 7))))
+        .isEmpty();
+    assertThat(SetDurability.check(List.of(indeterminate, read(20, 30, 7), read(40, 50))))
         .as("it was seen")
         .hasSize(1);
   }
 
   @Test
-  void aSetInventsNothing() {
+  void setMustNotContainUnexpectedElements() {
     assertThat(SetDurability.check(List.of(read(20, 30, 9))))
         .singleElement()
         .asString()
-        .contains("nobody ever added 9");
+        .contains("never added: 9");
     assertThat(
             SetDurability.check(
                 List.of(fail(0, 0, 10, new GrowingSet.Add("s", 7), "MOVED"), read(20, 30, 7))))
         .singleElement()
         .asString()
-        .contains("said not to be added");
+        .contains("although its add failed");
     assertThat(
             SetDurability.check(
                 List.of(read(0, 5, 7), ok(0, 20, 30, new GrowingSet.Add("s", 7), Members.of(7)))))
@@ -56,7 +58,7 @@ final class WorkloadChecksTest {
     assertThat(SetDurability.check(List.of(ok(0, 0, 10, new GrowingSet.Add("s", 7), Members.NONE))))
         .singleElement()
         .asString()
-        .contains("was there before");
+        .contains("existed before");
   }
 
   private static final Operation<Fifo.Action, Long> PUSHED =
@@ -67,7 +69,7 @@ final class WorkloadChecksTest {
   }
 
   @Test
-  void aQueueDeliversEachValueOnce() {
+  void queueMustDeliverEachValueOnce() {
     assertThat(QueueDelivery.check(List.of(PUSHED, popped(20, 7), popped(30, Fifo.NOTHING))))
         .isEmpty();
     assertThat(QueueDelivery.check(List.of(PUSHED, popped(20, 7), popped(30, 7))))
@@ -82,55 +84,63 @@ final class WorkloadChecksTest {
             QueueDelivery.check(
                 List.of(
                     PUSHED, info(2, 15, new Fifo.Pop("q"), "timeout"), popped(30, Fifo.NOTHING))))
-        .as("the pop of unknown outcome may have taken it")
+        .as("the indeterminate pop may have removed it")
         .isEmpty();
     assertThat(QueueDelivery.check(List.of(popped(20, 8))))
         .singleElement()
         .asString()
-        .contains("nobody ever pushed 8");
+        .contains("never pushed: 8");
     assertThat(
             QueueDelivery.check(
                 List.of(fail(0, 0, 10, new Fifo.Push("q", 7), "MOVED"), popped(20, 7))))
         .singleElement()
         .asString()
-        .contains("said not to be pushed");
+        .contains("although its push failed");
   }
 
-  private static final Duration LIFE = Duration.ofNanos(1000);
+  private static final Duration TTL = Duration.ofNanos(1000);
   private static final Duration SLACK = Duration.ofNanos(100);
-  private static final Operation<Expiry.Action, Boolean> SET =
-      ok(0, 0, 50, new Expiry.Set("k", LIFE), true);
+  private static final Operation<ExpiryChecker.Action, Boolean> SET =
+      ok(0, 0, 50, new ExpiryChecker.Set("k", TTL), true);
 
-  private static Operation<Expiry.Action, Boolean> look(long call, long ret, boolean there) {
-    return ok(1, call, ret, new Expiry.Look("k"), there);
+  private static Operation<ExpiryChecker.Action, Boolean> exists(
+      long call, long ret, boolean present) {
+    return ok(1, call, ret, new ExpiryChecker.Read("k"), present);
   }
 
-  private static List<String> expiry(Operation<Expiry.Action, Boolean> look) {
-    return Expiry.check(List.of(SET, look), SLACK);
+  private static List<String> expiry(Operation<ExpiryChecker.Action, Boolean> read) {
+    return ExpiryChecker.check(List.of(SET, read), SLACK);
   }
 
   @Test
-  void aKeyLivesAsLongAsItMustAndNoLonger() {
-    assertThat(expiry(look(60, 70, true))).isEmpty();
-    assertThat(expiry(look(20, 70, false))).as("concurrent with its set").isEmpty();
-    assertThat(expiry(look(60, 70, false))).singleElement().asString().contains("gone");
-    assertThat(expiry(look(950, 960, false))).as("within the slack").isEmpty();
-    assertThat(expiry(look(1149, 1160, true))).as("within the slack").isEmpty();
-    assertThat(expiry(look(1151, 1160, true))).singleElement().asString().contains("still there");
-    assertThat(Expiry.check(List.of(SET, look(950, 960, false), look(970, 980, true)), SLACK))
+  void keyMustExpireWithinWindow() {
+    assertThat(expiry(exists(60, 70, true))).isEmpty();
+    assertThat(expiry(exists(20, 70, false))).as("concurrent with its set").isEmpty();
+    assertThat(expiry(exists(60, 70, false))).singleElement().asString().contains("missing");
+    assertThat(expiry(exists(950, 960, false))).as("within the slack").isEmpty();
+    assertThat(expiry(exists(1149, 1160, true))).as("within the slack").isEmpty();
+    assertThat(expiry(exists(1151, 1160, true)))
         .singleElement()
         .asString()
-        .contains("there again");
+        .contains("still exists");
     assertThat(
-            Expiry.check(
-                List.of(fail(0, 0, 50, new Expiry.Set("k", LIFE), "MOVED"), look(60, 70, true)),
+            ExpiryChecker.check(
+                List.of(SET, exists(950, 960, false), exists(970, 980, true)), SLACK))
+        .singleElement()
+        .asString()
+        .contains("reappeared");
+    assertThat(
+            ExpiryChecker.check(
+                List.of(
+                    fail(0, 0, 50, new ExpiryChecker.Set("k", TTL), "MOVED"), exists(60, 70, true)),
                 SLACK))
         .singleElement()
         .asString()
         .contains("its set failed");
     assertThat(
-            Expiry.check(
-                List.of(info(0, 0, new Expiry.Set("k", LIFE), "EOF"), look(5000, 6000, true)),
+            ExpiryChecker.check(
+                List.of(
+                    info(0, 0, new ExpiryChecker.Set("k", TTL), "EOF"), exists(5000, 6000, true)),
                 SLACK))
         .as("it may have been set at any time")
         .isEmpty();
@@ -138,29 +148,31 @@ final class WorkloadChecksTest {
 
   private static final PubSubDelivery.Message FIRST = new PubSubDelivery.Message("c", 1, 1);
   private static final PubSubDelivery.Message SECOND = new PubSubDelivery.Message("c", 1, 2);
-  private static final PubSubDelivery.Message OF_ANOTHER = new PubSubDelivery.Message("c", 2, 1);
-  private static final PubSubDelivery.Message REFUSED = new PubSubDelivery.Message("c", 3, 1);
+  private static final PubSubDelivery.Message OTHER_SESSION = new PubSubDelivery.Message("c", 2, 1);
+  private static final PubSubDelivery.Message REJECTED = new PubSubDelivery.Message("c", 3, 1);
   private static final List<Operation<PubSubDelivery.Message, Long>> PUBLISHED =
       List.of(
           ok(0, 10, 20, FIRST, 1L),
           ok(0, 30, 40, SECOND, 1L),
-          info(1, 30, OF_ANOTHER, "timeout"),
-          fail(2, 30, 40, REFUSED, "CLUSTERDOWN"));
+          info(1, 30, OTHER_SESSION, "timeout"),
+          fail(2, 30, 40, REJECTED, "CLUSTERDOWN"));
 
-  private static PubSubDelivery.Subscription heard(PubSubDelivery.Message... messages) {
+  private static PubSubDelivery.Subscription received(PubSubDelivery.Message... messages) {
     return new PubSubDelivery.Subscription("c", 25, 100, List.of(messages));
   }
 
   @Test
-  void messagesMayBeLostButNothingElse() {
-    assertThat(PubSubDelivery.check(PUBLISHED, List.of(heard(), heard(FIRST, OF_ANOTHER, SECOND))))
+  void onlyMessageLossIsAllowed() {
+    assertThat(
+            PubSubDelivery.check(
+                PUBLISHED, List.of(received(), received(FIRST, OTHER_SESSION, SECOND))))
         .isEmpty();
     for (var wrong :
         Map.of(
-                "heard twice", heard(FIRST, FIRST),
-                "behind", heard(SECOND, FIRST),
-                "nobody ever published", heard(new PubSubDelivery.Message("c", 9, 9)),
-                "said not to be published", heard(REFUSED))
+                "received twice", received(FIRST, FIRST),
+                "out of order", received(SECOND, FIRST),
+                "never published", received(new PubSubDelivery.Message("c", 9, 9)),
+                "although its publish failed", received(REJECTED))
             .entrySet()) {
       assertThat(PubSubDelivery.check(PUBLISHED, List.of(wrong.getValue())))
           .singleElement()
@@ -176,10 +188,10 @@ final class WorkloadChecksTest {
         .contains("on channel other");
   }
 
-  /** Expected is what was acknowledged while a subscription stood: of two, the second message. */
+  /** Only messages acknowledged while a subscription was active are expected: here, the second. */
   @Test
-  void deliveriesAreCountedWhereTheyCouldHaveBeen() {
-    assertThat(PubSubDelivery.statistics(PUBLISHED, List.of(heard(FIRST, SECOND), heard())))
+  void statisticsCountOnlyActiveSubscriptions() {
+    assertThat(PubSubDelivery.statistics(PUBLISHED, List.of(received(FIRST, SECOND), received())))
         .isEqualTo(new PubSubDelivery.Statistics(2, 2, 1));
   }
 }

@@ -1,4 +1,4 @@
-/** The checkers' own proof: known verdicts, brute force, generated histories, mutation. */
+/** Tests of the checkers: known verdicts, brute force, generated histories and mutation. */
 @NullMarked
 package io.flotilla.chaos.check;
 

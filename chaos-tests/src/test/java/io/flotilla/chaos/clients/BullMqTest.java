@@ -18,28 +18,28 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Why: BullMQ is dozens of long scripts with undeclared keys, cjson and cmsgpack, beside blocking
- * pops and transactions, written by people who never heard of Flotilla. When its shard's leader
- * dies, no job may be lost, and none run again unless BullMQ itself has called it stalled.
+ * Runs BullMQ, an unmodified third-party application with dozens of long scripts that use
+ * undeclared keys, cjson and cmsgpack, plus blocking pops and transactions. When its shard's leader
+ * dies, no job may be lost, and none may run again unless BullMQ marked it as stalled.
  */
 @Tag("cluster")
 @Tag("soak")
 final class BullMqTest {
   private static final String BULLMQ = "bullmq@5.81.6";
   private static final Path APPLICATION = Path.of("src/test/resources/bullmq/jobs.js");
-  private static final Duration PATIENCE = Duration.ofMinutes(3);
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-  /** Of the application's hash tag. */
+  /** The shard that owns the application's hash tag. */
   private static final int SHARD = 0;
 
   @Test
-  void jobsOfEveryKindOutliveTheirLeader(@TempDir Path directory) throws Exception {
+  void allJobTypesSurviveLeaderFailure(@TempDir Path directory) throws Exception {
     install(directory);
     Files.copy(APPLICATION, directory.resolve("jobs.js"));
     try (ProcessCluster cluster = ProcessCluster.start(3, "--shards", "3")) {
       cluster.run(() -> {
         cluster.awaitSettled();
-        workThroughAFailover(cluster, directory.resolve("jobs.out"));
+        runJobsThroughFailover(cluster, directory.resolve("jobs.out"));
         cluster.up();
         cluster.awaitHealthy();
         cluster.assertReplicasAgree();
@@ -47,13 +47,13 @@ final class BullMqTest {
     }
   }
 
-  private static void workThroughAFailover(ProcessCluster cluster, Path output) throws Exception {
-    List<String> line = new ArrayList<>(List.of("node", "jobs.js"));
-    cluster.clients().forEach(address -> line.add(Integer.toString(address.getPort())));
-    Process application = start(line, output);
+  private static void runJobsThroughFailover(ProcessCluster cluster, Path output) throws Exception {
+    List<String> command = new ArrayList<>(List.of("node", "jobs.js"));
+    cluster.clients().forEach(address -> command.add(Integer.toString(address.getPort())));
+    Process application = start(command, output);
     try {
       await()
-          .atMost(PATIENCE)
+          .atMost(TIMEOUT)
           .until(() -> !application.isAlive() || Files.readAllLines(output).contains("working"));
       cluster.kill(cluster.leaderOf(SHARD));
       application.getOutputStream().close();
@@ -95,9 +95,9 @@ final class BullMqTest {
     }
   }
 
-  /** Starts a program in the directory of the file that takes its output. */
-  private static Process start(List<String> line, Path output) throws IOException {
-    return new ProcessBuilder(line)
+  /** Starts a process in the directory of its output file. */
+  private static Process start(List<String> command, Path output) throws IOException {
+    return new ProcessBuilder(command)
         .directory(output.toFile().getParentFile())
         .redirectErrorStream(true)
         .redirectOutput(output.toFile())
@@ -105,6 +105,6 @@ final class BullMqTest {
   }
 
   private static boolean succeeds(Process process) throws InterruptedException {
-    return process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS) && process.exitValue() == 0;
+    return process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS) && process.exitValue() == 0;
   }
 }

@@ -20,8 +20,7 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.RedisProtocol;
 
 /**
- * Why: nobody stops a client to add or remove a machine, and what has moved away leaves nothing
- * behind.
+ * Clients keep running while nodes are added or removed, and removed shards leave no files behind.
  */
 @Tag("cluster")
 final class GrowingClusterTest {
@@ -31,21 +30,21 @@ final class GrowingClusterTest {
   private volatile boolean stopping;
 
   @Test
-  void nodesAndShardsComeAndGo() throws Exception {
+  void nodesAndShardsAreAddedAndRemovedOnline() throws Exception {
     try (cluster) {
       cluster.run(() -> {
         growUnderClients();
         shardsLeaveNothingBehind();
-        aLostNodeIsRebuiltAndLearnsIt();
+        lostNodeIsRebuiltAndRetired();
         cluster.assertReplicasAgree();
       });
     }
   }
 
-  private String flotilla(int exitCode, String... words) {
-    Launcher.Ended ended = cluster.flotilla(words);
-    assertThat(ended.exitCode()).as(ended.output()).isEqualTo(exitCode);
-    return ended.output();
+  private String flotilla(int exitCode, String... args) {
+    Launcher.Result result = cluster.flotilla(args);
+    assertThat(result.exitCode()).as(result.output()).isEqualTo(exitCode);
+    return result.output();
   }
 
   private void growUnderClients() {
@@ -60,7 +59,7 @@ final class GrowingClusterTest {
               count(key -> (Long) jedis.fcall("count", List.of("jedis" + key), List.of())),
               count(key -> connection.sync().incr("lettuce" + key)));
       try {
-        assertThat(cluster.grow().output()).contains("4 nodes and 4 shards serve");
+        assertThat(cluster.grow().output()).contains("Cluster ready: 4 nodes, 4 shards");
       } finally {
         stopping = true;
       }
@@ -71,7 +70,9 @@ final class GrowingClusterTest {
         .allMatch(node -> node.getReplicaOfCount() == 3);
   }
 
-  /** Any error ends it, and so does a count that is lost or doubled. */
+  /**
+   * Increments counters until stopped. Fails on any error and on a lost or duplicated increment.
+   */
   private CompletableFuture<Void> count(IntToLongFunction increment) {
     return CompletableFuture.runAsync(
         () -> {
@@ -96,7 +97,7 @@ final class GrowingClusterTest {
         });
   }
 
-  private void aLostNodeIsRebuiltAndLearnsIt() {
+  private void lostNodeIsRebuiltAndRetired() {
     cluster.kill(1);
     flotilla(0, "config", "set", "flotilla-rebuild-after", "5", "--timeout", "60s");
     await()
@@ -106,7 +107,7 @@ final class GrowingClusterTest {
                 .hasSize(3)
                 .allMatch(node -> node.getMetadataVoter() && node.getReplicaOfCount() == 3));
     assertThat(flotilla(0, "operations", "--wait")).contains("remove n2 (automatic)");
-    assertThat(flotilla(0, "up")).contains("3 nodes and 3 shards serve");
+    assertThat(flotilla(0, "up")).contains("Cluster ready: 3 nodes, 3 shards");
     assertThat(cluster.log(1)).contains("its id is retired");
     await()
         .until(() ->

@@ -5,19 +5,19 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** What a client's own threads have heard, for the test's thread. */
+/** Queue that passes messages from a client's threads to the test thread. */
 final class Inbox {
-  private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
+  private final BlockingQueue<String> received = new LinkedBlockingQueue<>();
 
-  void add(String what) {
-    heard.add(what);
+  void add(String message) {
+    received.add(message);
   }
 
-  /** The next thing, when it has come. */
+  /** Waits for the next message and returns it. */
   String next() throws InterruptedException {
-    String next = heard.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
+    String next = received.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
     if (next == null) {
-      throw new AssertionError("nothing was heard");
+      throw new AssertionError("no message received");
     }
     return next;
   }

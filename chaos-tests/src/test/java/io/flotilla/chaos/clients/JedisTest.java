@@ -35,7 +35,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.util.JedisClusterCRC16;
 
-/** Jedis' cluster client, as it comes, against node processes. */
+/** Tests the unmodified Jedis cluster client against node processes. */
 @Tag("cluster")
 @Tag("smoke")
 @ExtendWith(SharedCluster.class)
@@ -97,7 +97,7 @@ final class JedisTest {
   }
 
   @Test
-  void theOlderProtocolSaysTheSame() {
+  void resp2ReturnsSameResults() {
     try (RedisClusterClient resp2 = client(cluster, RedisProtocol.RESP2)) {
       resp2.hset(run + "h", "field", "value");
       assertThat(resp2.hgetAll(run + "h")).isEqualTo(Map.of("field", "value"));
@@ -107,7 +107,7 @@ final class JedisTest {
   }
 
   @Test
-  void aTransactionIsAppliedAsAWholeAndAWatchedChangeAbortsIt() {
+  void transactionIsAtomicAndWatchAbortsIt() {
     String a = "{" + run + "}a";
     String b = "{" + run + "}b";
     int slot = JedisClusterCRC16.getSlot(a);
@@ -131,7 +131,7 @@ final class JedisTest {
   }
 
   @Test
-  void aPipelineOverManySlotsAnswersEachInItsPlace() {
+  void crossSlotPipelineRepliesInOrder() {
     List<Response<String>> sets = new ArrayList<>();
     List<Response<String>> gets = new ArrayList<>();
     try (ClusterPipeline pipeline = jedis.pipelined()) {
@@ -148,7 +148,7 @@ final class JedisTest {
   }
 
   @Test
-  void theClientFindsTheNewLeaderAfterAKill() {
+  void clientFindsNewLeaderAfterKill() {
     String key = run + "survivor";
     jedis.set(key, "before");
     int victim = nodeOf(key);
@@ -166,13 +166,13 @@ final class JedisTest {
   }
 
   @Test
-  void aWorkerAndACacheOutlastAChangeOfLeader() throws InterruptedException {
+  void blockedClientAndCacheSurviveLeaderChange() throws InterruptedException {
     String queue = "{" + run + "}queue";
     String key = "{" + run + "}cached";
     Inbox inbox = new Inbox();
     Cache cache =
         new DefaultCache(100) {
-          // Without it Jedis asks for a server that calls itself 7.4.
+          // Otherwise Jedis requires the server to report version 7.4.
           @Override
           public boolean compatibilityMode() {
             return true;
@@ -186,9 +186,9 @@ final class JedisTest {
       jedis.set(key, "2");
       Awaitility.await().until(() -> caching.get(key).equals("2"));
       Thread.startVirtualThread(() -> inbox.add(jedis.blpop(0, queue).getLast()));
-      Leaderships.awaitWaiter(cluster, queue);
+      ShardLeadership.awaitBlockedClient(cluster, queue);
 
-      Leaderships.move(cluster, key);
+      ShardLeadership.transferToNextNode(cluster, key);
 
       jedis.rpush(queue, "job");
       assertThat(inbox.next()).isEqualTo("job");
@@ -199,7 +199,7 @@ final class JedisTest {
   }
 
   @Test
-  void channelsAndShardChannelsAreHeard() throws InterruptedException {
+  void channelsAndShardChannelsDeliverMessages() throws InterruptedException {
     Inbox inbox = new Inbox();
     JedisPubSub plain =
         new JedisPubSub() {
@@ -237,7 +237,7 @@ final class JedisTest {
         .containsExactly("to all", "to the shard", "unsubscribed");
   }
 
-  /** Which node serves a key, asked of a node directly. */
+  /** Finds the node that serves a key by querying each node directly. */
   private int nodeOf(String key) {
     int slot = JedisClusterCRC16.getSlot(key);
     for (int node = 0; node < cluster.nodes(); node++) {

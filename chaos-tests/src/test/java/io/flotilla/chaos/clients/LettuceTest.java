@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Lettuce's cluster client, as it comes, against node processes. */
+/** Tests the unmodified Lettuce cluster client against node processes. */
 @Tag("cluster")
 @ExtendWith(SharedCluster.class)
 final class LettuceTest {
@@ -109,7 +109,7 @@ final class LettuceTest {
   }
 
   @Test
-  void theTopologyIsOneOwnerForEverySlot() {
+  void topologyHasOneOwnerPerSlot() {
     client.refreshPartitions();
     int slots = 0;
     for (RedisClusterNode node : client.getPartitions()) {
@@ -120,7 +120,7 @@ final class LettuceTest {
   }
 
   @Test
-  void aTransactionIsAppliedAsAWholeAndAWatchedChangeAbortsIt() {
+  void transactionIsAtomicAndWatchAbortsIt() {
     String a = "{" + run + "}a";
     String b = "{" + run + "}b";
     RedisClusterNode node = client.getPartitions().getPartitionBySlot(SlotHash.getSlot(a));
@@ -147,7 +147,7 @@ final class LettuceTest {
   }
 
   @Test
-  void pipelinedCommandsAnswerEachInItsPlace() {
+  void pipelineRepliesInOrder() {
     RedisAdvancedClusterAsyncCommands<String, String> async = connection.async();
     List<RedisFuture<Long>> counts = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
@@ -161,7 +161,7 @@ final class LettuceTest {
   }
 
   @Test
-  void theTopologyAndAWorkerFollowAKilledLeader() {
+  void topologyAndBlockedClientFollowFailover() {
     String key = run + "survivor";
     redis.set(key, "before");
     int slot = SlotHash.getSlot(key);
@@ -169,7 +169,7 @@ final class LettuceTest {
     int victim = before - cluster.client(0).getPort();
     String queue = "{" + key + "}queue";
     var job = client.connect().async().blpop(0, queue).toCompletableFuture();
-    Leaderships.awaitWaiter(cluster, queue);
+    ShardLeadership.awaitBlockedClient(cluster, queue);
     cluster.kill(victim);
     Awaitility.await("writes succeed again")
         .pollInterval(50, TimeUnit.MILLISECONDS)
@@ -185,11 +185,11 @@ final class LettuceTest {
         .isEqualTo("job");
   }
 
-  /** Three replicas run the script and remove the key; only one may say so. */
+  /** Three replicas run the script and expire the key, but only one may publish the events. */
   @Test
-  void eventsAreHeardOnceAtTheLeaderAndScriptsMessagesOnceAtEachNode() throws InterruptedException {
+  void notificationsArriveOnceAtLeaderAndScriptMessagesOncePerNode() throws InterruptedException {
 
-    int leader = Leaderships.leaderOf(cluster, run);
+    int leader = ShardLeadership.leaderOf(cluster, run);
     List<Inbox> inboxes = new ArrayList<>();
     var listening = client.connectPubSub();
     for (InetSocketAddress address : cluster.clients()) {
@@ -225,10 +225,10 @@ final class LettuceTest {
   }
 
   @Test
-  void aCacheAndAShardChannelAreToldWhenTheirLeaderGoes() throws InterruptedException {
+  void leaderChangeInvalidatesCacheAndUnsubscribesShardChannel() throws InterruptedException {
 
     client.refreshPartitions();
-    InetSocketAddress leader = cluster.client(Leaderships.leaderOf(cluster, run));
+    InetSocketAddress leader = cluster.client(ShardLeadership.leaderOf(cluster, run));
     Inbox messages = new Inbox();
     var listening = client.connectPubSub().getConnection(leader.getHostString(), leader.getPort());
     listening.addListener(into(messages));
@@ -244,7 +244,7 @@ final class LettuceTest {
     redis.set(run, "1");
     assertThat(pushes.next()).isEqualTo("[invalidate, [" + run + "]]");
 
-    Leaderships.move(cluster, run);
+    ShardLeadership.transferToNextNode(cluster, run);
 
     assertThat(pushes.next()).isEqualTo("[invalidate, null]");
     assertThat(messages.next()).isEqualTo("sunsubscribe");

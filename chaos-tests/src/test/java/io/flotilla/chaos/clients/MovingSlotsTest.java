@@ -30,19 +30,22 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Why: whatever a client is doing while its slot moves, it sees MOVED and nothing else, and nothing
- * at all where one node leads both shards. Four shards on three nodes have both cases.
+ * While its slot moves, a client sees only MOVED, whatever it is doing, and sees nothing if one
+ * node leads both shards. Four shards on three nodes cover both cases.
  */
 @Tag("cluster")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class MovingSlotsTest {
   private final ProcessCluster cluster = ProcessCluster.startStable(3, "--shards", "4");
 
-  /** Two shards of one leader, and a third. */
-  private int here;
+  /**
+   * A shard with the same leader as {@link #sameLeader}; {@link #otherLeader} has a different
+   * leader.
+   */
+  private int home;
 
-  private int beside;
-  private int far;
+  private int sameLeader;
+  private int otherLeader;
 
   @BeforeEach
   void findShards() {
@@ -55,9 +58,9 @@ final class MovingSlotsTest {
             .stream()
             .sorted(Comparator.comparingInt(List::size))
             .toList();
-    here = byLeader.getLast().getFirst();
-    beside = byLeader.getLast().getLast();
-    far = byLeader.getFirst().getFirst();
+    home = byLeader.getLast().getFirst();
+    sameLeader = byLeader.getLast().getLast();
+    otherLeader = byLeader.getFirst().getFirst();
   }
 
   @AfterAll
@@ -69,7 +72,7 @@ final class MovingSlotsTest {
 
   private void move(String key, int shard) {
     int slot = SlotClient.slotOf(key);
-    cluster.ask(admin ->
+    cluster.call(admin ->
         admin.moveSlots(
             MoveSlotsRequest.newBuilder()
                 .addSlots(SlotRange.newBuilder().setFirst(slot).setLast(slot))
@@ -84,7 +87,7 @@ final class MovingSlotsTest {
         .untilAsserted(() ->
             assertThat(
                     cluster
-                        .ask(admin ->
+                        .call(admin ->
                             admin.listOperations(ListOperationsRequest.getDefaultInstance()))
                         .getOperationsList())
                 .allMatch(each -> each.getState() == OperationState.OPERATION_STATE_DONE));
@@ -94,7 +97,7 @@ final class MovingSlotsTest {
     return cluster.client(cluster.leaderOf(shard)).getPort();
   }
 
-  private RespConnection at(int shard) throws IOException {
+  private RespConnection connectTo(int shard) throws IOException {
     return RespConnection.open("127.0.0.1", port(shard), TestTimeouts.WAIT);
   }
 
@@ -103,13 +106,13 @@ final class MovingSlotsTest {
   }
 
   @Test
-  void aPipelineKeepsItsOrder() throws IOException {
-    move("count", here);
-    move("stays", here);
+  void pipelineKeepsOrder() throws IOException {
+    move("count", home);
+    move("stays", home);
     CompletableFuture<Void> moves =
-        CompletableFuture.runAsync(
-            () -> IntStream.range(0, 10).forEach(i -> move("count", i % 2 == 0 ? beside : here)));
-    try (RespConnection client = at(here)) {
+        CompletableFuture.runAsync(() ->
+            IntStream.range(0, 10).forEach(i -> move("count", i % 2 == 0 ? sameLeader : home)));
+    try (RespConnection client = connectTo(home)) {
       for (long sent = 0, read = 0; !moves.isDone(); ) {
         for (; sent < read + 20; sent++) {
           client.write("INCR", "count");
@@ -124,12 +127,12 @@ final class MovingSlotsTest {
   }
 
   @Test
-  void whoWaitsFollowsTheSlot() throws IOException {
-    move("jobs", here);
-    try (RespConnection worker = at(here);
-        RespConnection other = at(here)) {
+  void blockedClientFollowsSlot() throws IOException {
+    move("jobs", home);
+    try (RespConnection worker = connectTo(home);
+        RespConnection other = connectTo(home)) {
       waitForJobs(worker, other);
-      move("jobs", beside);
+      move("jobs", sameLeader);
       other.call("RPUSH", "jobs", "one");
       assertThat(RespValue.elements(worker.read()))
           .map(RespValue::text)
@@ -137,13 +140,13 @@ final class MovingSlotsTest {
 
       String id = Long.toString(RespValue.number(worker.call("CLIENT", "ID")));
       waitForJobs(worker, other);
-      move("jobs", here);
+      move("jobs", home);
       other.call("CLIENT", "UNBLOCK", id);
       assertThat(worker.read()).isEqualTo(new RespValue.Null());
 
       waitForJobs(worker, other);
-      move("jobs", far);
-      assertThat(worker.read()).isEqualTo(moved("jobs", far));
+      move("jobs", otherLeader);
+      assertThat(worker.read()).isEqualTo(moved("jobs", otherLeader));
     }
   }
 
@@ -154,12 +157,12 @@ final class MovingSlotsTest {
   }
 
   @Test
-  void aWatchedKeyThatMovesCountsAsChanged() throws IOException {
-    try (RespConnection client = at(here)) {
-      for (List<Integer> way : List.of(List.of(beside), List.of(far, here))) {
-        move("watched", here);
+  void movedWatchedKeyCountsAsModified() throws IOException {
+    try (RespConnection client = connectTo(home)) {
+      for (List<Integer> route : List.of(List.of(sameLeader), List.of(otherLeader, home))) {
+        move("watched", home);
         client.call("WATCH", "watched");
-        way.forEach(shard -> move("watched", shard));
+        route.forEach(shard -> move("watched", shard));
         client.call("MULTI");
         client.call("SET", "watched", "1");
         assertThat(client.call("EXEC")).isEqualTo(new RespValue.Null());
@@ -168,11 +171,11 @@ final class MovingSlotsTest {
   }
 
   @Test
-  void subscribersAndCachesAreTold() throws IOException {
-    move("news", here);
-    try (RespConnection subscriber = at(here);
-        RespConnection cache = at(here);
-        RespConnection reader = at(here)) {
+  void subscribersAndCachesAreNotified() throws IOException {
+    move("news", home);
+    try (RespConnection subscriber = connectTo(home);
+        RespConnection cache = connectTo(home);
+        RespConnection reader = connectTo(home)) {
       subscriber.call("SSUBSCRIBE", "news");
       reader.call(
           "CLIENT",
@@ -182,24 +185,24 @@ final class MovingSlotsTest {
           Long.toString(RespValue.number(cache.call("CLIENT", "ID"))));
       cache.call("SUBSCRIBE", "__redis__:invalidate");
       reader.call("GET", "news");
-      move("news", far);
+      move("news", otherLeader);
       assertThat(text(RespValue.elements(subscriber.read()).getFirst())).isEqualTo("sunsubscribe");
       assertThat(text(RespValue.elements(cache.read()).get(1))).isEqualTo("__redis__:invalidate");
     }
   }
 
-  /** The sweep of a key that is larger than an entry goes in pieces too. */
+  /** Expiring a key that is larger than a log entry also needs a chunked command. */
   @Test
-  void largeKeysMoveByTheCommandLineAndExpireThere() throws IOException {
+  void largeKeyMovesViaCliAndExpiresAtDestination() throws IOException {
     String key = "{large}" + "k".repeat(3 << 20);
     String slot = Integer.toString(SlotClient.slotOf(key));
-    move(key, here);
-    try (RespConnection from = at(here);
-        RespConnection to = at(far)) {
+    move(key, home);
+    try (RespConnection from = connectTo(home);
+        RespConnection to = connectTo(otherLeader)) {
       from.call("SET", key, "v".repeat(5 << 20), "EX", "1000");
-      assertThat(cluster.flotilla("slots", "move", slot, "--to", "" + far).output())
-          .contains("done: 1 of 1 slots moved to shard " + far + ", with 1 keys");
-      assertThat(from.call("STRLEN", key)).isEqualTo(moved(key, far));
+      assertThat(cluster.flotilla("slots", "move", slot, "--to", "" + otherLeader).output())
+          .contains("done: 1 of 1 slots moved to shard " + otherLeader + ", with 1 keys");
+      assertThat(from.call("STRLEN", key)).isEqualTo(moved(key, otherLeader));
       assertThat(to.call("STRLEN", key)).isEqualTo(new RespValue.Number(5 << 20));
       assertThat(to.call("PEXPIRE", key, "1", "XX")).isEqualTo(new RespValue.Number(1));
       await().until(() -> RespValue.number(to.call("CLUSTER", "COUNTKEYSINSLOT", slot)) == 0);
@@ -207,11 +210,11 @@ final class MovingSlotsTest {
   }
 
   @Test
-  void aToolThatDiesAfterItsFirstWordLeavesNothingOpen() throws IOException {
+  void abandonedSetslotLeavesNoOpenMigration() throws IOException {
     String slot = Integer.toString(SlotClient.slotOf("tool"));
-    move("tool", here);
-    try (RespConnection from = at(here);
-        RespConnection to = at(far)) {
+    move("tool", home);
+    try (RespConnection from = connectTo(home);
+        RespConnection to = connectTo(otherLeader)) {
       from.call("SET", "tool", "v");
       assertThat(
               text(
@@ -223,7 +226,14 @@ final class MovingSlotsTest {
       assertThat(
               text(
                   from.call(
-                      "MIGRATE", "127.0.0.1", "" + port(far), "", "0", "1000", "KEYS", "tool")))
+                      "MIGRATE",
+                      "127.0.0.1",
+                      "" + port(otherLeader),
+                      "",
+                      "0",
+                      "1000",
+                      "KEYS",
+                      "tool")))
           .isEqualTo("OK");
 
       assertThat(
@@ -246,15 +256,15 @@ final class MovingSlotsTest {
     }
   }
 
-  /** Each shard answers at a moment of its own, and the key may be at neither then. */
+  /** Each shard replies at a different instant, so a moving key could be missed by both. */
   @Test
-  void aNodeThatLeadsBothShardsAlwaysListsTheKey() throws IOException {
-    move("listed", here);
-    try (RespConnection client = at(here)) {
+  void leaderOfBothShardsAlwaysListsMovingKey() throws IOException {
+    move("listed", home);
+    try (RespConnection client = connectTo(home)) {
       client.call("SET", "listed", "v");
       CompletableFuture<Void> moves =
           CompletableFuture.runAsync(() ->
-              IntStream.range(0, 10).forEach(i -> move("listed", i % 2 == 0 ? beside : here)));
+              IntStream.range(0, 10).forEach(i -> move("listed", i % 2 == 0 ? sameLeader : home)));
       while (!moves.isDone()) {
         assertThat(client.call("KEYS", "listed"))
             .isEqualTo(new RespValue.Array(List.of(new RespValue.Bulk("listed"))));
@@ -263,14 +273,13 @@ final class MovingSlotsTest {
     }
   }
 
-  /** An element cannot be cut, so a restore needs commands as large as clients have them. */
+  /** An element cannot be split, so a restore must support commands as large as a client's. */
   @Test
-  void aBackupWithALargeElementIsRestoredWhileItsSlotMoves(@TempDir Path directory)
-      throws IOException {
+  void largeElementIsRestoredDuringSlotMove(@TempDir Path directory) throws IOException {
     String file = directory.resolve("large.rdb").toString();
-    move("element", here);
-    try (RespConnection from = at(here);
-        RespConnection to = at(far)) {
+    move("element", home);
+    try (RespConnection from = connectTo(home);
+        RespConnection to = connectTo(otherLeader)) {
       from.call("HSET", "element", "field", "v".repeat(17 << 20));
       assertThat(
               cluster
@@ -278,11 +287,11 @@ final class MovingSlotsTest {
                   .exitCode())
           .isZero();
       from.call("DEL", "element");
-      CompletableFuture<Launcher.Ended> restore =
+      CompletableFuture<Launcher.Result> restore =
           CompletableFuture.supplyAsync(() -> cluster.flotilla("import", file));
       do {
-        move("element", here);
-        move("element", far);
+        move("element", home);
+        move("element", otherLeader);
       } while (!restore.isDone());
       assertThat(restore.join().exitCode()).as(restore.join().output()).isZero();
       assertThat(to.call("HSTRLEN", "element", "field")).isEqualTo(new RespValue.Number(17 << 20));

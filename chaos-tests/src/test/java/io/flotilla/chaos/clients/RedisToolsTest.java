@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Redis's own tools, where they are installed, against node processes. */
+/** Tests Redis's own tools, if installed, against node processes. */
 @Tag("cluster")
 @ExtendWith(SharedCluster.class)
 final class RedisToolsTest {
-  private static final int PATIENCE_SECONDS = 120;
+  private static final int TIMEOUT_SECONDS = 120;
 
   private final ProcessCluster cluster;
   private final String run = "tools:" + System.nanoTime() + ":";
@@ -41,16 +41,16 @@ final class RedisToolsTest {
   private static String run(List<String> command) throws IOException, InterruptedException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertThat(process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)).as("%s ends", command).isTrue();
+    assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("%s exits", command).isTrue();
     assertThat(process.exitValue()).as("%s: %s", command, output).isZero();
     return output.strip();
   }
 
-  private String cli(String... words) throws IOException, InterruptedException {
+  private String cli(String... args) throws IOException, InterruptedException {
     List<String> command =
         new ArrayList<>(
             List.of("redis-cli", "-c", "-p", Integer.toString(cluster.client(0).getPort())));
-    command.addAll(List.of(words));
+    command.addAll(List.of(args));
     return run(command);
   }
 
@@ -67,7 +67,7 @@ final class RedisToolsTest {
   }
 
   @Test
-  void redisBenchmarkRunsOverTheCluster() throws Exception {
+  void redisBenchmarkRunsInClusterMode() throws Exception {
     assumeInstalled("redis-benchmark");
     String output =
         run(

@@ -1,4 +1,4 @@
-/** Clients that exist, unchanged, against a cluster. */
+/** Tests of unmodified third-party clients against a cluster. */
 @NullMarked
 package io.flotilla.chaos.clients;
 

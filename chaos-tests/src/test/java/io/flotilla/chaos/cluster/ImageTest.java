@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The image as its users meet it: variables, a volume, a user of its own, health, and a stop. */
+/**
+ * Tests the image as users run it: environment variables, a volume, a non-root user, the health
+ * check and shutdown.
+ */
 @Tag("docker")
 final class ImageTest {
   private static final int STOP_SECONDS = 60;
@@ -37,7 +40,7 @@ final class ImageTest {
   private final ContainerEngine.Images images = ContainerEngine.images();
   private final ContainerEngine.Subnet subnet = engine.createNetwork();
 
-  /** The data of the test's nodes. */
+  /** Volume for the nodes' data. */
   private final String volume = "flotilla-image-" + subnet.id();
 
   @TempDir private Path directory = Path.of("");
@@ -48,7 +51,7 @@ final class ImageTest {
     try {
       engine.client().removeVolumeCmd(volume).exec();
     } catch (NotFoundException e) {
-      return; // The test has started no node.
+      return; // The test started no node.
     }
   }
 
@@ -80,7 +83,7 @@ final class ImageTest {
     return id;
   }
 
-  private String[] alone() {
+  private String[] singleNodeEnvironment() {
     return new String[] {
       "FLOTILLA_HOST=" + subnet.node(0),
       "FLOTILLA_SET_NODE_NAME=alone",
@@ -94,25 +97,25 @@ final class ImageTest {
     return engine.state(id).getHealth().getStatus();
   }
 
-  private RespValue say(String... command) throws IOException {
+  private RespValue call(String... command) throws IOException {
     try (RespConnection connection = RespConnection.open(subnet.node(0), 6379, TestTimeouts.WAIT)) {
       return connection.call(command);
     }
   }
 
   private void awaitServing(String id) {
-    Awaitility.await("it serves: " + engine.log(id))
+    Awaitility.await("the node serves: " + engine.log(id))
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
-        .until(() -> RespValue.text(say("SET", "served", "yes")).equals("OK"));
+        .until(() -> RespValue.text(call("SET", "served", "yes")).equals("OK"));
   }
 
   private int stop(String id) {
     engine.client().killContainerCmd(id).withSignal("SIGTERM").exec();
-    return awaitEnd(id);
+    return awaitExit(id);
   }
 
-  private int awaitEnd(String id) {
+  private int awaitExit(String id) {
     return engine
         .client()
         .waitContainerCmd(id)
@@ -121,54 +124,57 @@ final class ImageTest {
   }
 
   @Test
-  void aNodeOfVariablesServesIsHealthyStopsInGoodOrderAndFindsItsDataAgain() throws Exception {
-    String first = node(alone());
+  void nodeConfiguredByEnvironmentServesStopsGracefullyAndKeepsData() throws Exception {
+    String first = node(singleNodeEnvironment());
     awaitServing(first);
-    assertThat(RespValue.text(say("SET", "kept", "of the first"))).isEqualTo("OK");
-    Awaitility.await("its health check").until(() -> health(first).equals("healthy"));
+    assertThat(RespValue.text(call("SET", "kept", "of the first"))).isEqualTo("OK");
+    Awaitility.await("the health check passes").until(() -> health(first).equals("healthy"));
     engine.run(first, "[ \"$(id -u)\" = 10001 ] && ! touch /opt/flotilla/x 2>/dev/null");
     assertThat(stop(first)).as("SIGTERM: %s", engine.log(first)).isZero();
     engine.client().removeContainerCmd(first).exec();
 
-    String second = node(alone());
+    String second = node(singleNodeEnvironment());
     awaitServing(second);
-    assertThat(RespValue.text(say("GET", "kept"))).isEqualTo("of the first");
-    assertThat(engine.log(second)).as("its start-up cache fits").doesNotContain("AOT");
+    assertThat(RespValue.text(call("GET", "kept"))).isEqualTo("of the first");
+    assertThat(engine.log(second)).as("the AOT cache is usable").doesNotContain("AOT");
   }
 
   @Test
-  void aNodeOfNothingIsOneToTryAndTheCommandLineBesideItFindsIt() throws Exception {
+  void defaultNodeServesAndCliInContainerFindsIt() throws Exception {
     String id = node("FLOTILLA_SET_CLIENT_PROTECTED_MODE=false");
     awaitServing(id);
     engine.run(id, "flotilla status && env test -f /etc/passwd");
   }
 
   @Test
-  void aNodeWithoutAPasswordRefusesOtherMachines() throws Exception {
+  void nodeWithoutPasswordRejectsRemoteClients() throws Exception {
     String id = node();
-    Awaitility.await("its refusal: " + engine.log(id))
+    Awaitility.await("the node rejects the client: " + engine.log(id))
         .ignoreExceptions()
         .until(() ->
-            say("PING") instanceof RespValue.Failure refusal
-                && refusal.text().startsWith("DENIED"));
+            call("PING") instanceof RespValue.Failure rejection
+                && rejection.text().startsWith("DENIED"));
   }
 
-  /** A container's first process hears only signals that it waits for, and a JVM waits late. */
+  /**
+   * A container's PID 1 receives only signals that it handles, and the JVM installs its handlers
+   * late.
+   */
   @Test
-  void aStopThatComesWhileItStartsIsHeard() throws Exception {
-    String id = node(alone());
+  void sigtermDuringStartupStopsNode() throws Exception {
+    String id = node(singleNodeEnvironment());
     assertThat(stop(id)).as(engine.log(id)).isIn(0, Cluster.TERMINATED);
   }
 
   @Test
-  void aWrongSettingEndsItWithTheExitCodeThatSaysSo() throws Exception {
+  void unknownSettingExitsWithConfigError() throws Exception {
     String id = node("FLOTILLA_SET_NODE_NAM=n1");
-    assertThat(awaitEnd(id)).as(engine.log(id)).isEqualTo(78);
+    assertThat(awaitExit(id)).as(engine.log(id)).isEqualTo(78);
     assertThat(engine.log(id)).contains("FLOTILLA_SET_NODE_NAM;");
   }
 
   @Test
-  void otherWordsGoToTheCommandLine() {
+  void otherArgumentsGoToCli() {
     String id =
         engine.create(
             engine
@@ -178,7 +184,7 @@ final class ImageTest {
                 .withHealthcheck(new HealthCheck().withTest(List.of("NONE"))),
             "version");
     engine.start(id);
-    assertThat(awaitEnd(id)).isZero();
+    assertThat(awaitExit(id)).isZero();
     assertThat(engine.log(id)).startsWith("flotilla ");
   }
 }

@@ -17,12 +17,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * What a cut does to connections: nothing is refused, nothing is lost, nothing arrives. This
- * process plays node 0, which calls node 1.
+ * Tests the effect of a partition on connections: nothing is refused, lost or delivered. This
+ * process acts as node 0, which connects to node 1.
  */
 final class PeerNetworkTest {
   private static final int SILENCE_MILLIS = 150;
-  private static final int PATIENCE_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
+  private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
   private final PeerNetwork network = new PeerNetwork();
   private final ServerSocket callee;
@@ -34,8 +34,8 @@ final class PeerNetworkTest {
   }
 
   @BeforeEach
-  void playNode0() {
-    network.isRunBy(0, ProcessHandle.current().pid());
+  void actAsNode0() {
+    network.setPid(0, ProcessHandle.current().pid());
   }
 
   @AfterEach
@@ -44,16 +44,16 @@ final class PeerNetworkTest {
     callee.close();
   }
 
-  private Socket call() throws IOException {
+  private Socket connect() throws IOException {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), relay);
-    socket.setSoTimeout(PATIENCE_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
     return socket;
   }
 
-  private Socket answer() throws IOException {
-    callee.setSoTimeout(PATIENCE_MILLIS);
+  private Socket accept() throws IOException {
+    callee.setSoTimeout(TIMEOUT_MILLIS);
     Socket socket = callee.accept();
-    socket.setSoTimeout(PATIENCE_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
     return socket;
   }
 
@@ -61,13 +61,13 @@ final class PeerNetworkTest {
     socket.setSoTimeout(SILENCE_MILLIS);
     assertThatThrownBy(() -> socket.getInputStream().read())
         .isInstanceOf(SocketTimeoutException.class);
-    socket.setSoTimeout(PATIENCE_MILLIS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
   }
 
   @Test
   void bytesGoBothWays() throws IOException {
-    try (Socket caller = call();
-        Socket called = answer()) {
+    try (Socket caller = connect();
+        Socket called = accept()) {
       caller.getOutputStream().write(7);
       assertThat(called.getInputStream().read()).isEqualTo(7);
       called.getOutputStream().write(8);
@@ -76,10 +76,10 @@ final class PeerNetworkTest {
   }
 
   @Test
-  void acrossACutBytesStandStillInThatDirectionAndGoOnWhenItIsHealed() throws IOException {
-    try (Socket caller = call();
-        Socket called = answer()) {
-      network.cut(0, 1);
+  void partitionStallsOneDirectionUntilHealed() throws IOException {
+    try (Socket caller = connect();
+        Socket called = accept()) {
+      network.partition(0, 1);
       caller.getOutputStream().write(7);
       assertSilent(called);
       called.getOutputStream().write(8);
@@ -90,22 +90,23 @@ final class PeerNetworkTest {
   }
 
   @Test
-  void acrossACutNobodyAnswersANewCallWhicheverDirectionIsCut() throws IOException {
-    network.cut(1, 0);
-    try (Socket caller = call()) {
-      Awaitility.await("the call waits").until(network::held, held -> held == 1);
+  void partitionInEitherDirectionStallsNewConnections() throws IOException {
+    network.partition(1, 0);
+    try (Socket caller = connect()) {
+      Awaitility.await("the connection is stalled")
+          .until(network::stalled, stalled -> stalled == 1);
       assertSilent(caller);
       network.heal();
-      assertThat(caller.getInputStream().read()).as("it has to call again").isEqualTo(-1);
+      assertThat(caller.getInputStream().read()).as("the caller has to reconnect").isEqualTo(-1);
     }
   }
 
   @Test
-  void whoIsNoNodeIsNeverCutOff() throws IOException {
-    network.isRunBy(0, 1);
-    network.cut(0, 1);
-    try (Socket caller = call();
-        Socket called = answer()) {
+  void nonNodeCallerIsNeverPartitioned() throws IOException {
+    network.setPid(0, 1);
+    network.partition(0, 1);
+    try (Socket caller = connect();
+        Socket called = accept()) {
       caller.getOutputStream().write(7);
       assertThat(called.getInputStream().read()).isEqualTo(7);
     }
@@ -115,8 +116,8 @@ final class PeerNetworkTest {
   void messagesAreDelayedBetweenNodes() throws IOException {
     Duration delay = Duration.ofMillis(450);
     network.slowDown(delay);
-    try (Socket caller = call();
-        Socket called = answer()) {
+    try (Socket caller = connect();
+        Socket called = accept()) {
       long sentNanos = System.nanoTime();
       caller.getOutputStream().write(7);
       assertThat(called.getInputStream().read()).isEqualTo(7);
@@ -125,14 +126,17 @@ final class PeerNetworkTest {
     }
   }
 
-  /** A node that has moved must not be found where it was, nor another one be taken for it. */
+  /**
+   * After an address change, the old address must not reach the node, and may belong to another
+   * one.
+   */
   @Test
-  void anAddressIsNobodysAndThenAnothers() throws IOException {
-    network.end(relay);
-    assertThatThrownBy(this::call).isInstanceOf(ConnectException.class);
+  void stoppedRelayPortCanBeReusedForAnotherNode() throws IOException {
+    network.stopRelay(relay);
+    assertThatThrownBy(this::connect).isInstanceOf(ConnectException.class);
     try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       assertThat(network.relay(2, other.getLocalPort(), relay)).isEqualTo(relay);
-      try (Socket caller = call();
+      try (Socket caller = connect();
           Socket called = other.accept()) {
         caller.getOutputStream().write(7);
         assertThat(called.getInputStream().read()).isEqualTo(7);

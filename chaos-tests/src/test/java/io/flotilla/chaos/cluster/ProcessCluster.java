@@ -36,12 +36,12 @@ import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster of node processes in a directory of its own, started by {@code flotilla up} and killed
- * as an operating system kills.
+ * A cluster of node processes in its own directory, started with {@code flotilla up} and killed
+ * with signals.
  *
- * <p>Nodes count from 0 here; node i is called n(i+1). Its processes are killed when it is closed,
- * whatever happened. On {@link #fail} the ends of the nodes' logs are printed and the directory is
- * kept; else it is removed.
+ * <p>Nodes are numbered from 0; node i is named n(i+1). Closing always kills the processes. After
+ * {@link #fail}, closing prints the tail of each node's log and keeps the directory; otherwise it
+ * deletes the directory.
  */
 public final class ProcessCluster implements AutoCloseable {
   private static final int ADMIN_OFFSET = 300;
@@ -59,7 +59,7 @@ public final class ProcessCluster implements AutoCloseable {
           "read.deadline-millis=30000",
           "write.deadline-millis=30000");
 
-  private static final Duration CALL_PATIENCE = Duration.ofSeconds(20);
+  private static final Duration CALL_TIMEOUT = Duration.ofSeconds(20);
 
   private final Path directory;
   private int nodes;
@@ -72,7 +72,10 @@ public final class ProcessCluster implements AutoCloseable {
     this.nodes = nodes;
   }
 
-  /** A cluster that serves; further words for `up` as {@code "--shards", "1"}. */
+  /**
+   * Starts a cluster and waits until it serves. The options, such as {@code "--shards", "1"}, are
+   * passed to {@code flotilla up}.
+   */
   public static ProcessCluster start(int nodes, String... upOptions) {
     try {
       ProcessCluster cluster =
@@ -80,7 +83,7 @@ public final class ProcessCluster implements AutoCloseable {
       cluster.firstUp(upOptions);
       return cluster;
     } catch (IOException e) {
-      throw new AssertionError("no temporary directory", e);
+      throw new AssertionError("cannot create a temporary directory", e);
     }
   }
 
@@ -99,7 +102,7 @@ public final class ProcessCluster implements AutoCloseable {
 
   private void firstUp(String... upOptions) {
     port = TestPorts.cluster(nodes + 1);
-    String[] words =
+    String[] args =
         Stream.concat(
                 Stream.of(
                     "up",
@@ -111,7 +114,7 @@ public final class ProcessCluster implements AutoCloseable {
                     TestTimeouts.WAIT.toSeconds() + "s"),
                 Stream.of(upOptions))
             .toArray(String[]::new);
-    Launcher.Ended up = Launcher.run(directory, words);
+    Launcher.Result up = Launcher.run(directory, args);
     if (up.exitCode() != 0) {
       fail();
       close();
@@ -119,15 +122,15 @@ public final class ProcessCluster implements AutoCloseable {
     }
   }
 
-  /** Starts every node that does not run, and waits until all slots are served. */
+  /** Starts every stopped node and waits until all slots are served. */
   public void up() {
-    Launcher.Ended up =
+    Launcher.Result up =
         Launcher.run(directory, "up", "--timeout", TestTimeouts.WAIT.toSeconds() + "s");
     assertThat(up.exitCode()).as("flotilla up: %s", up.output()).isZero();
   }
 
-  /** Adds one node, for which there are ports, by {@code flotilla up}. */
-  public Launcher.Ended grow() {
+  /** Adds one node with {@code flotilla up}. Ports are reserved for one extra node. */
+  public Launcher.Result grow() {
     return flotilla(
         "up",
         "--nodes",
@@ -136,23 +139,23 @@ public final class ProcessCluster implements AutoCloseable {
         TestTimeouts.WAIT.toSeconds() + "s");
   }
 
-  /** Stops all nodes in good order. */
+  /** Stops all nodes gracefully. */
   public void down() {
-    Launcher.Ended down = Launcher.run(directory, "down");
+    Launcher.Result down = Launcher.run(directory, "down");
     assertThat(down.exitCode()).as("flotilla down: %s", down.output()).isZero();
     closeChannels();
   }
 
-  /** Any other command against this cluster. */
-  public Launcher.Ended flotilla(String... words) {
-    return Launcher.run(directory, words);
+  /** Runs any other CLI command against this cluster. */
+  public Launcher.Result flotilla(String... args) {
+    return Launcher.run(directory, args);
   }
 
   public Path directory() {
     return directory;
   }
 
-  /** Where a node's configuration, log and data are. */
+  /** Returns the directory with a node's configuration, log and data. */
   public Path directoryOf(int node) {
     return directory.resolve(".flotilla").resolve(nameOf(node));
   }
@@ -179,7 +182,7 @@ public final class ProcessCluster implements AutoCloseable {
 
   private AdminBlockingStub admin(int node) {
     return AdminGrpc.newBlockingStub(channels.compute(node, this::usableChannel))
-        .withDeadlineAfter(CALL_PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+        .withDeadlineAfter(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /** Replaces a channel in reconnect backoff: it fails calls even if the node has restarted. */
@@ -195,32 +198,32 @@ public final class ProcessCluster implements AutoCloseable {
         .build();
   }
 
-  /** Asks the nodes in turn until one answers. */
-  public <T> T ask(Function<AdminBlockingStub, T> call) {
-    List<String> refusals = new ArrayList<>();
+  /** Calls the nodes in order until one responds. */
+  public <T> T call(Function<AdminBlockingStub, T> call) {
+    List<String> failures = new ArrayList<>();
     for (int node = 0; node < nodes; node++) {
       try {
         return call.apply(admin(node));
       } catch (StatusRuntimeException e) {
-        refusals.add(nameOf(node) + ": " + e.getStatus());
+        failures.add(nameOf(node) + ": " + e.getStatus());
       }
     }
-    throw new AssertionError("no node answers: " + refusals);
+    throw new AssertionError("no node responded: " + failures);
   }
 
   public ClusterStatus status() {
-    return ask(a -> a.status(StatusRequest.getDefaultInstance()));
+    return call(a -> a.status(StatusRequest.getDefaultInstance()));
   }
 
-  /** The process of a node that answers. */
+  /** Returns the process of a node, which must be responsive. */
   public ProcessHandle process(int node) {
     long pid = admin(node).identify(IdentifyRequest.getDefaultInstance()).getPid();
     return ProcessHandle.of(pid)
-        .orElseThrow(
-            () -> new AssertionError(nameOf(node) + " said pid " + pid + ", there is none"));
+        .orElseThrow(() ->
+            new AssertionError(nameOf(node) + " reported pid " + pid + ", which does not exist"));
   }
 
-  /** The node that leads a shard, waiting for one if it must. */
+  /** Returns the leader of a shard, waiting for one if necessary. */
   public int leaderOf(int shardNumber) {
     return Awaitility.await("shard " + shardNumber + " has a leader")
         .atMost(TestTimeouts.WAIT)
@@ -238,25 +241,22 @@ public final class ProcessCluster implements AutoCloseable {
     return -1;
   }
 
-  /** SIGKILL, and waits until the process is gone. */
+  /** Sends SIGKILL and waits until the process has exited. */
   public void kill(int node) {
     kill(List.of(node));
   }
 
-  /** SIGKILL of several as nearly at once as can be. */
+  /** Sends SIGKILL to several nodes as simultaneously as possible. */
   public void kill(List<Integer> victims) {
     List<ProcessHandle> processes = victims.stream().map(this::process).toList();
     processes.forEach(ProcessHandle::destroyForcibly);
-    Awaitility.await("killed processes are gone")
+    Awaitility.await("killed processes have exited")
         .atMost(TestTimeouts.WAIT)
-        .until(() -> processes.stream().noneMatch(ProcessCluster::runs));
+        .until(() -> processes.stream().noneMatch(ProcessCluster::isRunning));
   }
 
-  /**
-   * Whether it runs; a process that has ended and was not waited for yet has no command line any
-   * more.
-   */
-  public static boolean runs(ProcessHandle process) {
+  /** Whether a process is running. A zombie process has an empty command line. */
+  public static boolean isRunning(ProcessHandle process) {
     try {
       return process.isAlive()
           && Files.readAllBytes(Path.of("/proc/" + process.pid() + "/cmdline")).length > 0;
@@ -265,7 +265,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
   }
 
-  /** Waits until nothing is amiss: all nodes reached, all shards whole. */
+  /** Waits until all nodes are reachable and all shards are healthy. */
   public ClusterStatus awaitHealthy() {
     return Awaitility.await("the cluster is healthy")
         .atMost(TestTimeouts.WAIT)
@@ -278,7 +278,7 @@ public final class ProcessCluster implements AutoCloseable {
                     && s.getNodesList().stream().allMatch(NodeStatus::getReachable));
   }
 
-  /** Removes all that a killed node has written. */
+  /** Deletes the data of a killed node. */
   public void wipe(int node) {
     try (Stream<Path> files = Files.walk(directoryOf(node).resolve("data"))) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
@@ -289,16 +289,17 @@ public final class ProcessCluster implements AutoCloseable {
     }
   }
 
-  /** Who the process at a node's address says it is. */
+  /** Returns the identity that the process at a node's address reports. */
   public Identity identity(int node) {
     return admin(node).identify(IdentifyRequest.getDefaultInstance());
   }
 
   /**
-   * Waits until it is healthy and leaders are where they are to be, so that none moves by itself.
+   * Waits until the cluster is healthy and every shard has its preferred leader, so that no
+   * automatic transfer is pending.
    */
   public void awaitSettled() {
-    Awaitility.await("leaders are spread")
+    Awaitility.await("leaders are balanced")
         .atMost(TestTimeouts.WAIT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(200))
@@ -311,7 +312,7 @@ public final class ProcessCluster implements AutoCloseable {
                             shard.getPreferredLeaderId().equals(shard.getGroup().getLeaderId())));
   }
 
-  /** A node that has only just come back is preferred for nothing, and gets its share later. */
+  /** A node that has just restarted is not yet the preferred leader of any shard. */
   private boolean isSpreadEvenly(List<ShardStatus> shards) {
     int[] led = new int[nodes()];
     for (int node = 0; node < led.length; node++) {
@@ -323,20 +324,20 @@ public final class ProcessCluster implements AutoCloseable {
     return led[led.length - 1] - led[0] <= 1;
   }
 
-  /** Every replica's digest at the same place in the log, by the command that operators use. */
+  /** Compares all replicas' digests at the same log index, using {@code flotilla verify}. */
   public void assertReplicasAgree() {
     // A leader change during the check leaves a group without a verdict, so wait for one.
     // Divergence has another exit code and fails at once.
-    Launcher.Ended verify =
+    Launcher.Result verify =
         Awaitility.await("every replica reports its digest")
             .atMost(TestTimeouts.WAIT)
             .pollDelay(Duration.ZERO)
-            .until(() -> flotilla("verify", "--wide"), ended -> ended.exitCode() != INCOMPLETE);
+            .until(() -> flotilla("verify", "--wide"), result -> result.exitCode() != INCOMPLETE);
     assertThat(verify.exitCode()).as("flotilla verify: %s", verify.output()).isZero();
     assertThat(verify.output()).contains("agree");
   }
 
-  /** The end of a node's log. */
+  /** Returns the tail of a node's log. */
   public String logTail(int node) {
     List<String> lines = Launcher.read(directoryOf(node).resolve("node.log")).lines().toList();
     return String.join("\n", lines.subList(Math.max(0, lines.size() - LOG_LINES), lines.size()));
@@ -346,7 +347,7 @@ public final class ProcessCluster implements AutoCloseable {
     return Launcher.read(directoryOf(node).resolve("node.log"));
   }
 
-  /** Marks the run as failed: what happened is printed, and kept, when this is closed. */
+  /** Marks the run as failed, so that closing prints the logs and keeps the files. */
   public void fail() {
     failed = true;
   }
@@ -361,7 +362,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
   }
 
-  /** What {@link #run} runs. */
+  /** A test body for {@link #run}. */
   public interface Body {
     void run() throws Exception;
   }
@@ -374,10 +375,10 @@ public final class ProcessCluster implements AutoCloseable {
   @Override
   public void close() {
     closeChannels();
-    killOwn();
+    killProcesses();
     if (failed) {
       for (int node = 0; node < nodes; node++) {
-        System.out.printf("---- %s, the end of its log%n%s%n", nameOf(node), logTail(node));
+        System.out.printf("---- %s, log tail%n%s%n", nameOf(node), logTail(node));
       }
       System.out.println("---- kept: " + directory);
       return;
@@ -391,8 +392,10 @@ public final class ProcessCluster implements AutoCloseable {
     }
   }
 
-  /** Kills the processes whose pid files stand here, if they still run what stands here. */
-  private void killOwn() {
+  /**
+   * Kills the processes named in this cluster's pid files, if they still belong to this cluster.
+   */
+  private void killProcesses() {
     List<ProcessHandle> own = new ArrayList<>();
     for (int node = 0; node < nodes; node++) {
       ProcessHandle process = byPidFile(node);
@@ -401,9 +404,9 @@ public final class ProcessCluster implements AutoCloseable {
         process.destroyForcibly();
       }
     }
-    Awaitility.await("processes are gone")
+    Awaitility.await("all processes have exited")
         .atMost(TestTimeouts.WAIT)
-        .until(() -> own.stream().noneMatch(ProcessCluster::runs));
+        .until(() -> own.stream().noneMatch(ProcessCluster::isRunning));
   }
 
   private @Nullable ProcessHandle byPidFile(int node) {

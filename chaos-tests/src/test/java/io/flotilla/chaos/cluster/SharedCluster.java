@@ -16,9 +16,9 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Gives tests a {@link ProcessCluster} of three nodes and three shards that all of them share,
- * because starting one takes longer than most of them. A test leaves it whole, and uses keys of its
- * own.
+ * Provides one {@link ProcessCluster} of three nodes and three shards shared by all tests, because
+ * starting a cluster takes longer than most tests. Each test must use its own keys and leave the
+ * cluster healthy.
  */
 public final class SharedCluster implements ParameterResolver, AfterTestExecutionCallback {
   private static final ExtensionContext.Namespace NAMESPACE =

@@ -29,8 +29,8 @@ import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * A backup is what a real Redis loads, has every key as it was, and is cut at one moment on all
- * shards, also while nodes are killed.
+ * A backup loads into a real Redis, contains every key unchanged, and is a point-in-time snapshot
+ * across all shards, even while nodes are killed.
  */
 @Tag("cluster")
 final class BackupTest {
@@ -39,13 +39,13 @@ final class BackupTest {
   private static final int USAGE = 2;
   private static final int LOCAL_FAILURE = 9;
   private static final int SOCKET_MILLIS = 60_000;
-  private static final long FAR = 4_000_000_000_000L;
+  private static final long FAR_FUTURE_MILLIS = 4_000_000_000_000L;
 
-  /** Tags whose slots are of the first, the second and the third shard of three. */
+  /** Hash tags that map to the first, second and third of three shards. */
   private static final List<String> TAGS = List.of("{b}", "{c}", "{a}");
 
   @Test
-  void aRealRedisLoadsItAndHasTheSameKeys(@TempDir Path directory) throws Exception {
+  void realRedisLoadsBackupWithSameKeys(@TempDir Path directory) throws Exception {
     assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
     try (ProcessCluster cluster = ProcessCluster.startStable(NODES, "--shards", "3")) {
       cluster.run(() -> {
@@ -53,18 +53,18 @@ final class BackupTest {
         try (RedisClusterClient client = client(cluster)) {
           fill(client);
           Path dump = directory.resolve("dump.rdb");
-          Launcher.Ended ended = cluster.flotilla("backup", dump.toString());
-          System.out.println(ended.output());
-          assertThat(ended.exitCode()).as(ended.output()).isZero();
-          assertThat(ended.output()).contains("Redis 7.0 and later can load it");
+          Launcher.Result result = cluster.flotilla("backup", dump.toString());
+          System.out.println(result.output());
+          assertThat(result.exitCode()).as(result.output()).isZero();
+          assertThat(result.output()).contains("Compatible with Redis 7.0 or later");
           assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(dump)))
               .isEqualTo("rw-------");
           try (RedisServer redis = RedisServer.onDump(directory);
-              Jedis judge = jedis(redis.address())) {
-            assertThat(judge.fcall("get", List.of("key:1"), List.of())).isEqualTo("value:1");
-            sameKeys(client, judge);
+              Jedis reference = jedis(redis.address())) {
+            assertThat(reference.fcall("get", List.of("key:1"), List.of())).isEqualTo("value:1");
+            assertSameKeys(client, reference);
           }
-          refusals(cluster, directory);
+          assertBadTargetsAreRejected(cluster, directory);
         }
       });
     }
@@ -84,14 +84,14 @@ final class BackupTest {
         .build();
   }
 
-  /** All types, small and large, keys with a deadline, and a library of functions. */
+  /** Writes small and large values of all types, keys with a TTL, and a function library. */
   static void fill(RedisClusterClient client) {
     client.functionLoadReplace(
         "#!lua name=lib\nredis.register_function('get', function(keys) return redis.call('GET', keys[1]) end)");
     for (int i = 0; i < KEYS; i++) {
       client.set("key:" + i, "value:" + i);
       if (i % 5 == 0) {
-        client.pexpireAt("key:" + i, FAR + i);
+        client.pexpireAt("key:" + i, FAR_FUTURE_MILLIS + i);
       }
     }
     client.set("long", "x".repeat(3_000_000));
@@ -117,16 +117,16 @@ final class BackupTest {
     client.xgroupCreate("stream", "group", new redis.clients.jedis.StreamEntryID(0, 0), false);
   }
 
-  private static void sameKeys(RedisClusterClient client, Jedis judge) {
-    Set<String> keys = new TreeSet<>(judge.keys("*"));
+  private static void assertSameKeys(RedisClusterClient client, Jedis reference) {
+    Set<String> keys = new TreeSet<>(reference.keys("*"));
     assertThat((long) keys.size()).isEqualTo(client.dbSize());
     for (String key : keys) {
-      assertThat(judge.pexpireTime(key)).as(key).isEqualTo(client.pexpireTime(key));
-      assertThat(content(judge, key)).as(key).isEqualTo(content(client, key));
+      assertThat(reference.pexpireTime(key)).as(key).isEqualTo(client.pexpireTime(key));
+      assertThat(content(reference, key)).as(key).isEqualTo(content(client, key));
     }
   }
 
-  /** What is in a key, in an order that does not depend on how it lies in memory. */
+  /** Returns a key's content in an order that is independent of its encoding. */
   private static Object content(redis.clients.jedis.commands.JedisCommands from, String key) {
     String type = from.type(key);
     return switch (type) {
@@ -140,8 +140,8 @@ final class BackupTest {
     };
   }
 
-  /** Checks what {@link #fill} has put there, but for its stream's ids. */
-  static void sameAsFilled(RedisClusterClient client) {
+  /** Checks the data written by {@link #fill}, except for the stream IDs. */
+  static void assertFilled(RedisClusterClient client) {
     assertThat(client.fcall("get", List.of("key:1"), List.of())).isEqualTo("value:1");
     for (int i = 0; i < KEYS; i++) {
       assertThat(client.get("key:" + i)).isEqualTo("value:" + i);
@@ -158,15 +158,16 @@ final class BackupTest {
     assertThat(client.pfcount("visitors")).isEqualTo(2);
   }
 
-  private static void refusals(ProcessCluster cluster, Path directory) throws IOException {
+  private static void assertBadTargetsAreRejected(ProcessCluster cluster, Path directory)
+      throws IOException {
     Path letter = Files.writeString(directory.resolve("letter.txt"), "Dear all");
-    Launcher.Ended other = cluster.flotilla("backup", letter.toString());
+    Launcher.Result other = cluster.flotilla("backup", letter.toString());
     assertThat(other.exitCode()).as(other.output()).isEqualTo(USAGE);
     assertThat(letter).hasContent("Dear all");
-    Launcher.Ended full = cluster.flotilla("backup", "/dev/full");
+    Launcher.Result full = cluster.flotilla("backup", "/dev/full");
     assertThat(full.exitCode()).as(full.output()).isEqualTo(LOCAL_FAILURE);
-    assertThat(full.output()).contains("No space left").contains("There is no backup");
-    Launcher.Ended nowhere = cluster.flotilla("backup", directory + "/no/such/folder.rdb");
+    assertThat(full.output()).contains("No space left").contains("No backup was created");
+    Launcher.Result nowhere = cluster.flotilla("backup", directory + "/no/such/folder.rdb");
     assertThat(nowhere.exitCode()).as(nowhere.output()).isEqualTo(LOCAL_FAILURE);
     try (Stream<Path> left = Files.list(directory)) {
       assertThat(left).noneMatch(file -> file.toString().endsWith(".part"));
@@ -174,11 +175,11 @@ final class BackupTest {
   }
 
   /**
-   * A writer counts on one shard after the other: the count of a later shard is never ahead of an
-   * earlier one's, at any moment. So a cut at one moment has it so too, whoever leads.
+   * A writer increments a counter on each shard in order, so a later shard's count is never ahead
+   * of an earlier one's. A point-in-time snapshot must preserve that, across leader changes too.
    */
   @Test
-  void noBackupHasALaterWriteWithoutAnEarlierOne(@TempDir Path directory) throws Exception {
+  void backupIsPointInTimeAcrossShards(@TempDir Path directory) throws Exception {
     assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
     try (ProcessCluster cluster = ProcessCluster.start(NODES, "--shards", "3")) {
       cluster.run(() -> {
@@ -193,10 +194,10 @@ final class BackupTest {
             }
             int acknowledged = written.get();
             Path dump = directory.resolve("cut" + i + ".rdb");
-            Launcher.Ended ended = cluster.flotilla("backup", dump.toString());
-            assertThat(ended.exitCode()).as(ended.output()).isZero();
+            Launcher.Result result = cluster.flotilla("backup", dump.toString());
+            assertThat(result.exitCode()).as(result.output()).isZero();
             List<Integer> counts = counts(dump, Files.createDirectory(directory.resolve("r" + i)));
-            System.out.println("Cut " + i + ": " + counts + ", " + acknowledged + " before");
+            System.out.println("Backup " + i + ": " + counts + ", " + acknowledged + " before");
             assertThat(counts.get(0)).isGreaterThanOrEqualTo(counts.get(1));
             assertThat(counts.get(1)).isGreaterThanOrEqualTo(counts.get(2));
             assertThat(counts.get(0) - counts.get(2)).isLessThanOrEqualTo(1);
@@ -211,7 +212,7 @@ final class BackupTest {
     }
   }
 
-  /** Writes each number to all shards in their order; says it again until it is acknowledged. */
+  /** Writes each number to all shards in order, retrying until it is acknowledged. */
   private static void write(ProcessCluster cluster, AtomicBoolean stop, AtomicInteger written) {
     try (RedisClusterClient client = client(cluster)) {
       for (int i = 1; !stop.get(); i++) {
@@ -228,7 +229,7 @@ final class BackupTest {
     }
   }
 
-  /** Where it is not, the same number may be said again: that does no harm. */
+  /** The write is idempotent, so it is safe to retry if this returns false. */
   private static boolean isAcknowledged(RedisClusterClient client, String key, int number) {
     try {
       return client.set(key, "" + number).equals("OK");
@@ -240,10 +241,10 @@ final class BackupTest {
   private static List<Integer> counts(Path dump, Path directory) throws IOException {
     Files.copy(dump, directory.resolve("dump.rdb"));
     try (RedisServer redis = RedisServer.onDump(directory);
-        Jedis judge = jedis(redis.address())) {
+        Jedis reference = jedis(redis.address())) {
       List<Integer> counts = new ArrayList<>();
       for (String tag : TAGS) {
-        String count = judge.get("count" + tag);
+        String count = reference.get("count" + tag);
         counts.add(count == null ? 0 : Integer.parseInt(count));
       }
       return counts;

@@ -21,14 +21,14 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Nonsense from a client: it gets Redis's words and, where Redis closes, a closed connection; the
- * process goes on, the same one as before, for everybody else.
+ * Invalid client input gets Redis's error text and, where Redis closes the connection, a closed
+ * connection. The same process keeps serving other clients.
  */
 @Tag("cluster")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class BadInputTest {
 
-  /** One node is the whole cluster: what is under test is its door. */
+  /** One node is enough, because only the client protocol layer is under test. */
   private final ProcessCluster cluster = ProcessCluster.startStable(1);
 
   private final long pid = cluster.process(0).pid();
@@ -39,7 +39,7 @@ final class BadInputTest {
   }
 
   @AfterEach
-  void theNodeHasNotDied() throws IOException {
+  void assertNodeIsAlive() throws IOException {
     assertThat(cluster.process(0).pid()).isEqualTo(pid);
     try (RespConnection other = connect()) {
       assertThat(other.call("PING")).isEqualTo(new RespValue.Simple("PONG"));
@@ -66,29 +66,30 @@ final class BadInputTest {
 
   @ParameterizedTest
   @MethodSource("brokenRequests")
-  void brokenRespIsAnsweredInRedissWordsAndClosed(String bytes, String words) throws IOException {
+  void malformedRespGetsRedisErrorAndIsClosed(String bytes, String expectedError)
+      throws IOException {
     try (RespConnection connection = connect()) {
       connection.raw(bytes);
       connection.flush();
-      assertThat(connection.read()).isEqualTo(new RespValue.Failure(words));
+      assertThat(connection.read()).isEqualTo(new RespValue.Failure(expectedError));
       assertThat(connection.isClosedByServer()).isTrue();
     }
   }
 
   @Test
-  void aHundredThousandArgumentsAreOneCommand() throws IOException {
-    String[] words = new String[100_001];
-    words[0] = "DEL";
-    for (int i = 1; i < words.length; i++) {
-      words[i] = "{many}" + i;
+  void commandAcceptsHundredThousandArguments() throws IOException {
+    String[] args = new String[100_001];
+    args[0] = "DEL";
+    for (int i = 1; i < args.length; i++) {
+      args[i] = "{many}" + i;
     }
-    RespValue reply = call(words);
+    RespValue reply = call(args);
     assertThat(reply).isEqualTo(new RespValue.Number(0));
   }
 
-  /** What no log entry holds goes in pieces, and what stands behind it in the pipeline waits. */
+  /** A request larger than a log entry is chunked, and later pipelined requests wait for it. */
   @Test
-  void aRequestLargerThanAnEntryRunsInItsTurn() throws IOException {
+  void requestLargerThanLogEntryKeepsPipelineOrder() throws IOException {
     try (RespConnection connection = connect()) {
       connection.write("SET", "large", "x");
       connection.write("APPEND", "large", "y".repeat(33 << 20));
@@ -103,7 +104,7 @@ final class BadInputTest {
   }
 
   @Test
-  void unknownCommandsWrongArityAndWrongValuesAreErrorsInRedissWords() throws IOException {
+  void invalidCommandsGetRedisErrors() throws IOException {
     try (RespConnection connection = connect()) {
       assertThat(connection.call("NOSUCH", "a", "b"))
           .isEqualTo(
@@ -124,17 +125,17 @@ final class BadInputTest {
   }
 
   @Test
-  void aClientThatSendsAndNeverReadsCostsTheOthersNothing() throws Exception {
+  void clientThatNeverReadsDoesNotAffectOthers() throws Exception {
     String echo = "*2\r\n$4\r\nECHO\r\n$1024\r\n" + "x".repeat(1024) + "\r\n";
-    RespConnection deaf = connect();
+    RespConnection nonReader = connect();
     AtomicLong written = new AtomicLong();
-    // Blocks once the node has closed the tap and the sockets' buffers are full; ends when closed.
+    // Blocks once the node applies backpressure and the socket buffers are full; exits on close.
     Thread sender =
         Thread.ofVirtual()
             .start(() -> {
               try {
                 for (int i = 0; i < 256 * 1024; i++) {
-                  deaf.raw(echo);
+                  nonReader.raw(echo);
                   written.addAndGet(echo.length());
                 }
               } catch (IOException e) {
@@ -147,13 +148,13 @@ final class BadInputTest {
         assertThat(other.call("ECHO", "x")).isEqualTo(new RespValue.Bulk("x"));
       }
     }
-    deaf.close();
+    nonReader.close();
     assertThat(sender.join(TestTimeouts.WAIT)).isTrue();
   }
 
-  private RespValue call(String... words) throws IOException {
+  private RespValue call(String... args) throws IOException {
     try (RespConnection connection = connect()) {
-      return connection.call(words);
+      return connection.call(args);
     }
   }
 }

@@ -16,17 +16,19 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node whose heap is too small for its log says so, and comes back with a larger one. */
+/**
+ * A node whose heap is too small to replay its log reports that, and recovers with a larger heap.
+ */
 @Tag("cluster")
 final class CrashLoopTest {
   private static final int OUT_OF_MEMORY = 3;
   private static final RespValue LENGTH = new RespValue.Number(100_000_001);
 
   @Test
-  void nodeThatDiesInReplayNamesTheEntryAndTheRemedy(@TempDir Path directory) throws IOException {
+  void outOfMemoryDuringReplayLogsEntryAndFix(@TempDir Path directory) throws IOException {
     try (NodeProcesses node =
         NodeProcesses.start(directory, 1, Map.of(), false, heap("512m"), Set.of())) {
-      assertThat(ask(node, "SETRANGE", "k", "100000000", "x")).isEqualTo(LENGTH);
+      assertThat(call(node, "SETRANGE", "k", "100000000", "x")).isEqualTo(LENGTH);
       assertThat(node.terminate(0).get()).hasValue(0);
 
       node.start(0, heap("80m"));
@@ -35,7 +37,7 @@ final class CrashLoopTest {
       assertThat(node.log(0)).contains("ran out of memory", "-Xmx");
 
       node.start(0);
-      await().ignoreExceptions().until(() -> ask(node, "STRLEN", "k"), LENGTH::equals);
+      await().ignoreExceptions().until(() -> call(node, "STRLEN", "k"), LENGTH::equals);
       assertThat(node.log(0)).containsPattern("ended while applying entry [-0-9a-f]+/\\d+/\\d+");
     }
   }
@@ -44,11 +46,11 @@ final class CrashLoopTest {
     return Map.of("FLOTILLA_NODE_OPTS", "-XX:TieredStopAtLevel=1 -XX:-UsePerfData -Xmx" + size);
   }
 
-  private static RespValue ask(NodeProcesses node, String... words) throws IOException {
+  private static RespValue call(NodeProcesses node, String... args) throws IOException {
     InetSocketAddress address = node.clients().getFirst();
     try (RespConnection client =
         RespConnection.open(address.getHostString(), address.getPort(), TestTimeouts.WAIT)) {
-      return client.call(words);
+      return client.call(args);
     }
   }
 }

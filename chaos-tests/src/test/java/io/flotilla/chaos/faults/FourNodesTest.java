@@ -3,7 +3,7 @@ package io.flotilla.chaos.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
-import io.flotilla.chaos.ledger.Loader;
+import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.testing.TestSeed;
@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Four nodes is the least cluster in which a node has no say in the metadata group: it hears of
- * shards and slots as a listener, and serves all the same. With three, every other test's size,
- * that road is never taken.
+ * Four nodes is the smallest cluster in which a node is not a voter of the metadata group: it
+ * receives shard and slot changes as a listener and still serves. The other tests use three nodes
+ * and never reach that path.
  */
 @Tag("cluster")
 final class FourNodesTest {
@@ -24,10 +24,10 @@ final class FourNodesTest {
   private static final int VOTERS = 3;
 
   @Test
-  void aListenerAndAVoterMayBeKilledAndWritesGoOn() throws Exception {
+  void writesContinueAfterKillingListenerOrVoter() throws Exception {
     long seed = TestSeed.get();
     try (ProcessCluster cluster = ProcessCluster.start(NODES);
-        Loader loader = Loader.start(cluster.clients(), seed)) {
+        LoadGenerator generator = LoadGenerator.start(cluster.clients(), seed)) {
       cluster.run(() -> {
         ClusterStatus status = cluster.awaitHealthy();
         List<ReplicaStatus> metadata = status.getMetadata().getReplicasList();
@@ -35,25 +35,27 @@ final class FourNodesTest {
             metadata.stream().filter(r -> !r.getVoter()).map(ReplicaStatus::getNodeName).toList();
         assertThat(metadata).hasSize(NODES);
         assertThat(listeners).as("of the metadata group").hasSize(NODES - VOTERS);
-        assertThat(status.getShardsList()).hasSize(NODES).allSatisfy(FourNodesTest::isWhole);
-        loader.awaitProgress(TestTimeouts.WAIT);
+        assertThat(status.getShardsList())
+            .hasSize(NODES)
+            .allSatisfy(FourNodesTest::assertFullyReplicated);
+        generator.awaitProgress(TestTimeouts.WAIT);
 
         int listener = node(listeners.getFirst());
         int voter = IntStream.range(0, NODES).filter(n -> n != listener).findAny().orElseThrow();
         for (int victim : new int[] {listener, voter}) {
           cluster.kill(victim);
-          loader.awaitProgress(TestTimeouts.WAIT);
+          generator.awaitProgress(TestTimeouts.WAIT);
           cluster.up();
           cluster.awaitHealthy();
         }
-        loader.stop();
-        assertThat(loader.violations()).as(loader.summary()).isEmpty();
+        generator.stop();
+        assertThat(generator.violations()).as(generator.summary()).isEmpty();
         cluster.assertReplicasAgree();
       });
     }
   }
 
-  private static void isWhole(io.flotilla.proto.admin.ShardStatus shard) {
+  private static void assertFullyReplicated(io.flotilla.proto.admin.ShardStatus shard) {
     assertThat(shard.getGroup().getReplicasList())
         .hasSize(VOTERS)
         .allMatch(ReplicaStatus::getVoter);

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A client that stores more than the heap holds hears Redis's -OOM; before there was a guard it
- * ended the process, and with it every other replica, again after each start.
+ * A client that stores more than the heap can hold gets Redis's -OOM error. Without the memory
+ * guard this crashed every replica, and crashed them again on each restart.
  */
 @Tag("cluster")
 final class FullMemoryTest {
@@ -30,7 +30,7 @@ final class FullMemoryTest {
   private static final RespValue OUT_OF_MEMORY =
       new RespValue.Failure("OOM command not allowed when used memory > 'maxmemory'.");
 
-  /** So many at a time, as a loader of data does it. */
+  /** Pipeline depth, as in a bulk load. */
   private static final int PIPELINE = 16;
 
   private static final String VALUE = "x".repeat(10_000);
@@ -39,22 +39,22 @@ final class FullMemoryTest {
   private static final int TOO_MANY = 50_000;
 
   /**
-   * How long nothing is taken before the heap counts as full: the first -OOM may be said of what a
-   * collection a moment later finds dead, and writes are taken again.
+   * How long writes must be rejected before the heap counts as full. The first -OOM may be caused
+   * by garbage that is collected a moment later, after which writes are accepted again.
    */
-  private static final Duration FULL = Duration.ofSeconds(4);
+  private static final Duration FULL_AFTER = Duration.ofSeconds(4);
 
   @TempDir private Path directory = Path.of("");
 
   @Test
-  void aClientThatFillsTheHeapHearsOomAndEverybodyElseGoesOn() throws IOException {
+  void fullHeapReturnsOomAndNodeKeepsServing() throws IOException {
     try (NodeProcesses node =
         NodeProcesses.start(
             directory, 1, Map.of(), false, Map.of("FLOTILLA_NODE_OPTS", "-Xmx160m"), Set.of())) {
       try {
         run(node);
       } catch (IOException | RuntimeException | AssertionError e) {
-        throw new AssertionError("the node said: " + node.log(0), e);
+        throw new AssertionError("node log: " + node.log(0), e);
       }
     }
   }
@@ -78,44 +78,46 @@ final class FullMemoryTest {
         assertThat(client.read()).isEqualTo(new RespValue.Number(1));
       }
     }
-    assertThat(node.log(0)).contains("writes are refused with OOM");
-    awaitTaken(node);
+    assertThat(node.log(0)).contains("rejecting writes with OOM");
+    awaitWritesAccepted(node);
     assertThat(node.isRunning(0)).isTrue();
 
-    // The replay goes through all of that again.
+    // The restart replays all of those writes.
     assertThat(node.terminate(0).get()).hasValue(0);
     node.start(0);
     Awaitility.await("the node serves its data again")
         .ignoreExceptions()
-        .until(() -> ask(node, "DBSIZE"), new RespValue.Number(newer.size() + 1)::equals);
-    assertThat(ask(node, "GET", newer.getLast())).isEqualTo(new RespValue.Bulk(VALUE));
-    awaitTaken(node);
+        .until(() -> call(node, "DBSIZE"), new RespValue.Number(newer.size() + 1)::equals);
+    assertThat(call(node, "GET", newer.getLast())).isEqualTo(new RespValue.Bulk(VALUE));
+    awaitWritesAccepted(node);
   }
 
-  private static void awaitTaken(NodeProcesses node) {
-    Awaitility.await("writes are taken again")
-        .until(() -> ask(node, "SET", "further", "x"), OK::equals);
+  private static void awaitWritesAccepted(NodeProcesses node) {
+    Awaitility.await("writes are accepted again")
+        .until(() -> call(node, "SET", "further", "x"), OK::equals);
   }
 
-  /** The names of what is stored when nothing but -OOM is said. */
+  /** Writes until every reply is -OOM, and returns the stored keys. */
   private static List<String> fill(NodeProcesses node) throws IOException {
     List<String> stored = new ArrayList<>();
     try (RespConnection client = connect(node)) {
-      boolean refused = false;
-      long takenNanos = System.nanoTime();
-      for (int i = 0; !refused || System.nanoTime() - takenNanos < FULL.toNanos(); i += PIPELINE) {
+      boolean rejected = false;
+      long acceptedNanos = System.nanoTime();
+      for (int i = 0;
+          !rejected || System.nanoTime() - acceptedNanos < FULL_AFTER.toNanos();
+          i += PIPELINE) {
         for (int j = i; j < i + PIPELINE; j++) {
           client.write("SET", "key" + j, VALUE);
         }
         client.flush();
         for (int j = i; j < i + PIPELINE; j++) {
-          RespValue answer = client.read();
-          assertThat(answer).isIn(OK, OUT_OF_MEMORY);
-          if (answer.equals(OK)) {
+          RespValue reply = client.read();
+          assertThat(reply).isIn(OK, OUT_OF_MEMORY);
+          if (reply.equals(OK)) {
             stored.add("key" + j);
-            takenNanos = System.nanoTime();
+            acceptedNanos = System.nanoTime();
           } else {
-            refused = true;
+            rejected = true;
           }
         }
         assertThat(stored).hasSizeLessThan(TOO_MANY);
@@ -124,9 +126,9 @@ final class FullMemoryTest {
     return stored;
   }
 
-  private static RespValue ask(NodeProcesses node, String... words) throws IOException {
+  private static RespValue call(NodeProcesses node, String... args) throws IOException {
     try (RespConnection client = connect(node)) {
-      return client.call(words);
+      return client.call(args);
     }
   }
 

@@ -41,37 +41,37 @@ import redis.clients.jedis.exceptions.JedisRedirectionException;
 import redis.clients.jedis.params.RestoreParams;
 
 /**
- * What a real Redis saves arrives in a running cluster, key by key, also when a leader is killed in
- * the middle; and when the command is killed and resumed.
+ * Every key of an RDB file saved by a real Redis is imported into a running cluster, even if a
+ * leader is killed midway or the command is killed and resumed.
  *
- * <p>The judge is Redis itself: each key is dumped by the cluster, restored into another real
- * Redis, and digested there and where it came from.
+ * <p>Redis is the oracle: each key is dumped from the cluster and restored into a second real
+ * Redis, and its digest there is compared with the source's.
  */
 @Tag("cluster")
 final class ImportTest {
   private static final int NODES = 3;
-  private static final int REFUSED = 1;
+  private static final int REJECTED = 1;
   private static final int BAD_FILE = 12;
   private static final int SMALL_KEYS = 40_000;
   private static final int SOCKET_MILLIS = 120_000;
   private static final int SHOWN = 20;
-  private static final int AT_ONCE = 500;
+  private static final int BATCH_SIZE = 500;
   private static final Pattern AT_BYTE = Pattern.compile("\\(at byte (\\d+)\\)");
   private static final Pattern OFFSET = Pattern.compile("\"offset\":(\\d+)");
-  private static final long FAR = 4_000_000_000_000L;
+  private static final long FAR_FUTURE_MILLIS = 4_000_000_000_000L;
 
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('f', function(keys, args) return 1 end)";
 
   @Test
-  void whatRedisSavesArrivesWhateverIsKilled(@TempDir Path directory) throws Exception {
+  void importSurvivesLeaderAndCommandKills(@TempDir Path directory) throws Exception {
     assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
     long seed = TestSeed.get();
     System.out.println("-Dtests.seed=" + seed);
     Path source = Files.createDirectory(directory.resolve("source"));
-    Path judge = Files.createDirectory(directory.resolve("judge"));
+    Path reference = Files.createDirectory(directory.resolve("judge"));
     try (RedisServer redis = server(source);
-        RedisServer other = server(judge);
+        RedisServer other = server(reference);
         Jedis from = jedis(redis.address());
         Jedis to = jedis(other.address());
         ProcessCluster cluster = ProcessCluster.startStable(NODES, "--shards", "3")) {
@@ -81,28 +81,28 @@ final class ImportTest {
         Path dump = source.resolve("dump.rdb");
         cluster.awaitSettled();
 
-        badFiles(cluster, dump, directory);
+        assertBadFilesAreRejected(cluster, dump, directory);
 
-        Launcher.Ended check = cluster.flotilla("import", dump.toString(), "--check");
+        Launcher.Result check = cluster.flotilla("import", dump.toString(), "--check");
         assertThat(check.exitCode()).as(check.output()).isZero();
         assertThat(check.output()).contains("1 libraries").contains("had expired");
 
-        aLeaderIsKilled(cluster, dump);
+        importWithLeaderKill(cluster, dump);
         compare(from, to, cluster);
 
         try (RedisClusterClient client = client(cluster)) {
           assertThat(client.fcall("f", List.of("key:1"), List.of())).isEqualTo(1L);
           client.flushAll();
         }
-        theCommandIsKilled(cluster, dump);
+        importWithCommandKill(cluster, dump);
         to.flushAll();
         compare(from, to, cluster);
 
-        Launcher.Ended again = cluster.flotilla("import", dump.toString());
+        Launcher.Result again = cluster.flotilla("import", dump.toString());
         assertThat(again.exitCode()).as(again.output()).isZero();
         assertThat(again.output())
-            .as("every key is there with the same content")
-            .contains(from.dbSize() - 1 + " keys were there already with the same content");
+            .as("every key exists with the same content")
+            .contains(from.dbSize() - 1 + " keys already existed with identical content");
         cluster.assertReplicasAgree();
       });
     }
@@ -129,18 +129,20 @@ final class ImportTest {
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
-  private static Object ask(Jedis jedis, String command, byte[]... words) {
+  private static Object call(Jedis jedis, String command, byte[]... args) {
     ProtocolCommand name = () -> bytes(command);
-    return jedis.sendCommand(name, words);
+    return jedis.sendCommand(name, args);
   }
 
-  private static Object ask(Jedis jedis, String command, String... words) {
-    return ask(jedis, command, Arrays.stream(words).map(ImportTest::bytes).toArray(byte[][]::new));
+  private static Object call(Jedis jedis, String command, String... args) {
+    return call(jedis, command, Arrays.stream(args).map(ImportTest::bytes).toArray(byte[][]::new));
   }
 
-  // ---------------------------------------------------------------- the data
+  // ---------------------------------------------------------------- test data
 
-  /** All types in all encodings, deadlines, large values, and what cannot be loaded. */
+  /**
+   * Writes all types in all encodings, TTLs, large values, and an expired key that must be skipped.
+   */
   private static void fill(Jedis redis, Random random) {
     redis.set("int", "12345");
     redis.set("embedded", "a short string");
@@ -161,15 +163,15 @@ final class ImportTest {
     stream(redis, "stream small", 50);
     stream(redis, "stream large", 60_000);
     redis.set("expired", "v");
-    ask(redis, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
-    // Less, and a busy Redis finds that the time is over already, and removes the key.
+    call(redis, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
+    // With a shorter TTL, a busy Redis may find the key already expired and delete it.
     redis.pexpire("expired", 50);
-    ask(redis, "FUNCTION", "LOAD", LIBRARY);
+    call(redis, "FUNCTION", "LOAD", LIBRARY);
     Pipeline pipeline = redis.pipelined();
     for (int i = 0; i < SMALL_KEYS; i++) {
       pipeline.set("key:" + i, "value:" + random.nextInt());
       if (i % 7 == 0) {
-        pipeline.pexpireAt("key:" + i, FAR + i);
+        pipeline.pexpireAt("key:" + i, FAR_FUTURE_MILLIS + i);
       }
     }
     for (int i = 0; i < 500; i++) {
@@ -197,7 +199,7 @@ final class ImportTest {
       }
     }
     pipeline.sync();
-    redis.pexpireAt("list of many", FAR);
+    redis.pexpireAt("list of many", FAR_FUTURE_MILLIS);
   }
 
   private static void stream(Jedis redis, String key, int entries) {
@@ -213,30 +215,30 @@ final class ImportTest {
           bytes("x".repeat(80)));
     }
     pipeline.sync();
-    ask(redis, "XDEL", key, "7-1");
-    ask(redis, "XGROUP", "CREATE", key, "group", "0");
-    ask(redis, "XREADGROUP", "GROUP", "group", "me", "COUNT", "20", "STREAMS", key, ">");
-    ask(redis, "XACK", key, "group", "3-0");
-    ask(redis, "XGROUP", "CREATECONSUMER", key, "group", "idle");
+    call(redis, "XDEL", key, "7-1");
+    call(redis, "XGROUP", "CREATE", key, "group", "0");
+    call(redis, "XREADGROUP", "GROUP", "group", "me", "COUNT", "20", "STREAMS", key, ">");
+    call(redis, "XACK", key, "group", "3-0");
+    call(redis, "XGROUP", "CREATECONSUMER", key, "group", "idle");
   }
 
-  // ---------------------------------------------------------------- the import
+  // ---------------------------------------------------------------- import
 
-  private static void badFiles(ProcessCluster cluster, Path dump, Path directory)
+  private static void assertBadFilesAreRejected(ProcessCluster cluster, Path dump, Path directory)
       throws IOException {
     byte[] whole = Files.readAllBytes(dump);
     Path bad = directory.resolve("bad.rdb");
     Files.write(bad, Arrays.copyOf(whole, whole.length / 2));
-    Launcher.Ended cut = cluster.flotilla("import", bad.toString());
-    assertThat(cut.exitCode()).as(cut.output()).isEqualTo(BAD_FILE);
-    assertThat(cut.output()).contains("ends in the middle").contains("Nothing was loaded");
-    assertThat(byteOf(cut.output()))
-        .as("the byte where what is cut begins: a string that is cut begins before the end")
+    Launcher.Result truncated = cluster.flotilla("import", bad.toString());
+    assertThat(truncated.exitCode()).as(truncated.output()).isEqualTo(BAD_FILE);
+    assertThat(truncated.output()).contains("ends in the middle").contains("Nothing was loaded");
+    assertThat(offsetIn(truncated.output()))
+        .as("offset of the truncated item, which starts before the end of the file")
         .isBetween(1L, whole.length / 2L);
     byte[] flipped = whole.clone();
     flipped[whole.length - 3] ^= 1;
     Files.write(bad, flipped);
-    Launcher.Ended damaged = cluster.flotilla("import", bad.toString());
+    Launcher.Result damaged = cluster.flotilla("import", bad.toString());
     assertThat(damaged.exitCode()).as(damaged.output()).isEqualTo(BAD_FILE);
     assertThat(damaged.output()).contains("checksum");
     try (RedisClusterClient client = client(cluster)) {
@@ -252,34 +254,39 @@ final class ImportTest {
         .build();
   }
 
-  private static long byteOf(String words) {
-    Matcher place = AT_BYTE.matcher(words);
-    assertThat(place.find()).as(words).isTrue();
-    return Long.parseLong(place.group(1));
+  private static long offsetIn(String message) {
+    Matcher matcher = AT_BYTE.matcher(message);
+    assertThat(matcher.find()).as(message).isTrue();
+    return Long.parseLong(matcher.group(1));
   }
 
-  /** An import that has begun to load, and where it stood when it was last looked at. */
+  /** A running import process, with its output and checkpoint files. */
   private record Running(Process process, Path output, Path checkpoint) {
-    static Running begin(ProcessCluster cluster, Path dump, String... options) throws IOException {
+    static Running start(ProcessCluster cluster, Path dump, String... options) throws IOException {
       Path output = cluster.directory().resolve("import.out");
       Files.deleteIfExists(output);
-      String[] words =
+      String[] args =
           Stream.concat(Stream.of("import", dump.toString()), Stream.of(options))
               .toArray(String[]::new);
-      Process process = Launcher.start(cluster.directory(), output, Map.of(), words);
+      Process process = Launcher.start(cluster.directory(), output, Map.of(), args);
       return new Running(
           process, output, dump.resolveSibling(dump.getFileName() + ".flotilla-import"));
     }
 
-    /** Waits until so many bytes of the file are acknowledged, and it is still at it. */
+    /**
+     * Waits until this many bytes of the file are acknowledged, and checks that the import still
+     * runs.
+     */
     void awaitAcknowledged(long bytes) {
-      Awaitility.await("the import is in the middle")
+      Awaitility.await("the import is in progress")
           .pollInterval(20, TimeUnit.MILLISECONDS)
           .until(() -> !process.isAlive() || acknowledged() >= bytes);
-      assertIsInTheMiddle();
+      assertStillRunning();
     }
 
-    /** As the checkpoint has it, which is replaced as a whole; -1 before there is one. */
+    /**
+     * Reads the offset from the checkpoint, which is replaced atomically; -1 if there is none yet.
+     */
     private long acknowledged() throws IOException {
       try {
         Matcher offset = OFFSET.matcher(Files.readString(checkpoint));
@@ -289,19 +296,19 @@ final class ImportTest {
       }
     }
 
-    /** Else the test has hurt nothing. */
-    void assertIsInTheMiddle() {
-      assertThat(process.isAlive()).as("the import still runs: %s", words()).isTrue();
+    /** Otherwise the fault would come too late to affect the import. */
+    void assertStillRunning() {
+      assertThat(process.isAlive()).as("the import still runs: %s", readOutput()).isTrue();
     }
 
     void awaitDone() throws InterruptedException {
-      assertThat(process.waitFor(5, TimeUnit.MINUTES)).as("the import ends").isTrue();
-      assertThat(process.exitValue()).as(words()).isZero();
-      assertThat(words()).contains("Loaded and acknowledged").contains("1 libraries");
+      assertThat(process.waitFor(5, TimeUnit.MINUTES)).as("the import exits").isTrue();
+      assertThat(process.exitValue()).as(readOutput()).isZero();
+      assertThat(readOutput()).contains("Loaded and acknowledged").contains("1 libraries");
       assertThat(checkpoint).doesNotExist();
     }
 
-    private String words() {
+    private String readOutput() {
       try {
         return Files.readString(output);
       } catch (IOException e) {
@@ -310,36 +317,36 @@ final class ImportTest {
     }
   }
 
-  private static void aLeaderIsKilled(ProcessCluster cluster, Path dump) throws Exception {
+  private static void importWithLeaderKill(ProcessCluster cluster, Path dump) throws Exception {
     int victim = cluster.leaderOf(1);
-    Running load = Running.begin(cluster, dump);
+    Running load = Running.start(cluster, dump);
     load.awaitAcknowledged(0);
     cluster.kill(victim);
-    load.assertIsInTheMiddle();
+    load.assertStillRunning();
     System.out.println("Import: SIGKILL of " + ProcessCluster.nameOf(victim));
     load.awaitDone();
-    System.out.println("Import: " + load.words());
+    System.out.println("Import: " + load.readOutput());
     cluster.up();
     cluster.awaitSettled();
   }
 
-  private static void theCommandIsKilled(ProcessCluster cluster, Path dump) throws Exception {
-    Running first = Running.begin(cluster, dump);
+  private static void importWithCommandKill(ProcessCluster cluster, Path dump) throws Exception {
+    Running first = Running.start(cluster, dump);
     first.awaitAcknowledged(1);
     first.process.destroyForcibly();
     first.process.waitFor();
     System.out.println("Import: SIGKILL of the command at byte " + first.acknowledged());
 
-    Launcher.Ended without = cluster.flotilla("import", dump.toString());
-    assertThat(without.exitCode()).as(without.output()).isEqualTo(REFUSED);
+    Launcher.Result without = cluster.flotilla("import", dump.toString());
+    assertThat(without.exitCode()).as(without.output()).isEqualTo(REJECTED);
     assertThat(without.output()).contains("--resume");
 
-    Running second = Running.begin(cluster, dump, "--resume");
+    Running second = Running.start(cluster, dump, "--resume");
     second.awaitDone();
-    System.out.println("Import: " + second.words());
+    System.out.println("Import: " + second.readOutput());
   }
 
-  // ---------------------------------------------------------------- the judge
+  // ---------------------------------------------------------------- verification
 
   private static void compare(Jedis from, Jedis to, ProcessCluster cluster) {
     List<String> keys = new ArrayList<>(new TreeSet<>(from.keys("*")));
@@ -348,67 +355,68 @@ final class ImportTest {
     List<String> differences = new ArrayList<>();
     try (RedisClusterClient client = client(cluster)) {
       assertThat(client.exists("expired")).isFalse();
-      for (int at = 0; at < keys.size(); at += AT_ONCE) {
-        List<String> some = keys.subList(at, Math.min(keys.size(), at + AT_ONCE));
-        compareSome(from, to, client, some, differences);
+      for (int at = 0; at < keys.size(); at += BATCH_SIZE) {
+        List<String> some = keys.subList(at, Math.min(keys.size(), at + BATCH_SIZE));
+        compareBatch(from, to, client, some, differences);
       }
     }
     for (String key : List.of("stream small", "stream large")) {
-      for (String[] question :
+      for (String[] subcommand :
           List.of(new String[] {"GROUPS", key}, new String[] {"STREAM", key})) {
-        List<String> theirs = facts(ask(from, "XINFO", question));
-        List<String> ours = facts(ask(to, "XINFO", question));
+        List<String> theirs = infoFields(call(from, "XINFO", subcommand));
+        List<String> ours = infoFields(call(to, "XINFO", subcommand));
         if (!ours.equals(theirs)) {
           differences.add(key + ": " + ours + " instead of " + theirs);
         }
       }
-      if (!text(ask(to, "XPENDING", key, "group"))
-          .equals(text(ask(from, "XPENDING", key, "group")))) {
-        differences.add(key + ": has other pending entries");
+      if (!text(call(to, "XPENDING", key, "group"))
+          .equals(text(call(from, "XPENDING", key, "group")))) {
+        differences.add(key + ": pending entries differ");
       }
     }
     assertThat(differences.stream().limit(SHOWN)).as("%d differ", differences.size()).isEmpty();
   }
 
-  private static void compareSome(
+  private static void compareBatch(
       Jedis from,
       Jedis to,
       RedisClusterClient client,
       List<String> keys,
       List<String> differences) {
     List<Response<byte[]>> payloads = new ArrayList<>();
-    List<Response<Long>> ourDeadlines = new ArrayList<>();
+    List<Response<Long>> ourExpirations = new ArrayList<>();
     try (ClusterPipeline pipeline = client.pipelined()) {
       for (String key : keys) {
         payloads.add(pipeline.dump(bytes(key)));
-        ourDeadlines.add(pipeline.pexpireTime(key));
+        ourExpirations.add(pipeline.pexpireTime(key));
       }
     }
-    List<Response<Long>> theirDeadlines = new ArrayList<>();
+    List<Response<Long>> theirExpirations = new ArrayList<>();
     try (Pipeline pipeline = from.pipelined()) {
-      keys.forEach(key -> theirDeadlines.add(pipeline.pexpireTime(key)));
+      keys.forEach(key -> theirExpirations.add(pipeline.pexpireTime(key)));
     }
     List<Response<String>> restored = new ArrayList<>();
     try (Pipeline pipeline = to.pipelined()) {
       for (int i = 0; i < keys.size(); i++) {
         String key = keys.get(i);
-        byte[] payload = answer(payloads.get(i), () -> client.dump(bytes(key)));
-        long deadline = answer(ourDeadlines.get(i), () -> client.pexpireTime(key));
-        if (deadline != theirDeadlines.get(i).get()) {
-          differences.add(key + ": has another deadline");
+        byte[] payload = replyOf(payloads.get(i), () -> client.dump(bytes(key)));
+        long expiresAtMillis = replyOf(ourExpirations.get(i), () -> client.pexpireTime(key));
+        if (expiresAtMillis != theirExpirations.get(i).get()) {
+          differences.add(key + ": expiration time differs");
         }
         if (payload == null) {
           differences.add(key + ": is missing");
-        } else { // a digest has in it whether there is a deadline
+        } else { // the digest includes whether the key has a TTL
           RestoreParams absolute = RestoreParams.restoreParams().absTtl();
-          restored.add(pipeline.restore(bytes(key), Math.max(0, deadline), payload, absolute));
+          restored.add(
+              pipeline.restore(bytes(key), Math.max(0, expiresAtMillis), payload, absolute));
         }
       }
     }
     restored.forEach(Response::get);
-    String[] words = Stream.concat(Stream.of("DIGEST-VALUE"), keys.stream()).toArray(String[]::new);
-    List<?> theirs = (List<?>) ask(from, "DEBUG", words);
-    List<?> ours = (List<?>) ask(to, "DEBUG", words);
+    String[] args = Stream.concat(Stream.of("DIGEST-VALUE"), keys.stream()).toArray(String[]::new);
+    List<?> theirs = (List<?>) call(from, "DEBUG", args);
+    List<?> ours = (List<?>) call(to, "DEBUG", args);
     assertThat(theirs).hasSameSizeAs(keys);
     for (int i = 0; i < keys.size(); i++) {
       if (!text(ours.get(i)).equals(text(theirs.get(i)))) {
@@ -418,26 +426,26 @@ final class ImportTest {
     }
   }
 
-  /** A pipeline does not follow a leader that has moved; a client that asks once does. */
-  private static <T> T answer(Response<T> piped, Supplier<T> alone) {
+  /** A pipeline does not follow redirects after a leader change, but a single call does. */
+  private static <T> T replyOf(Response<T> piped, Supplier<T> retry) {
     try {
       return piped.get();
     } catch (JedisRedirectionException moved) {
-      return alone.get();
+      return retry.get();
     }
   }
 
-  /** What is said of a stream, but how its nodes lie in memory. */
-  private static List<String> facts(Object reply) {
-    List<String> facts = new ArrayList<>();
+  /** Returns the XINFO fields of a stream, except those that describe its memory layout. */
+  private static List<String> infoFields(Object reply) {
+    List<String> infoFields = new ArrayList<>();
     List<?> cells = (List<?>) reply;
     for (int i = 0; i + 1 < cells.size(); i += 2) {
       String name = text(cells.get(i));
       if (!name.startsWith("radix-tree")) {
-        facts.add(name + "=" + text(cells.get(i + 1)));
+        infoFields.add(name + "=" + text(cells.get(i + 1)));
       }
     }
-    return cells.size() == 1 ? List.of(text(cells)) : facts;
+    return cells.size() == 1 ? List.of(text(cells)) : infoFields;
   }
 
   private static String text(Object reply) {

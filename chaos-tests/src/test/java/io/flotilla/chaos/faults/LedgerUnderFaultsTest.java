@@ -3,7 +3,7 @@ package io.flotilla.chaos.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
-import io.flotilla.chaos.ledger.Loader;
+import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.testing.TestSeed;
 import io.flotilla.testing.TestTimeouts;
 import java.util.List;
@@ -12,13 +12,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The promise, from outside: nothing that was acknowledged is missing or doubled, whatever is
- * killed.
+ * Black-box durability test: no acknowledged write is lost or duplicated, whatever is killed.
  *
- * <p>Six clients write all the time. The leader of each shard in turn is killed by SIGKILL and
- * started again; then one node that serves is killed twice in a row; then all nodes at once; then
- * all are stopped in good order and started. After each, every key must be written to again. In the
- * end all keys are read and judged, and every replica's digest is compared.
+ * <p>Six clients write continuously. The leader of each shard is killed with SIGKILL and restarted;
+ * then one serving node is killed twice in a row; then all nodes at once; then all are stopped
+ * gracefully and restarted. After each fault every key must accept writes again. Finally all keys
+ * are read and checked, and all replicas' digests are compared.
  */
 @Tag("cluster")
 @Tag("smoke")
@@ -26,57 +25,57 @@ final class LedgerUnderFaultsTest {
   private static final int NODES = 3;
 
   @Test
-  void nothingAcknowledgedIsMissingOrDoubled() throws Exception {
+  void noAcknowledgedWriteIsLostOrDuplicated() throws Exception {
     long seed = TestSeed.get();
-    // Snapshots every few hundred entries: most known faults of a Redis on Raft are where
-    // snapshots, purged logs and restarts meet.
+    // Snapshot every few hundred entries: most known bugs in Redis-on-Raft systems involve
+    // snapshots, purged logs and restarts together.
     try (ProcessCluster cluster =
             ProcessCluster.start(NODES, "--set", "snapshot.every-entries=300");
-        Loader loader = Loader.start(cluster.clients(), seed)) {
-      cluster.run(() -> hurt(cluster, loader));
+        LoadGenerator generator = LoadGenerator.start(cluster.clients(), seed)) {
+      cluster.run(() -> injectFaults(cluster, generator));
     }
   }
 
-  private static void hurt(ProcessCluster cluster, Loader loader) {
-    loader.awaitProgress(TestTimeouts.WAIT);
+  private static void injectFaults(ProcessCluster cluster, LoadGenerator generator) {
+    generator.awaitProgress(TestTimeouts.WAIT);
 
     for (int shard = 0; shard < NODES; shard++) {
       int leader = cluster.leaderOf(shard);
-      step("SIGKILL of " + ProcessCluster.nameOf(leader) + ", leader of shard " + shard, loader);
+      step("SIGKILL of " + ProcessCluster.nameOf(leader) + ", leader of shard " + shard, generator);
       cluster.kill(leader);
-      loader.awaitProgress(TestTimeouts.WAIT);
+      generator.awaitProgress(TestTimeouts.WAIT);
       cluster.up();
-      loader.awaitProgress(TestTimeouts.WAIT);
+      generator.awaitProgress(TestTimeouts.WAIT);
       cluster.awaitHealthy();
     }
 
     int leader = cluster.leaderOf(0);
-    step("SIGKILL of " + ProcessCluster.nameOf(leader) + " while it comes back", loader);
+    step("SIGKILL of " + ProcessCluster.nameOf(leader) + " during its restart", generator);
     cluster.kill(leader);
     cluster.up();
     cluster.kill(leader);
-    loader.awaitProgress(TestTimeouts.WAIT);
+    generator.awaitProgress(TestTimeouts.WAIT);
     cluster.up();
 
-    step("SIGKILL of all nodes", loader);
+    step("SIGKILL of all nodes", generator);
     cluster.kill(IntStream.range(0, NODES).boxed().toList());
     cluster.up();
-    loader.awaitProgress(TestTimeouts.WAIT);
+    generator.awaitProgress(TestTimeouts.WAIT);
 
-    step("all nodes stopped and started in good order", loader);
+    step("graceful restart of all nodes", generator);
     cluster.down();
     cluster.up();
-    loader.awaitProgress(TestTimeouts.WAIT);
+    generator.awaitProgress(TestTimeouts.WAIT);
 
-    loader.stop();
-    step("the end", loader);
+    generator.stop();
+    step("finished", generator);
     cluster.awaitHealthy();
-    List<String> violations = loader.violations();
-    assertThat(violations).as(loader.summary()).isEmpty();
+    List<String> violations = generator.violations();
+    assertThat(violations).as(generator.summary()).isEmpty();
     cluster.assertReplicasAgree();
   }
 
-  private static void step(String what, Loader loader) {
-    System.out.println("Ledger: " + what + "; so far " + loader.summary());
+  private static void step(String description, LoadGenerator generator) {
+    System.out.println("Ledger: " + description + "; so far " + generator.summary());
   }
 }

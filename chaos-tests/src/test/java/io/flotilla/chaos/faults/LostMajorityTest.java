@@ -16,16 +16,16 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.RedisClusterClient;
 
 /**
- * Two of three nodes are lost for good: the third serves alone with all that was acknowledged, two
- * empty ones take the places of the lost, and the lost, when they come back after all, stay out.
+ * Two of three nodes are lost permanently. The survivor serves alone with all acknowledged writes,
+ * two empty nodes replace the lost ones, and the lost nodes cannot rejoin if they return.
  */
 @Tag("cluster")
 final class LostMajorityTest {
-  private static final int REFUSED = 1;
+  private static final int REJECTED = 1;
   private static final int KEYS = 500;
 
   @Test
-  void theOneThatIsLeftServesAndTheDeadStayOut(@TempDir Path directory) throws Exception {
+  void survivorServesAndLostNodesCannotRejoin(@TempDir Path directory) throws Exception {
     try (ProcessCluster cluster = ProcessCluster.startStable(3, "--shards", "2")) {
       cluster.run(() -> {
         cluster.awaitSettled();
@@ -34,9 +34,9 @@ final class LostMajorityTest {
         assertThat(cluster.flotilla("config", "set", "maxmemory", "1gb").exitCode()).isZero();
         assertThat(recover(cluster, "--yes").output()).contains("another process uses it");
         cluster.kill(0);
-        Launcher.Ended early = recover(cluster, "--yes");
-        assertThat(early.exitCode()).as(early.output()).isEqualTo(REFUSED);
-        assertThat(early.output()).contains("answers").contains("Nothing was changed");
+        Launcher.Result early = recover(cluster, "--yes");
+        assertThat(early.exitCode()).as(early.output()).isEqualTo(REJECTED);
+        assertThat(early.output()).contains("is reachable").contains("Nothing was changed");
         cluster.up();
         cluster.awaitSettled();
 
@@ -45,19 +45,19 @@ final class LostMajorityTest {
           copy(cluster.directoryOf(lost).resolve("data"), directory.resolve("n" + lost));
           cluster.wipe(lost);
         }
-        Launcher.Ended told = recover(cluster);
-        System.out.println(told.output());
-        assertThat(told.exitCode()).isEqualTo(REFUSED);
-        assertThat(told.output()).contains("Shard 0 ends at ").contains("--yes");
-        Launcher.Ended done = recover(cluster, "--yes");
+        Launcher.Result dryRun = recover(cluster);
+        System.out.println(dryRun.output());
+        assertThat(dryRun.exitCode()).isEqualTo(REJECTED);
+        assertThat(dryRun.output()).contains("Shard 0 ends at ").contains("--yes");
+        Launcher.Result done = recover(cluster, "--yes");
         System.out.println(done.output());
         assertThat(done.exitCode()).isZero();
 
-        cluster.flotilla("up", "--timeout", "90s"); // two wait to be taken in
+        cluster.flotilla("up", "--timeout", "90s"); // the two empty nodes wait to be added
         read(cluster, 0);
         write(cluster, KEYS);
         for (String lost : List.of("n2", "n3")) {
-          Launcher.Ended replaced = cluster.flotilla("node", "replace", lost);
+          Launcher.Result replaced = cluster.flotilla("node", "replace", lost);
           assertThat(replaced.exitCode()).as(replaced.output()).isZero();
         }
         cluster.awaitHealthy();
@@ -73,14 +73,14 @@ final class LostMajorityTest {
         cluster.flotilla("up", "--timeout", "90s");
         for (int lost = 1; lost <= 2; lost++) {
           int node = lost;
-          Awaitility.await("the dead hear that they are retired")
+          Awaitility.await("the lost nodes log that they are retired")
               .until(() -> cluster.log(node).contains("retired"));
         }
       });
     }
   }
 
-  private static Launcher.Ended recover(ProcessCluster cluster, String... options) {
+  private static Launcher.Result recover(ProcessCluster cluster, String... options) {
     return cluster.flotilla(
         Stream.concat(
                 Stream.of(

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
-import io.flotilla.chaos.ledger.Loader;
+import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.ClusterStatus;
@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A node whose disk is lost is rebuilt under a new id by the commands that docs/operations names,
- * while clients write, and whatever is killed in the middle.
+ * A node that lost its disk is rebuilt under a new ID with the commands in docs/operations, while
+ * clients write and even if nodes are killed midway.
  */
 @Tag("cluster")
 final class ReplaceNodeTest {
@@ -36,52 +36,54 @@ final class ReplaceNodeTest {
   private static final int RETIRED = 77;
 
   @Test
-  void aLostDiskIsReplacedUnderANewIdAtTheSameAddressAndThenAtAnother() throws Exception {
+  void nodeIsReplacedWithNewIdAtSameAndDifferentAddress() throws Exception {
     long seed = TestSeed.get();
     try (ProcessCluster cluster =
             ProcessCluster.start(NODES, "--set", "snapshot.every-entries=300");
-        Loader loader = Loader.start(cluster.clients(), seed)) {
+        LoadGenerator generator = LoadGenerator.start(cluster.clients(), seed)) {
       cluster.run(() -> {
-        loader.awaitProgress(TestTimeouts.WAIT);
-        sameAddress(cluster, loader);
-        interrupted(cluster, loader);
-        anotherAddress(cluster, loader);
+        generator.awaitProgress(TestTimeouts.WAIT);
+        sameAddress(cluster, generator);
+        interrupted(cluster, generator);
+        anotherAddress(cluster, generator);
       });
     }
   }
 
-  private static void sameAddress(ProcessCluster cluster, Loader loader) throws Exception {
+  private static void sameAddress(ProcessCluster cluster, LoadGenerator generator)
+      throws Exception {
     int lost = cluster.leaderOf(1);
     String oldId = cluster.identity(lost).getNodeId();
-    step("SIGKILL of " + ProcessCluster.nameOf(lost) + ", its disk is lost", loader);
+    step("SIGKILL of " + ProcessCluster.nameOf(lost) + ", its disk is lost", generator);
     cluster.kill(lost);
     cluster.wipe(lost);
 
-    Launcher.Ended up = cluster.flotilla("up", "--timeout", "90s");
+    Launcher.Result up = cluster.flotilla("up", "--timeout", "90s");
     assertThat(up.exitCode()).as("flotilla up: %s", up.output()).isEqualTo(DEGRADED);
     assertThat(up.output()).contains("flotilla node replace " + ProcessCluster.nameOf(lost));
     assertThat(cluster.identity(lost).getPhase()).isEqualTo(NodePhase.NODE_PHASE_UNFORMED);
     assertThat(cluster.directoryOf(lost).resolve("data/raft"))
-        .as("an empty node makes no groups")
+        .as("an empty node creates no groups")
         .doesNotExist();
     String newId = cluster.identity(lost).getNodeId();
     assertThat(newId).isNotEqualTo(oldId);
 
     assertDone(cluster.flotilla("node", "replace", ProcessCluster.nameOf(lost)), oldId);
-    assertReplaced(cluster, loader, oldId, newId);
-    // The same command again finds that all is done.
+    assertReplaced(cluster, generator, oldId, newId);
+    // Repeating the command is a no-op.
     assertDone(cluster.flotilla("node", "replace", ProcessCluster.nameOf(lost)), oldId);
 
     int other = (lost + 1) % NODES;
-    step("SIGKILL of " + ProcessCluster.nameOf(other) + ": the new one has to serve", loader);
+    step("SIGKILL of " + ProcessCluster.nameOf(other) + ": the new one has to serve", generator);
     cluster.kill(other);
-    loader.awaitProgress(TestTimeouts.WAIT);
+    generator.awaitProgress(TestTimeouts.WAIT);
     cluster.up();
     cluster.awaitHealthy();
   }
 
-  /** Who leads the metadata group is killed in the middle; the command is given again. */
-  private static void interrupted(ProcessCluster cluster, Loader loader) throws Exception {
+  /** Kills the metadata leader during the replacement, then repeats the command. */
+  private static void interrupted(ProcessCluster cluster, LoadGenerator generator)
+      throws Exception {
     int lost = (metadataLeader(cluster) + 1) % NODES;
     String oldId = cluster.identity(lost).getNodeId();
     cluster.kill(lost);
@@ -92,8 +94,8 @@ final class ReplaceNodeTest {
         ProcessCluster.nameOf(lost)
             + " is replaced, and SIGKILL of "
             + ProcessCluster.nameOf(leader)
-            + ", which leads the metadata group, in the middle",
-        loader);
+            + ", the metadata leader, midway",
+        generator);
     Path output = cluster.directory().resolve("replace.out");
     Process replace =
         Launcher.start(
@@ -103,7 +105,8 @@ final class ReplaceNodeTest {
           .pollInterval(Duration.ofMillis(20))
           .until(() -> !replace.isAlive() || Files.readString(output).contains("adopted"));
       cluster.kill(leader);
-      // One of three is left of the shards that had not moved yet; it needs the killed one back.
+      // Shards that have not moved yet have one replica of three left, so they need the killed
+      // node.
       cluster.flotilla("up", "--timeout", "90s");
       assertThat(replace.waitFor(TestTimeouts.WAIT.toSeconds() * 2, TimeUnit.SECONDS)).isTrue();
     } finally {
@@ -111,11 +114,12 @@ final class ReplaceNodeTest {
     }
     System.out.println("Replacement, interrupted: " + Files.readString(output));
     assertDone(cluster.flotilla("node", "replace", ProcessCluster.nameOf(lost)), oldId);
-    assertReplaced(cluster, loader, oldId, cluster.identity(lost).getNodeId());
+    assertReplaced(cluster, generator, oldId, cluster.identity(lost).getNodeId());
   }
 
-  /** A node that lives is replaced by one elsewhere; it learns of it and ends. */
-  private static void anotherAddress(ProcessCluster cluster, Loader loader) throws Exception {
+  /** Replaces a live node with one at another address. The old node detects that and exits. */
+  private static void anotherAddress(ProcessCluster cluster, LoadGenerator generator)
+      throws Exception {
     int old = 2;
     String oldId = cluster.identity(old).getNodeId();
     int port = TestPorts.cluster(1);
@@ -148,14 +152,13 @@ final class ReplaceNodeTest {
       String with = "127.0.0.1:" + (port + 300);
       Awaitility.await("n4 listens")
           .until(() -> cluster.flotilla("node", "show", "--endpoint", with).exitCode() == 0);
-      step("n3 is replaced by n4 while it lives", loader);
+      step("live node n3 is replaced by n4", generator);
       assertDone(cluster.flotilla("node", "replace", "n3", "--with", with), oldId);
-      Awaitility.await("the replaced node ends by itself")
-          .until(() -> !ProcessCluster.runs(replaced));
-      assertThat(cluster.log(old)).contains("its id is retired for ever");
-      loader.awaitProgress(TestTimeouts.WAIT);
+      Awaitility.await("the replaced node exits").until(() -> !ProcessCluster.isRunning(replaced));
+      assertThat(cluster.log(old)).contains("its id is retired permanently");
+      generator.awaitProgress(TestTimeouts.WAIT);
 
-      Launcher.Ended again =
+      Launcher.Result again =
           Launcher.run(
               cluster.directory(),
               "node",
@@ -165,8 +168,8 @@ final class ReplaceNodeTest {
       cluster.awaitHealthy();
       Awaitility.await("n1 has applied the replacement")
           .untilAsserted(() -> assertThat(clusterNodes(cluster.client(0))).doesNotContain(oldId));
-      loader.stop();
-      assertThat(loader.violations()).as(loader.summary()).isEmpty();
+      generator.stop();
+      assertThat(generator.violations()).as(generator.summary()).isEmpty();
       cluster.assertReplicasAgree();
     } finally {
       fresh.descendants().forEach(ProcessHandle::destroyForcibly);
@@ -185,14 +188,14 @@ final class ReplaceNodeTest {
             leader -> leader >= 0);
   }
 
-  private static void assertDone(Launcher.Ended replace, String oldId) {
+  private static void assertDone(Launcher.Result replace, String oldId) {
     assertThat(replace.exitCode()).as("flotilla node replace: %s", replace.output()).isZero();
-    assertThat(replace.output()).contains("done: node id " + oldId + " is retired for ever");
+    assertThat(replace.output()).contains("done: node id " + oldId + " is permanently retired");
   }
 
   private static void assertReplaced(
-      ProcessCluster cluster, Loader loader, String oldId, String newId) {
-    loader.awaitProgress(TestTimeouts.WAIT);
+      ProcessCluster cluster, LoadGenerator generator, String oldId, String newId) {
+    generator.awaitProgress(TestTimeouts.WAIT);
     ClusterStatus status = cluster.awaitHealthy();
     assertThat(status.getNodesList())
         .extracting(NodeStatus::getNodeId)
@@ -221,7 +224,7 @@ final class ReplaceNodeTest {
     }
   }
 
-  private static void step(String what, Loader loader) {
-    System.out.println("Replacement: " + what + "; so far " + loader.summary());
+  private static void step(String description, LoadGenerator generator) {
+    System.out.println("Replacement: " + description + "; so far " + generator.summary());
   }
 }

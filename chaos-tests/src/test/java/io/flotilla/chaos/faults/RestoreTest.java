@@ -17,16 +17,16 @@ import redis.clients.jedis.RedisClusterClient;
 import redis.clients.jedis.params.SetParams;
 
 /**
- * A backup of a cluster of three shards becomes one of two, with all that it had; and what must not
- * be restored is not.
+ * A backup of a three-shard cluster restores completely into a two-shard cluster, and invalid
+ * restores are rejected.
  */
 @Tag("cluster")
 final class RestoreTest {
-  private static final int REFUSED = 1;
+  private static final int REJECTED = 1;
   private static final int BAD_FILE = 12;
 
   @Test
-  void aBackupBecomesAnotherClusterOrGivesBackAFewKeys(@TempDir Path directory) throws Exception {
+  void backupRestoresIntoNewClusterOrSelectedKeys(@TempDir Path directory) throws Exception {
     Path dump = directory.resolve("backup.rdb");
     try (ProcessCluster cluster = ProcessCluster.startStable(3, "--shards", "3")) {
       cluster.run(() -> {
@@ -34,18 +34,18 @@ final class RestoreTest {
         try (RedisClusterClient client = BackupTest.client(cluster)) {
           BackupTest.fill(client);
           client.set("session", "mine", SetParams.setParams().px(3_600_000));
-          said(cluster, 0, "config", "set", "hash-max-listpack-entries", "77");
-          said(cluster, 0, "backup", dump.toString());
+          runCli(cluster, 0, "config", "set", "hash-max-listpack-entries", "77");
+          runCli(cluster, 0, "backup", dump.toString());
 
           client.del("key:17", "list");
           client.set("key:18", "newer");
-          assertThat(said(cluster, REFUSED, "restore", dump.toString()))
+          assertThat(runCli(cluster, REJECTED, "restore", dump.toString()))
               .contains("--existing")
               .contains("Nothing was loaded");
-          said(cluster, 0, "restore", dump.toString(), "--match", "key:1*", "--existing", "skip");
+          runCli(cluster, 0, "restore", dump.toString(), "--match", "key:1*", "--existing", "skip");
           assertThat(client.get("key:17")).isEqualTo("value:17");
           assertThat(client.get("key:18")).isEqualTo("newer");
-          assertThat(client.exists("list")).as("it was not asked for").isFalse();
+          assertThat(client.exists("list")).as("it does not match the pattern").isFalse();
         }
       });
     }
@@ -53,19 +53,20 @@ final class RestoreTest {
         ProcessCluster.startStable(2, "--shards", "2", "--replicas", "2")) {
       cluster.run(() -> {
         cluster.awaitSettled();
-        halfAFileIsRefused(cluster, dump, directory);
-        assertThat(said(cluster, 0, "restore", dump.toString(), "--deadlines", "drop"))
+        assertCorruptFilesAreRejected(cluster, dump, directory);
+        assertThat(runCli(cluster, 0, "restore", dump.toString(), "--deadlines", "drop"))
             .as("the one that was set above, and the two that a new cluster has")
             .contains("3 settings");
         try (RedisClusterClient client = BackupTest.client(cluster)) {
-          BackupTest.sameAsFilled(client);
+          BackupTest.assertFilled(client);
           assertThat(client.pttl("session")).isEqualTo(-1);
-          assertThat(said(cluster, 0, "config", "get", "hash-max-listpack-entries")).contains("77");
+          assertThat(runCli(cluster, 0, "config", "get", "hash-max-listpack-entries"))
+              .contains("77");
           client.flushAll();
         }
-        throughAPipe(cluster, dump);
+        restoreFromPipe(cluster, dump);
         try (RedisClusterClient client = BackupTest.client(cluster)) {
-          BackupTest.sameAsFilled(client);
+          BackupTest.assertFilled(client);
           assertThat(client.pttl("session")).isBetween(1L, 3_600_000L);
         }
         cluster.assertReplicasAgree();
@@ -73,27 +74,27 @@ final class RestoreTest {
     }
   }
 
-  private static String said(ProcessCluster cluster, int exitCode, String... words) {
-    Launcher.Ended ended = cluster.flotilla(words);
-    System.out.println(ended.output());
-    assertThat(ended.exitCode()).as(ended.output()).isEqualTo(exitCode);
-    return ended.output();
+  private static String runCli(ProcessCluster cluster, int exitCode, String... args) {
+    Launcher.Result result = cluster.flotilla(args);
+    System.out.println(result.output());
+    assertThat(result.exitCode()).as(result.output()).isEqualTo(exitCode);
+    return result.output();
   }
 
-  private static void halfAFileIsRefused(ProcessCluster cluster, Path dump, Path directory)
-      throws IOException {
+  private static void assertCorruptFilesAreRejected(
+      ProcessCluster cluster, Path dump, Path directory) throws IOException {
     byte[] whole = Files.readAllBytes(dump);
     Path half = Files.write(directory.resolve("half.rdb"), Arrays.copyOf(whole, whole.length / 2));
-    said(cluster, BAD_FILE, "restore", half.toString());
+    runCli(cluster, BAD_FILE, "restore", half.toString());
     whole[whole.length / 2] ^= 1;
     Path flipped = Files.write(directory.resolve("flipped.rdb"), whole);
-    said(cluster, BAD_FILE, "restore", flipped.toString());
+    runCli(cluster, BAD_FILE, "restore", flipped.toString());
     try (RedisClusterClient client = BackupTest.client(cluster)) {
       assertThat(client.dbSize()).isZero();
     }
   }
 
-  private static void throughAPipe(ProcessCluster cluster, Path dump) throws Exception {
+  private static void restoreFromPipe(ProcessCluster cluster, Path dump) throws Exception {
     Path output = cluster.directory().resolve("restore.out");
     Process process =
         new ProcessBuilder(
@@ -108,8 +109,8 @@ final class RestoreTest {
             .start();
     assertThat(process.waitFor(5, TimeUnit.MINUTES)).isTrue();
     assertThat(process.exitValue()).as(Files.readString(output)).isZero();
-    Launcher.Ended again = cluster.flotilla("restore", "-");
-    assertThat(again.exitCode()).as("a pipe into a cluster with keys").isEqualTo(REFUSED);
-    assertThat(Objects.requireNonNull(again.output())).contains("Save it to a file");
+    Launcher.Result again = cluster.flotilla("restore", "-");
+    assertThat(again.exitCode()).as("a pipe into a cluster with keys").isEqualTo(REJECTED);
+    assertThat(Objects.requireNonNull(again.output())).contains("Save the backup to a file");
   }
 }

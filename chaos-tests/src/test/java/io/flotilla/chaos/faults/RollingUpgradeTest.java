@@ -7,7 +7,7 @@ import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.cluster.Release;
-import io.flotilla.chaos.ledger.Loader;
+import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.GetUpgradeRequest;
@@ -48,7 +48,7 @@ final class RollingUpgradeTest {
   private Path directory = Path.of("");
 
   @Test
-  void nodesChangeReleaseInBothDirectionsUntilTheUpgradeIsFinalized() throws Exception {
+  void nodesUpgradeAndDowngradeUntilFinalized() throws Exception {
     Map<String, String> previous =
         Map.of(
             "FLOTILLA_DIST",
@@ -58,21 +58,21 @@ final class RollingUpgradeTest {
     Map<String, String> current = Map.of("FLOTILLA_DIST", Launcher.distribution().toString());
     try (NodeProcesses cluster =
             NodeProcesses.start(directory, NODES, SETTINGS, false, previous, Set.of());
-        Loader loader = Loader.start(cluster.clients(), TestSeed.get())) {
-      loader.awaitProgress(TestTimeouts.WAIT);
+        LoadGenerator generator = LoadGenerator.start(cluster.clients(), TestSeed.get())) {
+      generator.awaitProgress(TestTimeouts.WAIT);
 
-      roll(cluster, loader, current);
+      roll(cluster, generator, current);
       int newLevel = upgradeStatus(cluster).getNewestLevel();
       assertThat(newLevel).isGreaterThan(PREVIOUS_LEVEL);
       awaitNodeLevels(cluster, newLevel, newLevel, newLevel);
-      roll(cluster, loader, previous);
+      roll(cluster, generator, previous);
       awaitNodeLevels(cluster, PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_LEVEL);
 
-      restart(cluster, loader, 0, current);
-      restart(cluster, loader, 1, current);
+      restart(cluster, generator, 0, current);
+      restart(cluster, generator, 1, current);
       awaitNodeLevels(cluster, newLevel, newLevel, PREVIOUS_LEVEL);
       assertThat(finalizeUpgrade(cluster)).as("finalizing while n3 is not upgraded").isEmpty();
-      restart(cluster, loader, 2, current);
+      restart(cluster, generator, 2, current);
       assertThat(upgradeStatus(cluster).getFeatureLevel()).isEqualTo(PREVIOUS_LEVEL);
       await("all shards reach the new level")
           .atMost(TestTimeouts.WAIT)
@@ -81,7 +81,7 @@ final class RollingUpgradeTest {
                   .filter(done ->
                       done.getFeatureLevel() == newLevel && done.getShardsBehindCount() == 0)
                   .isPresent());
-      loader.awaitProgress(TestTimeouts.WAIT);
+      generator.awaitProgress(TestTimeouts.WAIT);
 
       assertThat(cluster.terminate(0).get()).isPresent();
       int logged = cluster.log(0).length();
@@ -91,26 +91,27 @@ final class RollingUpgradeTest {
           .until(() -> !cluster.isRunning(0));
       assertThat(cluster.exitCode(0).orElseThrow()).isNotZero();
       assertThat(cluster.log(0).substring(logged)).contains("feature level " + newLevel);
-      restart(cluster, loader, 0, current);
+      restart(cluster, generator, 0, current);
 
-      loader.stop();
-      assertThat(loader.violations()).as(loader.summary()).isEmpty();
+      generator.stop();
+      assertThat(generator.violations()).as(generator.summary()).isEmpty();
     }
   }
 
-  private static void roll(NodeProcesses cluster, Loader loader, Map<String, String> release) {
+  private static void roll(
+      NodeProcesses cluster, LoadGenerator generator, Map<String, String> release) {
     for (int node = 0; node < NODES; node++) {
-      restart(cluster, loader, node, release);
+      restart(cluster, generator, node, release);
     }
   }
 
   private static void restart(
-      NodeProcesses cluster, Loader loader, int node, Map<String, String> release) {
+      NodeProcesses cluster, LoadGenerator generator, int node, Map<String, String> release) {
     assertThat(cluster.terminate(node).get()).isPresent();
-    loader.awaitProgress(TestTimeouts.WAIT);
+    generator.awaitProgress(TestTimeouts.WAIT);
     cluster.start(node, release);
     cluster.awaitHealthy();
-    loader.awaitProgress(TestTimeouts.WAIT);
+    generator.awaitProgress(TestTimeouts.WAIT);
     // A leader change during the comparison leaves a group without a verdict.
     List<VerifyVerdict> verdicts =
         await("every replica reports its digest")
@@ -123,7 +124,7 @@ final class RollingUpgradeTest {
 
   private static List<VerifyVerdict> verify(Cluster cluster) {
     return cluster
-        .maybeAsk(TestTimeouts.WAIT, admin -> admin.verify(VerifyRequest.getDefaultInstance()))
+        .tryCall(TestTimeouts.WAIT, admin -> admin.verify(VerifyRequest.getDefaultInstance()))
         .stream()
         .flatMap(all -> Stream.concat(all.getShardsList().stream(), Stream.of(all.getMetadata())))
         .map(ShardVerification::getVerdict)
@@ -144,15 +145,15 @@ final class RollingUpgradeTest {
         .atMost(TestTimeouts.WAIT)
         .until(
             () ->
-                cluster.maybeAsk(
-                    Cluster.CALL_PATIENCE,
+                cluster.tryCall(
+                    Cluster.CALL_TIMEOUT,
                     admin -> admin.getUpgrade(GetUpgradeRequest.getDefaultInstance())),
             Optional::isPresent)
         .orElseThrow();
   }
 
   private static Optional<FinalizeUpgradeResponse> finalizeUpgrade(Cluster cluster) {
-    return cluster.maybeAsk(
+    return cluster.tryCall(
         TestTimeouts.WAIT,
         admin -> admin.finalizeUpgrade(FinalizeUpgradeRequest.getDefaultInstance()));
   }

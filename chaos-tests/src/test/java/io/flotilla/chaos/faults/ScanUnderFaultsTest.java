@@ -21,59 +21,60 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A SCAN's cursor names a place in an order that depends on the keys alone (ARCHITECTURE §2): a
- * client that goes on with it at whoever leads now, after a SIGKILL of the leader and after all
- * replicas were restored from snapshots, is given every key at least once that was there all the
- * time. Keys come and go meanwhile, so that tables grow and shrink under the walk.
+ * A SCAN cursor is a position in an order that depends only on the keys
+ * (docs/architecture.md#determinism). A client that continues its scan at the current leader, after
+ * the leader is killed and after all replicas are restored from snapshots, receives every key that
+ * existed throughout at least once. Other keys are added and deleted meanwhile, so that tables grow
+ * and shrink during the scan.
  */
 @Tag("cluster")
 final class ScanUnderFaultsTest {
   private static final int NODES = 3;
-  private static final int STAYING = 3000;
+  private static final int STABLE_KEYS = 3000;
 
-  /** Keys that come and go between two steps of the walk. */
-  private static final int PASSING = 100;
+  /** Number of keys added and deleted between two SCAN calls. */
+  private static final int TRANSIENT_KEYS = 100;
 
   @Test
-  void everyKeyThatStaysIsReturnedWhateverHappensToTheLeader() throws Exception {
+  void scanReturnsAllStableKeysAcrossLeaderChanges() throws Exception {
     try (ProcessCluster cluster = ProcessCluster.start(NODES, "--shards", "1")) {
       cluster.run(() -> {
         Walk walk = new Walk(cluster);
         List<String[]> writes = new ArrayList<>();
-        IntStream.range(0, STAYING).forEach(i -> writes.add(command("SET", "stays:" + i, "x")));
-        walk.sayAll(writes);
+        IntStream.range(0, STABLE_KEYS).forEach(i -> writes.add(command("SET", "stays:" + i, "x")));
+        walk.sendAll(writes);
 
-        walk.goOnUntil(STAYING / 4);
+        walk.advanceUntil(STABLE_KEYS / 4);
         cluster.kill(cluster.leaderOf(0));
-        walk.goOnUntil(STAYING / 2);
+        walk.advanceUntil(STABLE_KEYS / 2);
 
         cluster.up();
         cluster.awaitHealthy();
-        Launcher.Ended snapshot = cluster.flotilla("snapshot");
+        Launcher.Result snapshot = cluster.flotilla("snapshot");
         assertThat(snapshot.exitCode()).as("flotilla snapshot: %s", snapshot.output()).isZero();
         cluster.kill(IntStream.range(0, NODES).boxed().toList());
         cluster.up();
         assertThat(cluster.awaitHealthy().getShards(0).getGroup().getReplicasList())
-            .as("replicas that began with a snapshot")
+            .as("replicas that started from a snapshot")
             .hasSize(NODES)
             .allMatch(r -> r.getSnapshotIndex() > 0);
-        walk.goOnUntil(STAYING * 3 / 4);
+        walk.advanceUntil(STABLE_KEYS * 3 / 4);
         cluster.kill(cluster.leaderOf(0));
-        walk.goOnUntil(Integer.MAX_VALUE);
+        walk.advanceUntil(Integer.MAX_VALUE);
 
-        assertThat(walk.staying).as("keys that were there all the time").hasSize(STAYING);
+        assertThat(walk.stableKeys).as("keys that existed throughout").hasSize(STABLE_KEYS);
       });
     }
   }
 
-  private static String[] command(String... words) {
-    return words;
+  private static String[] command(String... args) {
+    return args;
   }
 
-  /** One SCAN over the only shard, a step at a time, wherever the shard's leader is. */
+  /** One SCAN of the only shard, advanced step by step at the current leader. */
   private static final class Walk {
     private final ProcessCluster cluster;
-    private final Set<String> staying = new HashSet<>();
+    private final Set<String> stableKeys = new HashSet<>();
     private String cursor = "0";
     private boolean ended;
     private int step;
@@ -82,47 +83,47 @@ final class ScanUnderFaultsTest {
       this.cluster = cluster;
     }
 
-    /** Goes on until it has returned so many of the keys that stay, or to its end. */
-    void goOnUntil(int found) {
-      while (!ended && staying.size() < found) {
+    /** Continues until this many stable keys have been returned or the scan ends. */
+    void advanceUntil(int found) {
+      while (!ended && stableKeys.size() < found) {
         step++;
-        passBy();
+        churn();
         List<RespValue> reply =
             RespValue.elements(
-                sayAll(List.<String[]>of(command("SCAN", cursor, "COUNT", "20"))).getFirst());
+                sendAll(List.<String[]>of(command("SCAN", cursor, "COUNT", "20"))).getFirst());
         cursor = RespValue.text(reply.getFirst());
         ended = cursor.equals("0");
         for (RespValue key : RespValue.elements(reply.getLast())) {
           if (RespValue.text(key).startsWith("stays:")) {
-            staying.add(RespValue.text(key));
+            stableKeys.add(RespValue.text(key));
           }
         }
       }
     }
 
-    private void passBy() {
+    private void churn() {
       List<String[]> writes = new ArrayList<>();
-      for (int i = 0; i < PASSING; i++) {
+      for (int i = 0; i < TRANSIENT_KEYS; i++) {
         writes.add(command("SET", "passes:" + step + ":" + i, "x"));
         writes.add(command("DEL", "passes:" + (step - 1) + ":" + i));
       }
-      sayAll(writes);
+      sendAll(writes);
     }
 
-    /** Says these until one node, leading from the first to the last of them, has done them all. */
-    List<RespValue> sayAll(List<String[]> commands) {
-      return Awaitility.await("somebody leads and answers")
+    /** Retries the commands until one node executes all of them while it is the leader. */
+    List<RespValue> sendAll(List<String[]> commands) {
+      return Awaitility.await("a leader replies")
           .pollDelay(Duration.ZERO)
-          .until(() -> maybeSayAll(commands), Optional::isPresent)
+          .until(() -> trySendAll(commands), Optional::isPresent)
           .orElseThrow();
     }
 
-    private Optional<List<RespValue>> maybeSayAll(List<String[]> commands) {
+    private Optional<List<RespValue>> trySendAll(List<String[]> commands) {
       for (InetSocketAddress node : cluster.clients()) {
         try (RespConnection connection =
             RespConnection.open(node.getHostString(), node.getPort(), TestTimeouts.WAIT)) {
-          // Who does not lead has no slots to walk over, and says of a SCAN that begins that it is
-          // at its end; so it must have led before and after, or what it said counts for nothing.
+          // A non-leader has no slots to scan and reports a new SCAN as finished. So its replies
+          // count only if it was the leader both before and after them.
           connection.write("GET", "stays:0");
           for (String[] command : commands) {
             connection.write(command);
@@ -137,7 +138,7 @@ final class ScanUnderFaultsTest {
             return Optional.of(replies.subList(1, replies.size() - 1));
           }
         } catch (IOException gone) {
-          // the next one, then
+          // try the next node
         }
       }
       return Optional.empty();

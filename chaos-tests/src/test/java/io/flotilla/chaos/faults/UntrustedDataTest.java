@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A node that is told nonsense by its operator, or finds data that it cannot trust, ends at once,
- * says what is wrong and what to do, and changes nothing. Exit codes are those of sysexits.h.
+ * A node with an invalid configuration or untrustworthy data exits immediately, reports the problem
+ * and the fix, and changes nothing. Exit codes follow sysexits.h.
  */
 @Tag("cluster")
 final class UntrustedDataTest {
@@ -38,7 +38,7 @@ final class UntrustedDataTest {
 
   @TempDir private Path directory = Path.of("");
 
-  private static String yaml(String name, Path data, int port, String further) {
+  private static String yaml(String name, Path data, int port, String extra) {
     return """
     node:
       name: '%s'
@@ -51,26 +51,26 @@ final class UntrustedDataTest {
       http: 127.0.0.1:%d
     %s
     """
-        .formatted(name, data, port, port + 100, port + 200, port + 300, port + 400, further);
+        .formatted(name, data, port, port + 100, port + 200, port + 300, port + 400, extra);
   }
 
-  private Launcher.Ended node(String yaml) throws IOException {
+  private Launcher.Result node(String yaml) throws IOException {
     Path file = directory.resolve("node.yaml");
     Files.writeString(file, yaml, StandardCharsets.UTF_8);
     return Launcher.run(directory, "node", "--config", file.toString());
   }
 
   @Test
-  void unknownAndContradictingKeysRefuseToStartAndAreAllNamed() throws IOException {
+  void unknownAndConflictingKeysAreReportedAtStartup() throws IOException {
     int port = TestPorts.cluster(1);
-    Launcher.Ended unknown =
+    Launcher.Result unknown =
         node(yaml("n1", directory.resolve("data"), port, "write:\n  linger-micro: 3"));
     assertThat(unknown.exitCode()).as(unknown.output()).isEqualTo(CONFIG);
     assertThat(unknown.output())
         .contains("unknown key write.linger-micro")
-        .contains("the nearest known one is write.linger-micros");
+        .contains("closest match: write.linger-micros");
 
-    Launcher.Ended contradiction =
+    Launcher.Result contradiction =
         node(
             yaml(
                 "n1",
@@ -85,16 +85,15 @@ final class UntrustedDataTest {
   }
 
   @Test
-  void aPortInUseIsNamedWithItsSetting() throws IOException {
+  void portInUseIsReportedWithSetting() throws IOException {
     List<String> listeners = List.of("client", "raft", "peer", "admin", "http");
     for (int i = 0; i < listeners.size(); i++) {
       int port = TestPorts.cluster(1);
       int taken = port + 100 * i;
       try (ServerSocket squatter = new ServerSocket()) {
         squatter.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), taken));
-        // Others are named as members and never answer: the port is told before they are waited
-        // for.
-        Launcher.Ended ended =
+        // The other member never responds: the port error must be reported before waiting for it.
+        Launcher.Result result =
             node(
                 yaml(
                     "n1",
@@ -102,9 +101,9 @@ final class UntrustedDataTest {
                     port,
                     "cluster.members: [n1=127.0.0.1:%d, n2=127.0.0.1:%d]"
                         .formatted(port + 300, TestPorts.one())));
-        assertThat(ended.exitCode()).as(ended.output()).isEqualTo(PORT_UNAVAILABLE);
-        assertThat(ended.output().lines())
-            .as(ended.output())
+        assertThat(result.exitCode()).as(result.output()).isEqualTo(PORT_UNAVAILABLE);
+        assertThat(result.output().lines())
+            .as(result.output())
             .anyMatch(line ->
                 line.startsWith("flotilla: cannot listen on 127.0.0.1:" + taken)
                     && line.contains(
@@ -114,16 +113,16 @@ final class UntrustedDataTest {
   }
 
   @Test
-  void aDirectoryThatCannotBeMadeIsNamed() throws IOException {
+  void uncreatableDirectoryIsReported() throws IOException {
     Path file = Files.writeString(directory.resolve("file"), "mine");
-    Launcher.Ended ended = node(yaml("n1", file.resolve("data"), TestPorts.cluster(1), ""));
-    assertThat(ended.exitCode()).as(ended.output()).isEqualTo(DIRECTORY_UNUSABLE);
-    assertThat(ended.output()).contains(file.toString()).contains("cannot be made or written");
+    Launcher.Result result = node(yaml("n1", file.resolve("data"), TestPorts.cluster(1), ""));
+    assertThat(result.exitCode()).as(result.output()).isEqualTo(DIRECTORY_UNUSABLE);
+    assertThat(result.output()).contains(file.toString()).contains("cannot be created or written");
     assertThat(file).hasContent("mine");
   }
 
   @Test
-  void sigtermStopsInGoodOrderWhetherTheNodeServesOrStillWaits() throws Exception {
+  void sigtermStopsServingOrWaitingNodeGracefully() throws Exception {
     int port = TestPorts.cluster(1);
     String alone = "cluster.members: [n1=127.0.0.1:%d]".formatted(port + 300);
     assertStops(
@@ -135,8 +134,8 @@ final class UntrustedDataTest {
             .formatted(other + 300, TestPorts.one());
     assertStops(
         yaml("n1", directory.resolve("waited"), other, waiting),
-        "waits for member n2",
-        "clients are no longer served");
+        "waiting for member n2",
+        "stopped listening for clients");
   }
 
   private void assertStops(String yaml, String when, String last) throws Exception {
@@ -147,7 +146,7 @@ final class UntrustedDataTest {
       Awaitility.await(when).until(() -> Files.readString(output).contains(when));
       node.destroy(); // SIGTERM
       assertThat(node.waitFor(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
-          .as("it ends; it said %s", Files.readString(output))
+          .as("the node exits; log: %s", Files.readString(output))
           .isTrue();
       assertThat(node.exitValue()).as(Files.readString(output)).isZero();
       assertThat(Files.readString(output)).contains(last).doesNotContain(" ERROR ");
@@ -157,23 +156,23 @@ final class UntrustedDataTest {
   }
 
   @Test
-  void aDirectoryThatIsNoNodesOrAnotherNodesOrInUseIsRefused() throws Exception {
-    Path strange = Files.createDirectory(directory.resolve("strange"));
-    Files.writeString(strange.resolve("photos.txt"), "mine");
-    Launcher.Ended foreign = node(yaml("n1", strange, TestPorts.cluster(1), ""));
+  void foreignOrLockedDirectoryIsRejected() throws Exception {
+    Path unrelated = Files.createDirectory(directory.resolve("strange"));
+    Files.writeString(unrelated.resolve("photos.txt"), "mine");
+    Launcher.Result foreign = node(yaml("n1", unrelated, TestPorts.cluster(1), ""));
     assertThat(foreign.exitCode()).as(foreign.output()).isEqualTo(DIRECTORY_UNUSABLE);
     assertThat(foreign.output()).contains("photos.txt").contains("it is not a node's directory");
-    assertThat(strange.resolve("photos.txt")).hasContent("mine");
+    assertThat(unrelated.resolve("photos.txt")).hasContent("mine");
 
     try (ProcessCluster cluster = ProcessCluster.start(1)) {
       cluster.run(() -> {
         Path data = cluster.directoryOf(0).resolve("data");
-        Launcher.Ended inUse = node(yaml("n1", data, TestPorts.cluster(1), ""));
+        Launcher.Result inUse = node(yaml("n1", data, TestPorts.cluster(1), ""));
         assertThat(inUse.exitCode()).as(inUse.output()).isEqualTo(DIRECTORY_UNUSABLE);
         assertThat(inUse.output())
             .contains("another process uses it: pid " + cluster.process(0).pid());
         cluster.down();
-        Launcher.Ended others = node(yaml("n7", data, TestPorts.cluster(1), ""));
+        Launcher.Result others = node(yaml("n7", data, TestPorts.cluster(1), ""));
         assertThat(others.exitCode()).as(others.output()).isEqualTo(DIRECTORY_UNUSABLE);
         assertThat(others.output()).contains("it belongs to node n1");
       });
@@ -181,7 +180,7 @@ final class UntrustedDataTest {
   }
 
   @Test
-  void damagedDataIsRefusedUntouchedAndServesAgainOnceItIsWhole() throws Exception {
+  void corruptDataIsRejectedUnchangedAndServesAfterRepair() throws Exception {
     try (ProcessCluster cluster = ProcessCluster.startStable(1)) {
       cluster.run(() -> damage(cluster));
     }
@@ -198,17 +197,17 @@ final class UntrustedDataTest {
     cluster.down();
 
     for (Path snapshot : largest(cluster, "sm", "snapshot.")) {
-      byte[] whole = Files.readAllBytes(snapshot);
-      byte[] flipped = whole.clone();
+      byte[] original = Files.readAllBytes(snapshot);
+      byte[] flipped = original.clone();
       flipped[flipped.length / 2] ^= 0x10;
-      assertRefused(cluster, snapshot, whole, flipped);
+      assertRejected(cluster, snapshot, original, flipped);
     }
     for (Path log : largest(cluster, "current", "log_")) {
-      byte[] whole = Files.readAllBytes(log);
-      assertRefused(cluster, log, whole, Arrays.copyOf(whole, whole.length - 20));
-      byte[] flipped = whole.clone();
+      byte[] original = Files.readAllBytes(log);
+      assertRejected(cluster, log, original, Arrays.copyOf(original, original.length - 20));
+      byte[] flipped = original.clone();
       flipped[flipped.length / 2] ^= 0x01;
-      assertRefused(cluster, log, whole, flipped);
+      assertRejected(cluster, log, original, flipped);
     }
 
     cluster.up();
@@ -218,7 +217,9 @@ final class UntrustedDataTest {
     }
   }
 
-  /** The file with most bytes of its kind: the shard's, as the metadata's are small. */
+  /**
+   * Returns the largest matching file, which is the shard's because the metadata files are small.
+   */
   private static List<Path> largest(ProcessCluster cluster, String parent, String prefix)
       throws IOException {
     try (Stream<Path> files = Files.walk(cluster.directoryOf(0).resolve("data"))) {
@@ -234,23 +235,23 @@ final class UntrustedDataTest {
     }
   }
 
-  private static void assertRefused(ProcessCluster cluster, Path file, byte[] whole, byte[] damaged)
-      throws IOException {
+  private static void assertRejected(
+      ProcessCluster cluster, Path file, byte[] original, byte[] damaged) throws IOException {
     Files.write(file, damaged);
-    Launcher.Ended ended =
+    Launcher.Result result =
         cluster.flotilla(
             "node", "--config", cluster.directoryOf(0).resolve("node.yaml").toString());
-    assertThat(ended.exitCode()).as(ended.output()).isEqualTo(UNTRUSTED_DATA);
-    assertThat(ended.output())
+    assertThat(result.exitCode()).as(result.output()).isEqualTo(UNTRUSTED_DATA);
+    assertThat(result.output())
         .contains(file.getFileName().toString())
         .contains("nothing was changed")
         .contains("flotilla node replace");
-    assertThat(Files.readAllBytes(file)).as("the damaged file is left alone").isEqualTo(damaged);
-    Files.write(file, whole);
+    assertThat(Files.readAllBytes(file)).as("the damaged file is unchanged").isEqualTo(damaged);
+    Files.write(file, original);
   }
 
   @Test
-  void aWrongPasswordIsRefusedInRedissWords() throws Exception {
+  void wrongPasswordGetsRedisError() throws Exception {
     Path password = directory.resolve("password");
     Files.writeString(password, "s3cret\n");
     try (ProcessCluster cluster =
@@ -277,9 +278,9 @@ final class UntrustedDataTest {
     return RespConnection.open(address.getHostString(), address.getPort(), TestTimeouts.WAIT);
   }
 
-  private static RespValue call(ProcessCluster cluster, String... words) throws IOException {
+  private static RespValue call(ProcessCluster cluster, String... args) throws IOException {
     try (RespConnection connection = connect(cluster)) {
-      return connection.call(words);
+      return connection.call(args);
     }
   }
 }

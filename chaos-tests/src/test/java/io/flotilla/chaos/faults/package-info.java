@@ -1,4 +1,4 @@
-/** What a cluster does when it is hurt, or told nonsense. */
+/** Tests of a cluster's behavior under faults and invalid input. */
 @NullMarked
 package io.flotilla.chaos.faults;
 

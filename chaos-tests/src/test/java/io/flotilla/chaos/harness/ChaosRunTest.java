@@ -10,8 +10,8 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A short chaos run with all usual faults and workloads, on node processes. Long ones are {@code
- * bin/chaos}'s.
+ * A short chaos run on node processes with all default faults and workloads. Use {@code bin/chaos}
+ * for long runs.
  */
 @Tag("cluster")
 @Tag("soak")
@@ -22,9 +22,9 @@ final class ChaosRunTest {
   private Path directory = Path.of("");
 
   @Test
-  void nothingThatThePromiseRulesOutIsSeenUnderFaults() throws IOException {
+  void defaultFaultsCauseNoViolations() throws IOException {
     long seed = TestSeed.get();
-    Plan plan = Plan.usual(TIME, 3, seed);
-    JudgedRun.holds(plan, directory, "chaos");
+    Plan plan = Plan.withDefaults(TIME, 3, seed);
+    CheckedRun.assertPasses(plan, directory, "chaos");
   }
 }

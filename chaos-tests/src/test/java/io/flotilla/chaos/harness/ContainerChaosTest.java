@@ -14,29 +14,31 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A chaos run on the image that users run, with faults of a real network: packets that are dropped,
- * interfaces that go away, processors that are hardly there.
+ * A chaos run on the production image with container faults: packet loss, disconnected interfaces
+ * and CPU starvation.
  */
 @Tag("docker")
 final class ContainerChaosTest {
-  /** With making the image, starting, reading and judging some five minutes. */
+  /**
+   * The test takes about five minutes, including the image build, startup, final reads and checks.
+   */
   private static final Duration TIME = Duration.ofMinutes(3);
 
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   private Path directory = Path.of("");
 
   @Test
-  void nothingThatThePromiseRulesOutIsSeenInContainers() throws IOException {
+  void containerFaultsCauseNoViolations() throws IOException {
     long seed = TestSeed.get();
     Plan plan =
         new Plan(
             true,
             3,
             TIME,
-            Faults.usual(true),
+            Faults.defaults(true),
             List.copyOf(Workloads.all().keySet()),
             seed,
             Map.of());
-    JudgedRun.holds(plan, directory, "chaos-containers");
+    CheckedRun.assertPasses(plan, directory, "chaos-containers");
   }
 }

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * The seeded faults still fit the product's sources, so that {@code bin/chaos --self-test} can make
- * them: a fault that has quietly gone out of use would prove nothing.
+ * Checks that the seeded faults still match the product's sources, so that {@code bin/chaos
+ * --self-test} can build them. A silently outdated fault would prove nothing.
  */
 final class SeededFaultTest {
   private static Path root() {
@@ -53,18 +53,19 @@ final class SeededFaultTest {
   }
 
   @Test
-  void eachSeededFaultFindsItsPlaceInTheSourcesOnce() throws IOException {
+  void everyEditMatchesSourceExactlyOnce() throws IOException {
     assertThat(SeededFault.all()).hasSize(21);
-    List<SeededFault.Edit> edits = new ArrayList<>(Editions.edits(EnumSet.allOf(Extra.class)));
+    List<SeededFault.Edit> edits =
+        new ArrayList<>(InstrumentedBuilds.edits(EnumSet.allOf(Extra.class)));
     SeededFault.all().forEach(fault -> edits.addAll(fault.edits()));
-    List<String> lost = new ArrayList<>();
+    List<String> unmatched = new ArrayList<>();
     for (SeededFault.Edit edit : edits) {
       String source = sourceOf(edit.file());
       if (source.split(Pattern.quote(edit.find()), -1).length != 2) {
-        lost.add(edit.file() + ": " + edit.find());
+        unmatched.add(edit.file() + ": " + edit.find());
       }
     }
-    assertThat(lost).as("edits that no longer fit").isEmpty();
+    assertThat(unmatched).as("edits that no longer match").isEmpty();
     for (SeededFault fault : SeededFault.all()) {
       assertThat(Faults.all()).containsKeys(fault.faults().toArray(String[]::new));
       assertThat(Workloads.all()).containsKeys(fault.workloads().toArray(String[]::new));

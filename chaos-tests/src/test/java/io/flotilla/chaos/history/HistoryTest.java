@@ -7,52 +7,50 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/**
- * What makes a history sound: nothing that was sent is forgotten, and no process overtakes itself.
- */
+/** Tests that histories are sound: no request is omitted, and each process is sequential. */
 final class HistoryTest {
   private final History<String, Long> history = new History<>(new AtomicInteger());
 
   @Test
-  void whatIsStillUnderWayIsOfUnknownOutcome() {
+  void inFlightOperationIsIndeterminate() {
     history.invoke(history.newProcess(), "INCR x");
     assertThat(history.operations())
         .singleElement()
         .satisfies(o -> {
-          assertThat(o.ending()).isInstanceOf(Ending.Info.class);
-          assertThat(o.endedNanos()).isEqualTo(Operation.NEVER);
+          assertThat(o.completion()).isInstanceOf(Completion.Info.class);
+          assertThat(o.completedNanos()).isEqualTo(Operation.NEVER);
         });
   }
 
   @Test
-  void aProcessGoesOnAfterWhatItKnowsAndNotAfterWhatItDoesNot() {
+  void processMayContinueAfterOkOrFailButNotInfo() {
     int process = history.newProcess();
     history.invoke(process, "INCR x").ok(1L);
     history.invoke(process, "INCR x").fail("MOVED");
     history.invoke(process, "INCR x").info("EOF");
     assertThat(history.operations()).hasSize(3);
     history.invoke(process, "INCR x").ok(3L);
-    assertThatThrownBy(history::operations).hasMessageContaining("two at once");
+    assertThatThrownBy(history::operations).hasMessageContaining("two concurrent operations");
   }
 
   @Test
-  void anOperationEndsOnce() {
-    History<String, Long>.Open open = history.invoke(history.newProcess(), "INCR x");
-    open.ok(1L);
-    assertThatThrownBy(() -> open.info("late")).isInstanceOf(IllegalStateException.class);
+  void operationCompletesOnce() {
+    History<String, Long>.Pending pending = history.invoke(history.newProcess(), "INCR x");
+    pending.ok(1L);
+    assertThatThrownBy(() -> pending.info("late")).isInstanceOf(IllegalStateException.class);
   }
 
   @Test
-  void anUnknownOutcomeHasNoEndAndNoIntervalEndsBeforeItBegins() {
+  void operationValidatesInterval() {
     assertThatThrownBy(() -> Operation.ok(0, 10, 9, "GET x", 1L))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> new Operation<>(0, "GET x", new Ending.Info<Long>("EOF"), 1, 2))
+    assertThatThrownBy(() -> new Operation<>(0, "GET x", new Completion.Info<Long>("EOF"), 1, 2))
         .isInstanceOf(IllegalArgumentException.class);
     assertThat(List.of(Operation.<String, Long>info(0, 5, "GET x", "EOF").shifted(7)))
         .singleElement()
         .satisfies(o -> {
           assertThat(o.invokedNanos()).isEqualTo(12);
-          assertThat(o.endedNanos()).isEqualTo(Operation.NEVER);
+          assertThat(o.completedNanos()).isEqualTo(Operation.NEVER);
         });
   }
 }

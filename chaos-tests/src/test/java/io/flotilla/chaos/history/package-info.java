@@ -1,4 +1,4 @@
-/** Histories, tested. */
+/** Tests of histories. */
 @NullMarked
 package io.flotilla.chaos.history;
 

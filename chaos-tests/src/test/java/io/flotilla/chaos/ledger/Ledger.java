@@ -10,35 +10,35 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * What clients were told, key by key, and the judgement over what a cluster holds in the end.
+ * Records the outcome of every write by key, and checks the cluster's final state against it.
  *
- * <p>Three shapes of writes, chosen so that the final value alone tells whether something was lost,
- * doubled or invented:
+ * <p>There are three kinds of writes, chosen so that the final value alone reveals a lost,
+ * duplicated or spurious write:
  *
  * <ul>
- *   <li><b>lists</b>: RPUSH of a value that is never used again. The reply is the length, so an
- *       acknowledged value must stand at exactly that place, for ever.
- *   <li><b>counters</b>: INCR. No two acknowledged replies are the same; the final value is at
- *       least the number of acknowledged ones (and the highest reply), and at most that plus the
- *       unknown.
- *   <li><b>registers</b>: SET of a growing version by one client per key. The final value is the
- *       last acknowledged version, or one whose outcome is unknown.
+ *   <li><b>lists</b>: RPUSH of a unique value. The reply is the length, so an acknowledged value
+ *       must stay at exactly that position forever.
+ *   <li><b>counters</b>: INCR. Acknowledged replies are distinct. The final value is at least the
+ *       number of acknowledged increments (and the highest reply), and at most that number plus the
+ *       indeterminate ones.
+ *   <li><b>registers</b>: SET of an increasing version, by one client per key. The final value is
+ *       the last acknowledged version or an indeterminate one.
  * </ul>
  *
- * <p>An unknown write may happen never or at any time after it was sent, also after its client went
- * on; a write that was certainly not done must not be seen. Safe for several threads.
+ * <p>An indeterminate write may take effect at any time after it was sent, even after its client
+ * has continued, or never. A failed write must never be observed. Thread-safe.
  */
 final class Ledger {
-  /** A list key: what was told of each value. */
-  private static final class ListAccount {
+  /** The outcome of each push to one list. */
+  private static final class ListState {
     private final Map<Long, String> acknowledgedAt = new TreeMap<>();
     private final Set<String> acknowledged = new HashSet<>();
     private final Set<String> unknown = new HashSet<>();
-    private final Set<String> notDone = new HashSet<>();
+    private final Set<String> failed = new HashSet<>();
   }
 
   /** A counter key. */
-  private static final class CounterAccount {
+  private static final class CounterState {
     private final Set<Long> replies = new HashSet<>();
     private long acknowledged;
     private long highest;
@@ -46,33 +46,33 @@ final class Ledger {
   }
 
   /** A register key, written by one client. */
-  private static final class RegisterAccount {
+  private static final class RegisterState {
     private long acknowledged;
     private final Set<Long> unknown = new HashSet<>();
   }
 
-  private final Map<String, ListAccount> lists = new LinkedHashMap<>();
-  private final Map<String, CounterAccount> counters = new LinkedHashMap<>();
-  private final Map<String, RegisterAccount> registers = new LinkedHashMap<>();
+  private final Map<String, ListState> lists = new LinkedHashMap<>();
+  private final Map<String, CounterState> counters = new LinkedHashMap<>();
+  private final Map<String, RegisterState> registers = new LinkedHashMap<>();
   private final List<String> violations = new ArrayList<>();
-  private long done;
-  private long notDone;
+  private long ok;
+  private long failed;
   private long unknown;
-  private final Map<String, Long> doneByKey = new HashMap<>();
+  private final Map<String, Long> okByKey = new HashMap<>();
 
-  /** How the commands ended so far. */
-  record Totals(long done, long notDone, long unknown) {}
+  /** Outcome counts so far. */
+  record Totals(long ok, long failed, long unknown) {}
 
   synchronized Totals totals() {
-    return new Totals(done, notDone, unknown);
+    return new Totals(ok, failed, unknown);
   }
 
-  /** How many writes of each key were acknowledged so far. */
-  synchronized Map<String, Long> doneByKey() {
-    return Map.copyOf(doneByKey);
+  /** Returns the number of acknowledged operations on each key so far. */
+  synchronized Map<String, Long> okByKey() {
+    return Map.copyOf(okByKey);
   }
 
-  /** Breaks of the promise that were seen on the way. */
+  /** Returns the violations found so far. */
   synchronized List<String> violations() {
     return List.copyOf(violations);
   }
@@ -89,28 +89,28 @@ final class Ledger {
     return Set.copyOf(registers.keySet());
   }
 
-  private void done(String key) {
-    done++;
-    doneByKey.merge(key, 1L, Long::sum);
+  private void ok(String key) {
+    ok++;
+    okByKey.merge(key, 1L, Long::sum);
   }
 
-  private ListAccount list(String key) {
-    return lists.computeIfAbsent(key, k -> new ListAccount());
+  private ListState list(String key) {
+    return lists.computeIfAbsent(key, k -> new ListState());
   }
 
-  private CounterAccount counter(String key) {
-    return counters.computeIfAbsent(key, k -> new CounterAccount());
+  private CounterState counter(String key) {
+    return counters.computeIfAbsent(key, k -> new CounterState());
   }
 
-  private RegisterAccount register(String key) {
-    return registers.computeIfAbsent(key, k -> new RegisterAccount());
+  private RegisterState register(String key) {
+    return registers.computeIfAbsent(key, k -> new RegisterState());
   }
 
-  /** RPUSH of this value was answered with this length. */
+  /** Records that an RPUSH of this value returned this length. */
   synchronized void pushed(String key, String value, long length) {
-    ListAccount account = list(key);
-    account.acknowledged.add(value);
-    String other = account.acknowledgedAt.put(length, value);
+    ListState state = list(key);
+    state.acknowledged.add(value);
+    String other = state.acknowledgedAt.put(length, value);
     if (other != null) {
       violations.add(
           "list "
@@ -119,10 +119,10 @@ final class Ledger {
               + other
               + " and "
               + value
-              + " were both told that they are number "
+              + " were both acknowledged at position "
               + length);
     }
-    done(key);
+    ok(key);
   }
 
   synchronized void pushUnknown(String key, String value) {
@@ -130,20 +130,20 @@ final class Ledger {
     unknown++;
   }
 
-  synchronized void notPushed(String key, String value) {
-    list(key).notDone.add(value);
-    notDone++;
+  synchronized void pushFailed(String key, String value) {
+    list(key).failed.add(value);
+    failed++;
   }
 
-  /** INCR was answered with this value. */
+  /** Records that an INCR returned this value. */
   synchronized void incremented(String key, long reply) {
-    CounterAccount account = counter(key);
-    if (!account.replies.add(reply)) {
-      violations.add("counter " + key + ": two increments were told " + reply);
+    CounterState state = counter(key);
+    if (!state.replies.add(reply)) {
+      violations.add("counter " + key + ": two increments returned " + reply);
     }
-    account.acknowledged++;
-    account.highest = Math.max(account.highest, reply);
-    done(key);
+    state.acknowledged++;
+    state.highest = Math.max(state.highest, reply);
+    ok(key);
   }
 
   synchronized void incrementUnknown(String key) {
@@ -151,15 +151,15 @@ final class Ledger {
     unknown++;
   }
 
-  synchronized void notIncremented(String key) {
+  synchronized void incrementFailed(String key) {
     counter(key);
-    notDone++;
+    failed++;
   }
 
-  /** SET of this version was acknowledged. */
+  /** Records that a SET of this version was acknowledged. */
   synchronized void set(String key, long version) {
     register(key).acknowledged = version;
-    done(key);
+    ok(key);
   }
 
   synchronized void setUnknown(String key, long version) {
@@ -167,80 +167,80 @@ final class Ledger {
     unknown++;
   }
 
-  synchronized void notSet(String key) {
+  synchronized void setFailed(String key) {
     register(key);
-    notDone++;
+    failed++;
   }
 
   /**
-   * The key's only writer read this version (0: absent) with no write of its own under way: a stale
-   * read or a lost write shows at once, not only in the end.
+   * Records that the key's only writer read this version (0: absent) with none of its writes in
+   * flight. This detects a stale read or lost write immediately rather than at the end.
    */
   synchronized void read(String key, long version) {
-    RegisterAccount account = register(key);
-    if (version != account.acknowledged && !account.unknown.contains(version)) {
+    RegisterState state = register(key);
+    if (version != state.acknowledged && !state.unknown.contains(version)) {
       violations.add(
           "register "
               + key
               + ": read "
               + version
               + " after "
-              + account.acknowledged
+              + state.acknowledged
               + " was acknowledged; unknown: "
-              + account.unknown);
+              + state.unknown);
     }
-    // A write happens once: what was seen is now what stands, and its like cannot come again.
-    account.unknown.remove(version);
-    account.acknowledged = version;
-    done(key);
+    // A write takes effect once: the observed version is now current and cannot be applied again.
+    state.unknown.remove(version);
+    state.acknowledged = version;
+    ok(key);
   }
 
-  /** Something else that must never be seen. */
-  synchronized void violation(String what) {
-    violations.add(what);
+  /** Records any other violation. */
+  synchronized void violation(String description) {
+    violations.add(description);
   }
 
-  /** Judges the final content of a list. */
+  /** Checks the final content of a list. */
   synchronized void checkList(String key, List<String> content) {
-    ListAccount account = list(key);
+    ListState state = list(key);
     Set<String> seen = new HashSet<>();
     for (String value : content) {
       if (!seen.add(value)) {
-        violations.add("list " + key + ": " + value + " is there twice");
+        violations.add("list " + key + ": " + value + " is duplicated");
       }
-      if (account.notDone.contains(value)) {
-        violations.add("list " + key + ": " + value + " was said not to be done, and is there");
-      } else if (!account.acknowledged.contains(value) && !account.unknown.contains(value)) {
-        violations.add("list " + key + ": nobody ever pushed " + value);
+      if (state.failed.contains(value)) {
+        violations.add("list " + key + ": " + value + " is present although its push failed");
+      } else if (!state.acknowledged.contains(value) && !state.unknown.contains(value)) {
+        violations.add("list " + key + ": contains a value that was never pushed: " + value);
       }
     }
-    for (String value : account.acknowledged) {
+    for (String value : state.acknowledged) {
       if (!seen.contains(value)) {
         violations.add("list " + key + ": acknowledged " + value + " is missing");
       }
     }
-    account.acknowledgedAt.forEach((length, value) -> {
-      int place = Math.toIntExact(length - 1);
-      if (place < content.size() && !content.get(place).equals(value)) {
+    state.acknowledgedAt.forEach((length, value) -> {
+      int index = Math.toIntExact(length - 1);
+      if (index < content.size() && !content.get(index).equals(value)) {
         violations.add(
             "list "
                 + key
-                + ": number "
+                + ": position "
                 + length
                 + " is "
-                + content.get(place)
+                + content.get(index)
                 + ", but "
                 + value
-                + " was told that it is");
+                + " was acknowledged at that position");
       }
     });
   }
 
-  /** Judges the final value of a counter; 0 if it is absent. */
+  /** Checks the final value of a counter (0 if absent). */
   synchronized void checkCounter(String key, long value) {
-    CounterAccount account = counter(key);
-    long acknowledged = account.acknowledged;
-    if (value < Math.max(acknowledged, account.highest)) {
+    CounterState state = counter(key);
+    long acknowledged = state.acknowledged;
+    if (value < Math.max(acknowledged, state.highest)) {
       violations.add(
           "counter "
               + key
@@ -249,9 +249,9 @@ final class Ledger {
               + ", but "
               + acknowledged
               + " increments were acknowledged, the highest as "
-              + account.highest);
+              + state.highest);
     }
-    if (value > acknowledged + account.unknown) {
+    if (value > acknowledged + state.unknown) {
       violations.add(
           "counter "
               + key
@@ -260,24 +260,24 @@ final class Ledger {
               + ", more than "
               + acknowledged
               + " acknowledged and "
-              + account.unknown
+              + state.unknown
               + " unknown increments");
     }
   }
 
-  /** Judges the final version of a register; 0 if it is absent. */
+  /** Checks the final version of a register (0 if absent). */
   synchronized void checkRegister(String key, long version) {
-    RegisterAccount account = register(key);
-    if (version != account.acknowledged && !account.unknown.contains(version)) {
+    RegisterState state = register(key);
+    if (version != state.acknowledged && !state.unknown.contains(version)) {
       violations.add(
           "register "
               + key
               + ": is "
               + version
               + ", but "
-              + account.acknowledged
+              + state.acknowledged
               + " was acknowledged last; unknown: "
-              + account.unknown);
+              + state.unknown);
     }
   }
 }

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /**
- * The judge is judged: histories whose verdict is known. A check that cannot fail would prove
+ * Tests the ledger with histories whose verdict is known. A check that cannot fail would prove
  * nothing about the cluster.
  */
 final class LedgerTest {
@@ -17,17 +17,17 @@ final class LedgerTest {
     return ledger.violations();
   }
 
-  private static void assertSound(Consumer<Ledger> history) {
+  private static void assertValid(Consumer<Ledger> history) {
     assertThat(verdict(history)).isEmpty();
   }
 
-  private static void assertBroken(String word, Consumer<Ledger> history) {
-    assertThat(verdict(history)).isNotEmpty().allSatisfy(v -> assertThat(v).contains(word));
+  private static void assertViolation(String message, Consumer<Ledger> history) {
+    assertThat(verdict(history)).isNotEmpty().allSatisfy(v -> assertThat(v).contains(message));
   }
 
   @Test
-  void acknowledgedValuesStandWhereTheyWereToldToStand() {
-    assertSound(l -> {
+  void valuesAtAcknowledgedPositionsPass() {
+    assertValid(l -> {
       l.pushed("k", "a", 1);
       l.pushed("k", "b", 2);
       l.checkList("k", List.of("a", "b"));
@@ -35,8 +35,8 @@ final class LedgerTest {
   }
 
   @Test
-  void anAcknowledgedValueThatIsMissingIsALostWrite() {
-    assertBroken(
+  void missingAcknowledgedValueIsViolation() {
+    assertViolation(
         "acknowledged b is missing",
         l -> {
           l.pushed("k", "a", 1);
@@ -46,9 +46,9 @@ final class LedgerTest {
   }
 
   @Test
-  void aValueThatIsThereTwiceWasDoubled() {
-    assertBroken(
-        "a is there twice",
+  void duplicatedValueIsViolation() {
+    assertViolation(
+        "a is duplicated",
         l -> {
           l.pushed("k", "a", 1);
           l.checkList("k", List.of("a", "a"));
@@ -56,9 +56,9 @@ final class LedgerTest {
   }
 
   @Test
-  void valuesThatChangedPlacesWereReordered() {
-    assertBroken(
-        "was told that it is",
+  void reorderedValuesAreViolation() {
+    assertViolation(
+        "was acknowledged at that position",
         l -> {
           l.pushed("k", "a", 1);
           l.pushed("k", "b", 2);
@@ -67,9 +67,9 @@ final class LedgerTest {
   }
 
   @Test
-  void twoValuesOfOnePlaceAreASplitBrain() {
-    assertBroken(
-        "both told that they are number 1",
+  void twoValuesAtSamePositionAreViolation() {
+    assertViolation(
+        "both acknowledged at position 1",
         l -> {
           l.pushed("k", "a", 1);
           l.pushed("k", "b", 1);
@@ -77,13 +77,13 @@ final class LedgerTest {
   }
 
   @Test
-  void anUnknownValueMayBeThereOrNot() {
-    assertSound(l -> {
+  void indeterminatePushIsOptional() {
+    assertValid(l -> {
       l.pushUnknown("k", "u");
       l.pushed("k", "a", 2);
       l.checkList("k", List.of("u", "a"));
     });
-    assertSound(l -> {
+    assertValid(l -> {
       l.pushUnknown("k", "u");
       l.pushed("k", "a", 1);
       l.checkList("k", List.of("a"));
@@ -91,18 +91,18 @@ final class LedgerTest {
   }
 
   @Test
-  void aValueThatWasCertainlyNotDoneMustNotBeThere() {
-    assertBroken(
-        "was said not to be done",
+  void failedPushMustBeAbsent() {
+    assertViolation(
+        "although its push failed",
         l -> {
-          l.notPushed("k", "n");
+          l.pushFailed("k", "n");
           l.checkList("k", List.of("n"));
         });
   }
 
   @Test
-  void aValueThatNobodyPushedIsInvented() {
-    assertBroken("nobody ever pushed", l -> l.checkList("k", List.of("x")));
+  void unpushedValueIsViolation() {
+    assertViolation("never pushed", l -> l.checkList("k", List.of("x")));
   }
 
   @Test
@@ -113,15 +113,15 @@ final class LedgerTest {
           l.incremented("c", 3);
           l.incrementUnknown("c");
         };
-    assertSound(history.andThen(l -> l.checkCounter("c", 3)));
-    assertBroken("more than", history.andThen(l -> l.checkCounter("c", 4)));
-    assertBroken("the highest as 3", history.andThen(l -> l.checkCounter("c", 2)));
+    assertValid(history.andThen(l -> l.checkCounter("c", 3)));
+    assertViolation("more than", history.andThen(l -> l.checkCounter("c", 4)));
+    assertViolation("the highest as 3", history.andThen(l -> l.checkCounter("c", 2)));
   }
 
   @Test
-  void twoIncrementsWithOneAnswerLostOne() {
-    assertBroken(
-        "two increments were told 1",
+  void twoIncrementsWithSameReplyAreViolation() {
+    assertViolation(
+        "two increments returned 1",
         l -> {
           l.incremented("c", 1);
           l.incremented("c", 1);
@@ -129,7 +129,7 @@ final class LedgerTest {
   }
 
   @Test
-  void incrementsThatWereForgottenAreMissedAlsoWhereOthersGotTheirNumbers() {
+  void lostIncrementIsDetectedWhenReplyIsReused() {
     assertThat(
             verdict(l -> {
               l.incremented("c", 1);
@@ -141,8 +141,8 @@ final class LedgerTest {
   }
 
   @Test
-  void anUnknownIncrementThatNeverHappenedIsNotMissed() {
-    assertSound(l -> {
+  void indeterminateIncrementIsOptional() {
+    assertValid(l -> {
       l.incrementUnknown("c");
       l.incremented("c", 1);
       l.checkCounter("c", 1);
@@ -150,21 +150,21 @@ final class LedgerTest {
   }
 
   @Test
-  void aRegisterHoldsTheLastAcknowledgedVersionOrAnUnknownOne() {
+  void registerHoldsLastAcknowledgedOrIndeterminateVersion() {
     Consumer<Ledger> history =
         l -> {
           l.set("r", 1);
           l.setUnknown("r", 2);
         };
-    assertSound(history.andThen(l -> l.checkRegister("r", 1)));
-    assertSound(history.andThen(l -> l.checkRegister("r", 2)));
-    assertBroken("was acknowledged last", history.andThen(l -> l.checkRegister("r", 0)));
-    assertBroken("was acknowledged last", history.andThen(l -> l.checkRegister("r", 3)));
+    assertValid(history.andThen(l -> l.checkRegister("r", 1)));
+    assertValid(history.andThen(l -> l.checkRegister("r", 2)));
+    assertViolation("was acknowledged last", history.andThen(l -> l.checkRegister("r", 0)));
+    assertViolation("was acknowledged last", history.andThen(l -> l.checkRegister("r", 3)));
   }
 
   @Test
-  void aStaleReadShowsAtOnce() {
-    assertBroken(
+  void staleReadIsDetectedImmediately() {
+    assertViolation(
         "read 1 after 2",
         l -> {
           l.set("r", 1);
@@ -174,8 +174,8 @@ final class LedgerTest {
   }
 
   @Test
-  void whatWasReadOnceCannotBeUnreadAndHappensOnce() {
-    assertBroken(
+  void observedWriteIsNeitherUndoneNorRepeated() {
+    assertViolation(
         "read 1 after 2",
         l -> {
           l.set("r", 1);
@@ -183,7 +183,7 @@ final class LedgerTest {
           l.read("r", 2);
           l.read("r", 1);
         });
-    assertBroken(
+    assertViolation(
         "read 2 after 3",
         l -> {
           l.setUnknown("r", 2);

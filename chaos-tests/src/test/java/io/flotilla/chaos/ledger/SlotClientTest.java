@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What the raw client takes an answer to mean: a wrong "not done" would be a false alarm. */
+/** Tests how the client classifies replies. A wrong "failed" would cause a false alarm. */
 final class SlotClientTest {
   @ParameterizedTest
   @CsvSource(
@@ -21,19 +21,19 @@ final class SlotClientTest {
         "ERR unknown command                   | ANSWER",
         "WRONGTYPE Operation against a key     | ANSWER",
       })
-  void anErrorMeansWhatTheArchitecturePromises(String error, ErrorMeaning meaning) {
-    assertThat(ErrorMeaning.of(error)).isEqualTo(meaning);
+  void errorCategoriesMatchArchitecture(String error, ErrorCategory category) {
+    assertThat(ErrorCategory.of(error)).isEqualTo(category);
   }
 
   @Test
-  void slotsAreThoseOfRedis() {
+  void slotsMatchRedis() {
     assertThat(SlotClient.slotOf("123456789")).isEqualTo(0x31C3);
     assertThat(SlotClient.slotOf("foo")).isEqualTo(12_182);
     assertThat(SlotClient.slotOf("{foo}.bar")).isEqualTo(12_182);
   }
 
   @Test
-  void aRedirectNamesAnAddress() {
+  void redirectAddressIsParsed() {
     assertThat(SlotClient.addressIn("MOVED 3999 127.0.0.1:6381").getPort()).isEqualTo(6381);
   }
 }

@@ -6,22 +6,25 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Faults that are injected together are healed in an order in which none waits for another. */
+/** Concurrent faults are healed in an order in which none waits for another. */
 class FaultsTest {
-  /** Seed 703: a node that was asked to end, and frozen before it had, was waited for. */
+  /**
+   * Regression for seed 703: the harness waited for a node that was paused after SIGTERM, before it
+   * exited.
+   */
   @ParameterizedTest
   @ValueSource(strings = {"pause", "pause-long", "stutter", "disk-full"})
-  void whatKeepsANodeFromEndingOrStartingIsHealedBeforeItIsWaitedFor(String name) {
-    assertThat(Faults.turnToHeal(name))
-        .isLessThan(Faults.turnToHeal("stop"))
-        .isLessThan(Faults.turnToHeal("kill"));
+  void faultsThatBlockExitOrStartupAreHealedFirst(String name) {
+    assertThat(Faults.healOrder(name))
+        .isLessThan(Faults.healOrder("stop"))
+        .isLessThan(Faults.healOrder("kill"));
   }
 
   @Test
-  void aNodeIsPutIntoAPlaceInAClusterThatIsOtherwiseWhole() {
+  void replacementIsHealedLast() {
     assertThat(Faults.all().keySet())
         .allSatisfy(name ->
-            assertThat(Faults.turnToHeal(name)).isLessThanOrEqualTo(Faults.turnToHeal("replace")));
-    assertThat(Faults.turnToHeal("stop")).isLessThan(Faults.turnToHeal("replace"));
+            assertThat(Faults.healOrder(name)).isLessThanOrEqualTo(Faults.healOrder("replace")));
+    assertThat(Faults.healOrder("stop")).isLessThan(Faults.healOrder("replace"));
   }
 }

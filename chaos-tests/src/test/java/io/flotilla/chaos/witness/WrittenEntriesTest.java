@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A witness that takes an overwritten entry for the log accuses a cluster that did no wrong. */
+/**
+ * Mistaking an overwritten entry for a committed one would report violations in a correct cluster.
+ */
 class WrittenEntriesTest {
   private final WrittenEntries written = new WrittenEntries();
 
   @Test
-  void whatADeposedLeaderWroteAloneIsLeftOut() {
+  void unreplicatedEntriesOfDeposedLeaderAreSkipped() {
     write(0, 1, 1, 1, 1);
     write(0, 1, 2);
     write(0, 1, 2);
@@ -19,7 +21,7 @@ class WrittenEntriesTest {
   }
 
   @Test
-  void aLeaderThatReachedNobodyIsOverwrittenByOlderEntries() {
+  void unreplicatedEntryIsOverwrittenByOlderTerm() {
     write(1, 3);
     write(0, 1, 2, 2, 4);
     write(0, 1, 2, 2, 4);
@@ -28,7 +30,7 @@ class WrittenEntriesTest {
   }
 
   @Test
-  void thatHoldsRightBeforeTheNextTermToo() {
+  void olderTermWinsAtTermBoundary() {
     write(1, 3);
     write(0, 1, 2, 4);
     write(0, 1, 2, 4);

@@ -2,7 +2,7 @@ package io.flotilla.chaos.workload;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.chaos.history.Ending;
+import io.flotilla.chaos.history.Completion;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.testing.TestTimeouts;
@@ -22,8 +22,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * How the client understands what it is told. A wrong certainty here would accuse the cluster of
- * what it has not done; so each ending has its case.
+ * Tests how the client classifies replies. A wrong definite outcome would report violations in a
+ * correct cluster, so each completion type has a test.
  */
 final class RawClientTest {
   /** Only for the case in which the timeout must fire. */
@@ -32,16 +32,17 @@ final class RawClientTest {
   private final List<ServerSocket> servers = new ArrayList<>();
 
   /**
-   * A server that answers the first bytes of each connection with this, then is silent or closes.
+   * Starts a server that sends this reply after the first line of each connection, then stays
+   * silent or closes.
    */
-  private InetSocketAddress server(String answer, boolean closes) throws IOException {
+  private InetSocketAddress server(String reply, boolean closes) throws IOException {
     ServerSocket server = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
     servers.add(server);
     Thread.ofVirtual()
         .start(() -> {
           while (!server.isClosed()) {
             try {
-              serve(server.accept(), answer, closes);
+              serve(server.accept(), reply, closes);
             } catch (IOException e) {
               return;
             }
@@ -50,12 +51,12 @@ final class RawClientTest {
     return InetSocketAddress.createUnresolved("127.0.0.1", server.getLocalPort());
   }
 
-  private static void serve(Socket socket, String answer, boolean closes) throws IOException {
+  private static void serve(Socket socket, String reply, boolean closes) throws IOException {
     BufferedReader in =
         new BufferedReader(
             new InputStreamReader(socket.getInputStream(), StandardCharsets.ISO_8859_1));
     if (in.readLine() != null) {
-      socket.getOutputStream().write(answer.getBytes(StandardCharsets.ISO_8859_1));
+      socket.getOutputStream().write(reply.getBytes(StandardCharsets.ISO_8859_1));
     }
     if (closes) {
       socket.close();
@@ -69,85 +70,91 @@ final class RawClientTest {
     }
   }
 
-  private static Ending<RespValue> say(InetSocketAddress server) {
-    return say(server, TestTimeouts.WAIT);
+  private static Completion<RespValue> send(InetSocketAddress server) {
+    return send(server, TestTimeouts.WAIT);
   }
 
-  private static Ending<RespValue> say(InetSocketAddress server, Duration timeout) {
+  private static Completion<RespValue> send(InetSocketAddress server, Duration timeout) {
     try (RawClient client =
         new RawClient(List.of(server), timeout, new Random(1), new Transcript())) {
-      return client.say("SET", "k", "v");
+      return client.send("SET", "k", "v");
     }
   }
 
   @Test
-  void anAnswerIsDone() throws IOException {
-    assertThat(say(server("+OK\r\n", false)))
-        .isEqualTo(new Ending.Ok<RespValue>(new RespValue.Simple("OK")));
+  void replyIsOk() throws IOException {
+    assertThat(send(server("+OK\r\n", false)))
+        .isEqualTo(new Completion.Ok<RespValue>(new RespValue.Simple("OK")));
   }
 
   @Test
-  void whatTheContractCallsCertainIsAFailure() throws IOException {
-    for (String refusal :
+  void definiteErrorsAreFail() throws IOException {
+    for (String rejection :
         List.of(
             "MOVED 1 127.0.0.1:1",
             "CLUSTERDOWN The cluster is down",
             "TRYAGAIN Multiple keys",
             "OOM command not allowed",
             "MISCONF The disk is nearly full")) {
-      assertThat(say(server("-" + refusal + "\r\n", false)))
-          .as(refusal)
-          .isEqualTo(new Ending.Fail<RespValue>(refusal));
+      assertThat(send(server("-" + rejection + "\r\n", false)))
+          .as(rejection)
+          .isEqualTo(new Completion.Fail<RespValue>(rejection));
     }
   }
 
   @Test
-  void whatIsNotCertainIsUnknown() throws IOException {
-    assertThat(say(server("-TIMEOUT outcome unknown: no answer\r\n", false)))
-        .isInstanceOf(Ending.Info.class);
-    assertThat(say(server("", true))).as("the end of the stream").isInstanceOf(Ending.Info.class);
-    assertThat(say(server("$5\r\nab", true))).as("half an answer").isInstanceOf(Ending.Info.class);
-    assertThat(say(server("", false), SHORT_TIMEOUT)).as("silence").isInstanceOf(Ending.Info.class);
+  void indefiniteOutcomesAreInfo() throws IOException {
+    assertThat(send(server("-TIMEOUT outcome unknown: no answer\r\n", false)))
+        .isInstanceOf(Completion.Info.class);
+    assertThat(send(server("", true)))
+        .as("the end of the stream")
+        .isInstanceOf(Completion.Info.class);
+    assertThat(send(server("$5\r\nab", true)))
+        .as("a partial reply")
+        .isInstanceOf(Completion.Info.class);
+    assertThat(send(server("", false), SHORT_TIMEOUT))
+        .as("silence")
+        .isInstanceOf(Completion.Info.class);
   }
 
   /**
-   * The port is held by a socket that never listens. That of a server just closed may still take
-   * one connection, while its accept returns.
+   * The port is held by a socket that never listens. A server that was just closed may still accept
+   * one connection while its accept() returns.
    */
   @Test
-  void whereNobodyListensNothingWasDone() throws IOException {
+  void refusedConnectionIsFail() throws IOException {
     try (Socket held = new Socket()) {
       held.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-      InetSocketAddress nobody =
+      InetSocketAddress notListening =
           InetSocketAddress.createUnresolved("127.0.0.1", held.getLocalPort());
-      assertThat(say(nobody)).isInstanceOf(Ending.Fail.class);
+      assertThat(send(notListening)).isInstanceOf(Completion.Fail.class);
     }
   }
 
   @Test
-  void aRedirectionIsUsedForTheNextCommandAndNotFollowed() throws IOException {
+  void redirectOnlyRoutesNextCommand() throws IOException {
     InetSocketAddress other = server("+OK\r\n", false);
     InetSocketAddress first = server("-MOVED 12706 127.0.0.1:" + other.getPort() + "\r\n", false);
     try (RawClient client =
         new RawClient(List.of(first), TestTimeouts.WAIT, new Random(1), new Transcript())) {
-      assertThat(client.say("SET", "k", "v")).isInstanceOf(Ending.Fail.class);
-      assertThat(client.say("SET", "k", "v")).isInstanceOf(Ending.Ok.class);
+      assertThat(client.send("SET", "k", "v")).isInstanceOf(Completion.Fail.class);
+      assertThat(client.send("SET", "k", "v")).isInstanceOf(Completion.Ok.class);
     }
   }
 
   @Test
-  void aTransactionThatWasRefusedWhileItWasQueuedIsAFailure() throws IOException {
-    InetSocketAddress refusing =
+  void transactionRejectedWhileQueuingIsFail() throws IOException {
+    InetSocketAddress rejecting =
         server("+OK\r\n-MOVED 12706 127.0.0.1:1\r\n-EXECABORT Transaction discarded\r\n", false);
     try (RawClient client =
-        new RawClient(List.of(refusing), TestTimeouts.WAIT, new Random(1), new Transcript())) {
+        new RawClient(List.of(rejecting), TestTimeouts.WAIT, new Random(1), new Transcript())) {
       assertThat(client.transaction("k", List.<String[]>of(new String[] {"SET", "k", "v"})))
-          .isEqualTo(new Ending.Fail<RespValue>("MOVED 12706 127.0.0.1:1"));
+          .isEqualTo(new Completion.Fail<RespValue>("MOVED 12706 127.0.0.1:1"));
     }
   }
 
   @Test
-  void aTransactionWithoutTheAnswerToItsExecIsUnknown() throws IOException {
+  void transactionWithoutExecReplyIsInfo() throws IOException {
     try (RawClient client =
         new RawClient(
             List.of(server("+OK\r\n+QUEUED\r\n", true)),
@@ -155,7 +162,7 @@ final class RawClientTest {
             new Random(1),
             new Transcript())) {
       assertThat(client.transaction("k", List.<String[]>of(new String[] {"SET", "k", "v"})))
-          .isInstanceOf(Ending.Info.class);
+          .isInstanceOf(Completion.Info.class);
     }
   }
 }

@@ -8,7 +8,7 @@ import java.net.ServerSocket;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** A reserved port stays available to its owner and is given to nobody else. */
+/** A reserved port stays available to its owner and is never allocated again. */
 final class TestPortsTest {
   @Test
   void ownerCanBindReservedPortRepeatedly() throws IOException {
@@ -32,7 +32,7 @@ final class TestPortsTest {
   }
 
   @Test
-  void anotherJvmCannotReserveAnUnboundPort() throws Exception {
+  void anotherJvmCannotReserveUnboundPort() throws Exception {
     int port = TestPorts.one();
 
     assertThat(ChildJvm.run(Reserve.class, "-Dport=" + port)).isEqualTo(new ChildJvm(0, "false"));

@@ -17,7 +17,7 @@ import org.junit.platform.launcher.core.LauncherFactory;
 /** {@code -Dtests.seed} decides the inputs of randomized tests. */
 final class TestSeedTest {
   @Test
-  void seedDecidesTheInputsOfProperties() throws Exception {
+  void seedDeterminesPropertyInputs() throws Exception {
     List<String> inputs = inputsWith("-Dtests.seed=7");
 
     assertThat(inputs).hasSize(20);

@@ -25,13 +25,13 @@ final class TimeoutListenerTest {
       };
 
   @Test
-  void buildGivesJunitTheSameLimit() {
+  void buildConfiguresSameJunitTimeout() {
     assertThat(junitTimeout).isEqualTo(TestTimeouts.perTest().toSeconds() + "s");
     assertThat(junitThreadDump).isEqualTo("true");
   }
 
   @Test
-  void uninterruptibleTestHaltsTheJvmWithAThreadDump() throws Exception {
+  void uninterruptibleTestHaltsJvmWithThreadDump() throws Exception {
     ChildJvm hung = ChildJvm.run(Hangs.class, "-Dtests.timeout=2");
 
     assertThat(hung.exitCode()).as(hung.output()).isEqualTo(TimeoutListener.EXIT_CODE);

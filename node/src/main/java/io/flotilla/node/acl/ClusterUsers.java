@@ -1,10 +1,10 @@
 package io.flotilla.node.acl;
 
-import io.flotilla.node.errands.ClusterReach;
-import io.flotilla.node.errands.MetadataEdits;
-import io.flotilla.node.errands.MetadataEdits.Finding;
-import io.flotilla.node.errands.MultiStepChange;
-import io.flotilla.node.errands.Patience;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.clusterwide.MetadataEditor.AttemptOutcome;
+import io.flotilla.node.clusterwide.MultiStepChange;
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -28,60 +28,65 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
- * The cluster's users, changed from this node: read behind a barrier, edit, compare-and-set, and
- * wait until every node obeys.
+ * Changes the cluster's users from this node: reads behind a barrier, edits, commits with
+ * compare-and-set, and waits until every node enforces the change.
  *
- * <p>Calls block. Whatever goes wrong is thrown as a {@link CommandException}.
+ * <p>All calls block. Failures are thrown as {@link CommandException}.
  */
 public final class ClusterUsers {
-  /** How long the metadata may take, and then how long a node may be silent. */
+  /** Timeout for the metadata update, and then again for the nodes' confirmations. */
   public static final Duration TIMEOUT = Duration.ofSeconds(5);
 
-  /** Older programs obey no users. */
-  public static final int LEVEL = 2;
+  /** Minimum feature level; older versions do not enforce ACL users. */
+  public static final int MIN_FEATURE_LEVEL = 2;
 
-  private final ClusterReach cluster;
-  private final MetadataEdits edits;
+  private final ClusterAccess cluster;
+  private final MetadataEditor editor;
   private final Predicate<String> isCommand;
   private final Supplier<String> nodePassword;
   private final Duration timeout;
 
   /**
-   * The users of this cluster.
+   * Creates an editor for the cluster's users.
    *
-   * @param isCommand whether Redis has a command of this full name
+   * @param isCommand whether Redis has a command with this full name
    * @param nodePassword this node's {@code requirepass}
    */
   public ClusterUsers(
-      ClusterReach cluster,
+      ClusterAccess cluster,
       Predicate<String> isCommand,
       Supplier<String> nodePassword,
       Duration timeout) {
     this.cluster = cluster;
-    this.edits = new MetadataEdits(cluster);
+    this.editor = new MetadataEditor(cluster);
     this.isCommand = isCommand;
     this.nodePassword = nodePassword;
     this.timeout = timeout;
   }
 
-  /** A node's own password becomes the cluster's only where the rules touch passwords. */
+  /**
+   * The node's {@code requirepass} becomes a cluster-wide password only if the rules modify
+   * passwords.
+   */
   void set(String name, List<String> rules) {
-    boolean ofPasswords =
+    boolean changesPasswords =
         rules.stream().anyMatch(rule -> rule.matches("(?is)[<>#!].*|nopass|resetpass|reset"));
     put(
         name,
         stored -> {
-          Account before = stored.orElseGet(() -> Account.fresh(name));
+          AclUser before = stored.orElseGet(() -> AclUser.newUser(name));
           return Optional.of(
-              AccountEdit.apply(
-                  ofPasswords ? before.under(nodePassword.get()) : before, rules, isCommand));
+              AclUserEdit.apply(
+                  changesPasswords ? before.withRequirepass(nodePassword.get()) : before,
+                  rules,
+                  isCommand));
         });
     awaitAllNodes();
   }
 
-  /** How many of them there were. */
+  /** Returns the number of users deleted. */
   int delete(List<String> names) {
-    if (names.contains(Account.DEFAULT_NAME)) {
+    if (names.contains(AclUser.DEFAULT_NAME)) {
       throw new CommandException("ERR The 'default' user cannot be removed");
     }
     MultiStepChange deletions = new MultiStepChange();
@@ -94,9 +99,9 @@ public final class ClusterUsers {
 
   /** Drops unknown names after one read of the metadata, instead of one read for each. */
   private List<String> existing(List<String> names) {
-    MetadataState state = edits.newest(new Patience(timeout));
-    if (state.getFeatureLevel() < LEVEL) {
-      return names; // the first deletion refuses
+    MetadataState state = editor.latest(new RetryBudget(timeout));
+    if (state.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+      return names; // the first deletion reports the error
     }
     Set<String> known = new HashSet<>();
     state.getUsersList().forEach(user -> known.add(user.getName()));
@@ -104,52 +109,52 @@ public final class ClusterUsers {
   }
 
   /**
-   * Makes the users of one of Redis's ACL files as they stand there, once all its lines make sense;
-   * other users stay.
+   * Validates every line of a Redis ACL file, then creates or replaces the users it defines. Other
+   * users are unchanged.
    *
-   * @return their names
+   * @return the names of the users in the file
    */
   public List<String> load(String file) {
-    Map<String, Account> accounts = new LinkedHashMap<>();
+    Map<String, AclUser> users = new LinkedHashMap<>();
     List<String> lines =
         Ascii.text(file.getBytes(StandardCharsets.UTF_8)).lines().map(String::trim).toList();
     for (int i = 0; i < lines.size(); i++) {
       try {
         if (!lines.get(i).isEmpty() && !lines.get(i).startsWith("#")) {
-          read(List.of(lines.get(i).split("[ \t]+", -1)), accounts);
+          parseLine(List.of(lines.get(i).split("[ \t]+", -1)), users);
         }
-      } catch (CommandException wrong) {
+      } catch (CommandException e) {
         throw new CommandException(
-            wrong.reply().text().replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
+            e.reply().text().replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
       }
     }
-    Set<String> all = new HashSet<>(accounts.keySet());
+    Set<String> all = new HashSet<>(users.keySet());
     cluster.metadata().getUsersList().forEach(user -> all.add(user.getName()));
     checkCount(all.size());
     MultiStepChange puts = new MultiStepChange();
-    // The default user last: if this breaks off, nobody is locked out.
-    accounts.values().stream()
-        .sorted(Comparator.comparing(account -> account.name().equals(Account.DEFAULT_NAME)))
-        .forEachOrdered(
-            account -> puts.change(() -> put(account.name(), stored -> Optional.of(account))));
+    // Store the default user last, so that an interrupted import locks no client out.
+    users.values().stream()
+        .sorted(Comparator.comparing(user -> user.name().equals(AclUser.DEFAULT_NAME)))
+        .forEachOrdered(user -> puts.change(() -> put(user.name(), stored -> Optional.of(user))));
     awaitAllNodes();
-    return accounts.keySet().stream()
+    return users.keySet().stream()
         .map(name -> new String(Ascii.bytes(name), StandardCharsets.UTF_8))
         .toList();
   }
 
-  private void read(List<String> words, Map<String, Account> accounts) {
-    if (words.size() < 2 || !words.getFirst().equalsIgnoreCase("user")) {
-      throw new CommandException("ERR it should begin with 'user' and a name");
+  private void parseLine(List<String> tokens, Map<String, AclUser> users) {
+    if (tokens.size() < 2 || !tokens.getFirst().equalsIgnoreCase("user")) {
+      throw new CommandException("ERR expected 'user' followed by a username");
     }
-    String name = words.get(1);
-    Account account =
-        AccountEdit.apply(Account.fresh(name), words.subList(2, words.size()), isCommand);
+    String name = tokens.get(1);
+    AclUser user =
+        AclUserEdit.apply(AclUser.newUser(name), tokens.subList(2, tokens.size()), isCommand);
     if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
-        || account.bornAt(Long.MAX_VALUE).stored().size() > MetadataLimits.MAX_VALUE_BYTES) {
-      throw new CommandException("ERR the user's name or rules are too long");
+        || user.withCreationVersion(Long.MAX_VALUE).serialize().size()
+            > MetadataLimits.MAX_VALUE_BYTES) {
+      throw new CommandException("ERR username or rules too long");
     }
-    if (accounts.put(name, account) != null) {
+    if (users.put(name, user) != null) {
       throw new CommandException("ERR Duplicate user '" + name + "' found");
     }
   }
@@ -157,82 +162,87 @@ public final class ClusterUsers {
   private static void checkCount(int users) {
     if (users > MetadataLimits.MAX_OBJECTS) {
       throw new CommandException(
-          "ERR a cluster has at most " + MetadataLimits.MAX_OBJECTS + " users");
+          "ERR a cluster can have at most " + MetadataLimits.MAX_OBJECTS + " users");
     }
   }
 
-  /** Whether the user was there before. */
-  private boolean put(String name, UnaryOperator<Optional<Account>> edit) {
-    Patience patience = new Patience(timeout);
-    while (!patience.left().isZero()) {
-      MetadataState state = edits.newest(patience);
-      if (state.getFeatureLevel() < LEVEL) {
-        throw new CommandException("ERR users come with 'flotilla upgrade finalize'");
+  /** Returns whether the user already existed. */
+  private boolean put(String name, UnaryOperator<Optional<AclUser>> edit) {
+    RetryBudget budget = new RetryBudget(timeout);
+    while (!budget.remaining().isZero()) {
+      MetadataState state = editor.latest(budget);
+      if (state.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+        throw new CommandException(
+            "ERR ACL users require a newer feature level; run 'flotilla upgrade finalize'");
       }
-      Optional<Account> before =
+      Optional<AclUser> before =
           find(state, name)
-              .map(NodeUsers::accountOf)
+              .map(NodeUsers::parseUser)
               .or(() ->
-                  Optional.of(Account.DEFAULT).filter(unchanged -> unchanged.name().equals(name)));
-      long birth = before.map(Account::birth).orElse(state.getVersion());
+                  Optional.of(AclUser.DEFAULT).filter(unchanged -> unchanged.name().equals(name)));
+      long creationVersion = before.map(AclUser::creationVersion).orElse(state.getVersion());
       PutUser.Builder put = PutUser.newBuilder().setName(name);
-      edit.apply(before).map(account -> account.bornAt(birth).stored()).ifPresent(put::setRules);
+      edit.apply(before)
+          .map(user -> user.withCreationVersion(creationVersion).serialize())
+          .ifPresent(put::setRules);
       if (before.isEmpty() && !put.hasRules()) {
         return false;
       }
       checkCount(state.getUsersCount() + (before.isEmpty() ? 1 : 0));
-      if (edits.commit(
+      if (editor.commit(
               MetadataEntry.newBuilder().setIfVersion(state.getVersion()).setPutUser(put).build(),
-              patience,
+              budget,
               now -> inspect(put.build(), state, now))
           != null) {
         return before.isPresent();
       }
     }
-    throw new CommandException("TIMEOUT outcome unknown: others keep changing the metadata");
+    throw new CommandException(
+        "TIMEOUT outcome unknown: concurrent metadata changes kept conflicting");
   }
 
   private static Optional<User> find(MetadataState state, String name) {
     return state.getUsersList().stream().filter(user -> user.getName().equals(name)).findAny();
   }
 
-  /** Whether an attempt whose reply was lost has changed the user. */
-  private static Finding inspect(PutUser put, MetadataState before, MetadataState now) {
+  /** Determines whether an attempt whose response was lost changed the user. */
+  private static AttemptOutcome inspect(PutUser put, MetadataState before, MetadataState now) {
     Optional<User> user = find(now, put.getName());
     if (user.equals(find(before, put.getName()))) {
-      return Finding.NOT_APPLIED;
+      return AttemptOutcome.NOT_APPLIED;
     }
-    boolean asWanted =
+    boolean matches =
         user.map(found -> found.getRules().equals(put.getRules())).orElse(!put.hasRules());
-    return asWanted ? Finding.APPLIED : Finding.UNKNOWN;
+    return matches ? AttemptOutcome.APPLIED : AttemptOutcome.UNKNOWN;
   }
 
   /**
-   * Waits until all nodes obey the users that the cluster has now; the names of those that have not
-   * confirmed it in time.
+   * Waits until all nodes enforce the cluster's current users. Returns the names of the nodes that
+   * did not confirm in time.
    */
-  public static List<String> awaitObeyed(ClusterReach cluster) {
-    return silentNodes(cluster, new MetadataEdits(cluster).newest(new Patience(TIMEOUT)), TIMEOUT);
+  public static List<String> awaitEnforced(ClusterAccess cluster) {
+    return unconfirmedNodes(
+        cluster, new MetadataEditor(cluster).latest(new RetryBudget(TIMEOUT)), TIMEOUT);
   }
 
-  private static List<String> silentNodes(
-      ClusterReach cluster, MetadataState state, Duration timeout) {
-    List<Node> open = new ArrayList<>(state.getNodesList());
-    new Patience(timeout)
-        .until(() -> {
-          open.removeIf(node -> cluster.usersVersion(node.getId()) >= state.getVersion());
-          return open.isEmpty();
+  private static List<String> unconfirmedNodes(
+      ClusterAccess cluster, MetadataState state, Duration timeout) {
+    List<Node> pending = new ArrayList<>(state.getNodesList());
+    new RetryBudget(timeout)
+        .retryUntil(() -> {
+          pending.removeIf(node -> cluster.usersVersion(node.getId()) >= state.getVersion());
+          return pending.isEmpty();
         });
-    return open.stream().map(Node::getName).sorted().toList();
+    return pending.stream().map(Node::getName).sorted().toList();
   }
 
   private void awaitAllNodes() {
-    List<String> silent = silentNodes(cluster, cluster.metadata(), timeout);
-    if (!silent.isEmpty()) {
+    List<String> unconfirmed = unconfirmedNodes(cluster, cluster.metadata(), timeout);
+    if (!unconfirmed.isEmpty()) {
       throw new CommandException(
-          "UNCONFIRMED The rule is stored, but not confirmed by node "
-              + String.join(", ", silent)
-              + ", which goes by the old one until it hears of it");
+          "UNCONFIRMED ACL change committed; node "
+              + String.join(", ", unconfirmed)
+              + " has not confirmed it and may still enforce the previous rules");
     }
   }
 }

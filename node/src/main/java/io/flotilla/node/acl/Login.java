@@ -3,24 +3,27 @@ package io.flotilla.node.acl;
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.acl.Permissions;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** As whom one connection acts. On its loop, but for {@link #name}. */
+/**
+ * The user that a connection is authenticated as. Confined to the connection's event loop, except
+ * for {@link #name}.
+ */
 final class Login implements SessionFeature {
   private final NodeUsers users;
-  private volatile String name = Account.DEFAULT_NAME;
-  private long birth = Account.DEFAULT.birth();
+  private volatile String name = AclUser.DEFAULT_NAME;
+  private long creationVersion = AclUser.DEFAULT.creationVersion();
 
-  /** The rights were looked up among these. */
-  private @Nullable Map<String, Account> seen;
+  /** The user map from which the cached permissions were read. */
+  private @Nullable Map<String, AclUser> cachedUsers;
 
-  private Rights rights = Rights.ALL;
+  private Permissions permissions = Permissions.ALL;
 
-  /** The rights that every request since MULTI was checked against; null if they changed. */
-  private @Nullable Rights checkedRights;
+  /** The permissions that every request since MULTI was checked against; null if they changed. */
+  private @Nullable Permissions checkedPermissions;
 
   private Login(NodeUsers users) {
     this.users = users;
@@ -31,64 +34,65 @@ final class Login implements SessionFeature {
     return known != null ? known : session.feature(Login.class, any -> new Login(users));
   }
 
-  /** Any thread. */
+  /** May be called from any thread. */
   static String nameOf(Session session) {
     Login login = session.featureIfUsed(Login.class);
-    return login == null ? Account.DEFAULT_NAME : login.name;
+    return login == null ? AclUser.DEFAULT_NAME : login.name;
   }
 
   /**
-   * Users have changed: a connection ends with its user, and what it waits for or hears is checked
-   * again.
+   * Called after users change: rechecks the blocked command and subscriptions, and closes the
+   * connection if its user was deleted.
    */
   static void recheck(Session session) {
     Login login = session.featureIfUsed(Login.class);
-    if (login == null || session.isGone()) {
+    if (login == null || session.isClosed()) {
       return;
     }
-    session.recheck(login.rights());
-    if (login.account(login.users.accounts()) == null) {
-      session.leave();
+    session.recheck(login.permissions());
+    if (login.user(login.users.users()) == null) {
+      session.closeAfterReply();
     }
   }
 
-  /** Null if his user is gone, though another may have the name. */
-  private @Nullable Account account(Map<String, Account> all) {
-    Account account = all.get(name);
-    return account != null && account.birth() == birth ? account : null;
+  /** Returns null if the user was deleted, even if a new user has the same name. */
+  private @Nullable AclUser user(Map<String, AclUser> all) {
+    AclUser user = all.get(name);
+    return user != null && user.creationVersion() == creationVersion ? user : null;
   }
 
-  void become(Account user) {
+  void switchTo(AclUser user) {
     name = user.name();
-    birth = user.birth();
-    seen = null;
+    creationVersion = user.creationVersion();
+    cachedUsers = null;
   }
 
-  @SuppressWarnings("ReferenceEquality") // another map with each change
-  Rights rights() {
-    Map<String, Account> now = users.accounts();
-    if (now != seen) {
-      seen = now;
-      rights = Objects.requireNonNullElseGet(account(now), () -> Account.fresh(name)).rights();
+  @SuppressWarnings("ReferenceEquality") // the map is replaced on every change
+  Permissions permissions() {
+    Map<String, AclUser> now = users.users();
+    if (now != cachedUsers) {
+      cachedUsers = now;
+      permissions =
+          Objects.requireNonNullElseGet(user(now), () -> AclUser.newUser(name)).permissions();
     }
-    return rights;
+    return permissions;
   }
 
-  /** Records that a request is being checked against these rights. */
+  /** Records that a request is being checked against these permissions. */
   @SuppressWarnings("ReferenceEquality") // immutable, and replaced with each change
-  void checking(Rights current, boolean inMulti) {
-    checkedRights = !inMulti || checkedRights == current ? current : null;
+  void recordCheck(Permissions current, boolean inMulti) {
+    checkedPermissions = !inMulti || checkedPermissions == current ? current : null;
   }
 
-  /** Whether all queued commands have been checked against the current rights. */
+  /** Whether all queued commands have been checked against the current permissions. */
   @SuppressWarnings("ReferenceEquality") // as above
   boolean isQueueChecked() {
-    return checkedRights == rights();
+    return checkedPermissions == permissions();
   }
 
   @Override
   public void reset() {
-    become(Account.DEFAULT);
+    switchTo(AclUser.DEFAULT);
   }
 
   @Override

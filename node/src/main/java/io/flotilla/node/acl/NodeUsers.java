@@ -1,10 +1,10 @@
 package io.flotilla.node.acl;
 
-import io.flotilla.node.session.Clients;
+import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.Session;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.User;
-import io.flotilla.statemachine.access.RuleException;
+import io.flotilla.statemachine.acl.AclRuleException;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -17,79 +17,84 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The users that this node goes by, following the metadata.
+ * The users that this node enforces, kept in sync with the metadata.
  *
  * <pre>
- *   metadata applied ─▶ in force for new commands ─▶ each session looked at ─▶ on disk ─▶ obeyed
+ *   metadata applied ─▶ enforced for new commands ─▶ sessions rechecked ─▶ persisted ─▶ confirmed
  * </pre>
  *
- * <p>They are kept in a file of their own, because a node that starts takes clients before it has
- * replayed the metadata, and would let them in by the rules of its cluster's first day.
+ * <p>Users are persisted in a separate file because a starting node accepts clients before it has
+ * replayed the metadata, and would otherwise authenticate them against the cluster's initial rules.
  */
 public final class NodeUsers {
   private static final Logger log = LoggerFactory.getLogger(NodeUsers.class);
 
-  /** Where they outlast a restart. */
+  /** Persists the users across restarts. */
   @FunctionalInterface
   public interface Store {
-    void keep(MetadataState users) throws IOException;
+    void save(MetadataState users) throws IOException;
   }
 
   private final String self;
   private final Store store;
-  private final Executor inOrder;
-  private volatile Map<String, Account> accounts;
-  private volatile long obeyedVersion;
+  private final Executor serialExecutor;
+  private volatile Map<String, AclUser> users;
+  private volatile long enforcedVersion;
 
-  // Written by who follows the metadata.
-  private volatile MetadataState followed;
+  // Written by the thread that follows the metadata.
+  private volatile MetadataState latestState;
   private volatile boolean unknown;
 
-  /** Touched in order: whether the file lacks the newest change. */
-  private boolean unkept;
+  /** Whether the file lacks the latest change. Accessed only on the serial executor. */
+  private boolean dirty;
 
   /**
-   * The users of the node with this id.
+   * Creates the user set of the node with the given ID.
    *
-   * @param kept what the store was given last; empty at first
-   * @param inOrder runs one task after the other, which may block
+   * @param persisted the state last written to the store; initially empty
+   * @param serialExecutor runs tasks serially; the tasks may block
    */
-  public NodeUsers(String self, MetadataState kept, Store store, Executor inOrder) {
+  public NodeUsers(String self, MetadataState persisted, Store store, Executor serialExecutor) {
     this.self = self;
     this.store = store;
-    this.inOrder = inOrder;
-    this.followed = kept;
-    this.accounts = accountsOf(kept.getUsersList(), List.of(), Map.of());
+    this.serialExecutor = serialExecutor;
+    this.latestState = persisted;
+    this.users = parseUsers(persisted.getUsersList(), List.of(), Map.of());
   }
 
-  /** By name, with the default user; those that were the same before are not read again. */
-  private static Map<String, Account> accountsOf(
-      List<User> users, List<User> before, Map<String, Account> read) {
-    Set<User> same = new HashSet<>(before);
-    Map<String, Account> all = new TreeMap<>(Map.of(Account.DEFAULT_NAME, Account.DEFAULT));
-    for (User user : users) {
-      Account known = same.contains(user) ? read.get(user.getName()) : null;
-      all.put(user.getName(), known == null ? accountOf(user) : known);
+  /**
+   * Returns the users by name, including the default user. Unchanged users are not parsed again.
+   */
+  private static Map<String, AclUser> parseUsers(
+      List<User> stored, List<User> before, Map<String, AclUser> parsed) {
+    Set<User> previous = new HashSet<>(before);
+    Map<String, AclUser> all = new TreeMap<>(Map.of(AclUser.DEFAULT_NAME, AclUser.DEFAULT));
+    for (User user : stored) {
+      AclUser known = previous.contains(user) ? parsed.get(user.getName()) : null;
+      all.put(user.getName(), known == null ? parseUser(user) : known);
     }
     return all;
   }
 
-  /** One that cannot be read, out of a damaged backup, can do nothing. */
-  static Account accountOf(User user) {
+  /** A user whose rules cannot be parsed (restored from a corrupt backup) gets no permissions. */
+  static AclUser parseUser(User user) {
     try {
-      return Account.parse(user.getRules());
-    } catch (RuleException e) {
-      log.error("the rules of a user cannot be read, so he is switched off: {}", e.getMessage());
-      return Account.fresh(user.getName());
+      return AclUser.parse(user.getRules());
+    } catch (AclRuleException e) {
+      log.error("cannot parse ACL rules, user disabled: cause={}", e.getMessage());
+      return AclUser.newUser(user.getName());
     }
   }
 
-  /** The node was taken into a cluster that had a life before it. */
-  public synchronized void joinsLate() {
-    unknown = !isIn(followed);
+  /** Records that this node is joining an existing cluster. */
+  public synchronized void markJoining() {
+    unknown = !isIn(latestState);
   }
 
-  /** Whether it has not come to the metadata that name it: the users before them are history. */
+  /**
+   * Whether the node has yet to apply the metadata that lists it; until then its users are
+   * outdated.
+   */
   boolean areUnknown() {
     return unknown;
   }
@@ -98,36 +103,37 @@ public final class NodeUsers {
     return state.getNodesList().stream().anyMatch(node -> node.getId().equals(self));
   }
 
-  /** Another map whenever a user has changed. Any thread. */
-  Map<String, Account> accounts() {
-    return accounts;
+  /** Returns a new map instance after every user change. Thread-safe. */
+  Map<String, AclUser> users() {
+    return users;
   }
 
   /**
-   * The version of the metadata whose users all sessions obey, now and after a restart. Any thread.
+   * Returns the metadata version whose users are enforced for all sessions, now and after a
+   * restart. Thread-safe.
    */
-  public long obeyedVersion() {
-    return obeyedVersion;
+  public long enforcedVersion() {
+    return enforcedVersion;
   }
 
   /**
-   * Takes the metadata as they are now, and tries again what could not be written; does not block.
+   * Applies the current metadata and retries any failed write of the users file. Does not block.
    */
-  public synchronized void follow(MetadataState state, Clients clients) {
-    if (state.getVersion() < followed.getVersion()) {
+  public synchronized void follow(MetadataState state, ClientRegistry clients) {
+    if (state.getVersion() < latestState.getVersion()) {
       return;
     }
-    boolean changed = !state.getUsersList().equals(followed.getUsersList());
-    boolean joins = !isIn(followed);
+    boolean changed = !state.getUsersList().equals(latestState.getUsersList());
+    boolean joins = !isIn(latestState);
     if (changed) {
-      accounts = accountsOf(state.getUsersList(), followed.getUsersList(), accounts);
+      users = parseUsers(state.getUsersList(), latestState.getUsersList(), users);
     }
-    followed = state;
+    latestState = state;
     boolean member = isIn(state);
     long version = state.getVersion();
-    inOrder.execute(() -> {
+    serialExecutor.execute(() -> {
       if (changed) {
-        lookAt(clients.all(), joins);
+        recheckSessions(clients.all(), joins);
       }
       if (member) {
         unknown = false;
@@ -136,31 +142,34 @@ public final class NodeUsers {
     });
   }
 
-  /** Whoever came before a new node knew its cluster's users was let in by no rule of theirs. */
-  private static void lookAt(List<Session> sessions, boolean closesAll) {
+  /**
+   * Closes all sessions when a new node first learns its cluster's users, because they were
+   * admitted without those rules.
+   */
+  private static void recheckSessions(List<Session> sessions, boolean closeAll) {
     sessions.stream()
         .map(session ->
             CompletableFuture.runAsync(
-                closesAll ? session.connection()::abort : () -> Login.recheck(session),
+                closeAll ? session.connection()::abort : () -> Login.recheck(session),
                 session.connection().loop()::execute))
         .toList()
         .forEach(CompletableFuture::join);
   }
 
   private void confirm(long version, boolean changed) {
-    unkept |= changed;
-    MetadataState users = followed;
-    if (users.getVersion() != version) {
-      return; // The task of the newer ones is behind this one.
+    dirty |= changed;
+    MetadataState state = latestState;
+    if (state.getVersion() != version) {
+      return; // The task for the newer version is queued behind this one.
     }
     try {
-      if (unkept) {
-        store.keep(users);
+      if (dirty) {
+        store.save(state);
       }
-      unkept = false;
-      obeyedVersion = users.getVersion();
+      dirty = false;
+      enforcedVersion = state.getVersion();
     } catch (IOException e) {
-      log.error("the users are in force, but cannot be written down for the next start", e);
+      log.error("ACL users are enforced but could not be persisted for the next start", e);
     }
   }
 }

@@ -1,4 +1,7 @@
-/** Users and their rights: one truth in the metadata, obeyed by every session of every node. */
+/**
+ * ACL users and permissions, stored in the cluster metadata and enforced for every session on every
+ * node.
+ */
 @NullMarked
 package io.flotilla.node.acl;
 

@@ -1,7 +1,9 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
@@ -20,20 +22,20 @@ import java.security.MessageDigest;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 
-/** The gRPC listener: the operator's service and the calls of other nodes on one port. */
+/** gRPC server that hosts the admin service and the node-to-node RPCs on one port. */
 public final class AdminServer implements AutoCloseable {
-  /** An import may bring one element as long as a client may write it. */
+  /** An import message may contain one element of the maximum size that a client can write. */
   private static final int ELEMENT_BYTES =
       (int)
           Math.min(
               RequestLimits.DEFAULT_MAX_BULK_BYTES,
-              Intake.forHeap(Runtime.getRuntime().maxMemory()).maxBytes());
+              RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory()).maxBytes());
 
   private final Server server;
 
   /**
-   * A server that is not listening yet; calls run on the executor, which should give each a virtual
-   * thread.
+   * Creates a server that is not listening yet. Calls run on the executor, which should use one
+   * virtual thread per call.
    */
   public AdminServer(
       InetSocketAddress bind,
@@ -45,9 +47,9 @@ public final class AdminServer implements AutoCloseable {
     NettyServerBuilder b =
         NettyServerBuilder.forAddress(bind)
             .executor(executor)
-            .maxInboundMessageSize(GrpcLinks.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
+            .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + ELEMENT_BYTES)
             .addService(admin)
-            .addService(new NodeLinkService(node, executor));
+            .addService(new NodeRpcService(node, executor));
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));
     }
@@ -55,12 +57,12 @@ public final class AdminServer implements AutoCloseable {
     server = b.build();
   }
 
-  /** Begins to listen; fails if the port cannot be had. */
+  /** Starts listening; fails if the port cannot be bound. */
   public void start() throws IOException {
     server.start();
   }
 
-  /** Ends the listener; calls under way have a moment to end. */
+  /** Stops the server, giving in-flight calls a moment to finish. */
   @Override
   public void close() {
     server.shutdown();
@@ -74,9 +76,9 @@ public final class AdminServer implements AutoCloseable {
     }
   }
 
-  /** Refuses calls without the token; compares in a time that does not tell where they differ. */
+  /** Rejects calls without a valid token, using a constant-time comparison. */
   private record TokenCheck(ClusterSecret secret) implements ServerInterceptor {
-    private boolean takes(byte[] given) {
+    private boolean accepts(byte[] given) {
       return secret.tokens().stream()
           .anyMatch(token ->
               MessageDigest.isEqual(("Bearer " + token).getBytes(StandardCharsets.UTF_8), given));
@@ -85,9 +87,9 @@ public final class AdminServer implements AutoCloseable {
     @Override
     public <Q, R> ServerCall.Listener<Q> interceptCall(
         ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-      String given = headers.get(GrpcLinks.AUTHORIZATION);
-      if (given == null || !takes(given.getBytes(StandardCharsets.UTF_8))) {
-        secret.refused(
+      String given = headers.get(GrpcNodeClient.AUTHORIZATION);
+      if (given == null || !accepts(given.getBytes(StandardCharsets.UTF_8))) {
+        secret.recordRejection(
             "an admin call from " + call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         call.close(
             Status.UNAUTHENTICATED.withDescription(

@@ -1,24 +1,40 @@
 package io.flotilla.node.admin;
 
-import static io.flotilla.node.admin.NodeCalls.admin;
+import static io.flotilla.node.rpc.NodeRpcClient.admin;
 
 import io.flotilla.node.acl.ClusterUsers;
-import io.flotilla.node.admin.AdminException.Kind;
 import io.flotilla.node.backup.BackupException;
+import io.flotilla.node.backup.BackupMetadataFields;
 import io.flotilla.node.backup.ClusterBackup;
-import io.flotilla.node.backup.SharedFields;
+import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.config.TextFile;
-import io.flotilla.node.errands.ClusterReach;
-import io.flotilla.node.loading.RdbImport;
-import io.flotilla.node.loading.SharedState;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.consistency.ConsistencyCheckStats;
+import io.flotilla.node.consistency.ReplicaDigests;
+import io.flotilla.node.consistency.ReplicaVerification;
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.metadata.NodeLinks;
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.migration.MoveLinks;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.metadata.MetadataRpc;
+import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.SlotOperations;
-import io.flotilla.node.placement.PlacementLinks;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.placement.PlacementRpc;
+import io.flotilla.node.rdbimport.ClusterStateImporter;
+import io.flotilla.node.rdbimport.RdbImport;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.BackupRpcClient;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.LeaderRpcClient;
+import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.MigrationRpcClient;
+import io.flotilla.node.rpc.NodeRpcClient;
+import io.flotilla.node.rpc.PlacementRpcClient;
+import io.flotilla.node.rpc.RpcErrors;
+import io.flotilla.node.rpc.RpcHandlers;
+import io.flotilla.node.rpc.StreamingResponse;
 import io.flotilla.node.scripts.LibraryImport;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.BackupPart;
@@ -74,7 +90,7 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -87,75 +103,76 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The operator's service: what concerns the whole cluster, done by asking the nodes that it takes.
+ * Admin service for cluster-wide operations, implemented by calling the nodes involved.
  *
- * <p>Each call runs on a virtual thread and may wait. It knows the cluster by the local replica of
- * the metadata group, and asks every node, this one too, through its {@link NodeLinkService}: one
- * road for all.
+ * <p>Each call runs on a virtual thread and may block. The service reads the cluster's state from
+ * the local metadata replica and calls every node, including this one, through its {@link
+ * NodeRpcService}, so there is a single code path.
  */
 public final class AdminService extends AdminGrpc.AdminImplBase {
 
-  /** Where a failure happened, if not elsewhere: the node that was asked, which needs no word. */
-  private static final String ASKED = "";
+  /** Node id for failures on the called node itself, which needs no identification. */
+  private static final String THIS_NODE = "";
 
-  /** How long a leader may take for an import's work before its fate counts as unknown. */
+  /** How long a leader may take for an import batch before its outcome is considered unknown. */
   private static final Duration LOAD_TIMEOUT = Duration.ofSeconds(15);
 
   private final LocalNode node;
-  private final GrpcLinks links;
+  private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
-  private final NodeCalls calls;
+  private final NodeRpcClient nodeRpc;
   private final LeaderTransfer leaders;
   private final RequestedSnapshots snapshots;
   private final ReplicaVerification verification;
   private final ClusterSettings settings;
   private final NodeDrain draining;
-  private final LeaderCalls shardLeaders;
-  private final MoveLinks moveLinks;
-  private final PlacementLinks placementLinks;
-  private final OperationCalls operations;
+  private final LeaderRpcClient shardLeaders;
+  private final MigrationRpc migrationRpc;
+  private final PlacementRpc placementRpc;
+  private final OperationHandlers operations;
   private volatile @Nullable ClusterContext joined;
 
   public AdminService(
       LocalNode node,
-      GrpcLinks links,
+      GrpcNodeClient nodeClient,
       ExecutorService executor,
-      Function<GroupId, CheckCounts> checks) {
+      Function<GroupId, ConsistencyCheckStats> checks) {
     this.node = node;
-    this.links = links;
+    this.nodeClient = nodeClient;
     this.executor = executor;
-    this.calls = new NodeCalls(node, links, executor);
-    this.leaders = new LeaderTransfer(calls, links);
-    this.snapshots = new RequestedSnapshots(calls, links, executor);
+    this.nodeRpc = new NodeRpcClient(node, nodeClient, executor);
+    this.leaders = new LeaderTransfer(nodeRpc, nodeClient);
+    this.snapshots = new RequestedSnapshots(nodeRpc, nodeClient, executor);
     this.verification =
         new ReplicaVerification(
-            calls, links, new ReplicaDigests(links, executor), executor, checks);
+            nodeRpc, nodeClient, new ReplicaDigests(nodeClient, executor), executor, checks);
     this.settings = new ClusterSettings(node);
-    this.draining = new NodeDrain(node, calls);
-    this.shardLeaders = new LeaderCalls(node, links, () -> joined);
-    this.moveLinks = new MoveCalls(node, links, calls, shardLeaders);
-    this.placementLinks = new PlacementCalls(links, calls, shardLeaders);
-    SlotOperations records = new SlotOperations(moveLinks, System::currentTimeMillis);
+    this.draining = new NodeDrain(node, nodeRpc);
+    this.shardLeaders = new LeaderRpcClient(node, nodeClient, () -> joined);
+    this.migrationRpc = new MigrationRpcClient(node, nodeClient, nodeRpc, shardLeaders);
+    this.placementRpc = new PlacementRpcClient(nodeClient, nodeRpc, shardLeaders);
+    SlotOperations records = new SlotOperations(migrationRpc, System::currentTimeMillis);
     this.operations =
-        new OperationCalls(records, new ReshapeCall(node, links, placementLinks, records));
+        new OperationHandlers(
+            records, new TopologyChangeHandler(node, nodeClient, placementRpc, records));
   }
 
-  /** The way to other nodes for reshaping. */
-  public PlacementLinks placementLinks() {
-    return placementLinks;
+  /** Returns the RPC client for topology changes. */
+  public PlacementRpc placementRpc() {
+    return placementRpc;
   }
 
-  /** The way to all that moving slots takes. */
-  public MoveLinks moveLinks() {
-    return moveLinks;
+  /** Returns the RPC client for slot migration. */
+  public MigrationRpc migrationRpc() {
+    return migrationRpc;
   }
 
-  /** The way to the leaders of all groups, for commands of clients that concern them all. */
-  public ClusterReach reach() {
+  /** Returns access to the leaders of all groups, for cluster-wide client commands. */
+  public ClusterAccess clusterAccess() {
     return shardLeaders;
   }
 
-  /** From now on the node belongs to a cluster. */
+  /** Called once the node belongs to a cluster. */
   public void joined(ClusterContext cluster) {
     joined = cluster;
   }
@@ -166,7 +183,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "unformed",
-          "node " + node.identity().getName() + " knows no cluster yet");
+          "node " + node.identity().getName() + " does not know its cluster yet");
     }
     return j;
   }
@@ -175,56 +192,56 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void identify(IdentifyRequest request, StreamObserver<Identity> out) {
-    Calls.answer(ASKED, out, node::identity);
+    RpcHandlers.respond(THIS_NODE, out, node::identity);
   }
 
   @Override
   public void status(StatusRequest request, StreamObserver<ClusterStatus> out) {
-    Calls.answer(
-        ASKED,
+    RpcHandlers.respond(
+        THIS_NODE,
         out,
         () -> {
           ClusterContext cluster = cluster();
-          return calls.statuses(cluster, request.getLocalOnly()).cluster(calls.self());
+          return nodeRpc.statuses(cluster, request.getLocalOnly()).cluster(nodeRpc.self());
         });
   }
 
   @Override
   public void listNodes(ListNodesRequest request, StreamObserver<ListNodesResponse> out) {
-    Calls.answer(
-        ASKED,
+    RpcHandlers.respond(
+        THIS_NODE,
         out,
         () ->
             ListNodesResponse.newBuilder()
-                .addAllNodes(calls.statuses(cluster(), request.getLocalOnly()).nodes())
+                .addAllNodes(nodeRpc.statuses(cluster(), request.getLocalOnly()).nodes())
                 .build());
   }
 
   @Override
   public void listShards(ListShardsRequest request, StreamObserver<ListShardsResponse> out) {
-    Calls.answer(
-        ASKED,
+    RpcHandlers.respond(
+        THIS_NODE,
         out,
         () -> {
           ClusterContext cluster = cluster();
-          List<Shard> shards = Names.shards(cluster.state().get(), request.getShardsList());
+          List<Shard> shards = DisplayNames.shards(cluster.state().get(), request.getShardsList());
           return ListShardsResponse.newBuilder()
-              .addAllShards(calls.statuses(cluster, request.getLocalOnly()).shards(shards))
+              .addAllShards(nodeRpc.statuses(cluster, request.getLocalOnly()).shards(shards))
               .build();
         });
   }
 
   @Override
   public void listSlots(ListSlotsRequest request, StreamObserver<ListSlotsResponse> out) {
-    Calls.answer(ASKED, out, () -> SlotList.of(cluster()));
+    RpcHandlers.respond(THIS_NODE, out, () -> SlotList.of(cluster()));
   }
 
-  // Formation
+  // Bootstrap
 
   @Override
   public void init(InitRequest request, StreamObserver<InitResponse> out) {
-    Calls.answer(
-        ASKED,
+    RpcHandlers.respond(
+        THIS_NODE,
         out,
         () -> {
           List<ClusterView.Endpoint> admins =
@@ -248,43 +265,43 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void transferLeader(
       TransferLeaderRequest request, StreamObserver<TransferLeaderResponse> out) {
-    Calls.answer(ASKED, out, () -> leaders.transfer(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> leaders.transfer(cluster(), request));
   }
 
   @Override
   public void takeSnapshot(TakeSnapshotRequest request, StreamObserver<TakeSnapshotResponse> out) {
-    Calls.answer(ASKED, out, () -> snapshots.take(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> snapshots.take(cluster(), request));
   }
 
   // Verification
 
   @Override
   public void verify(VerifyRequest request, StreamObserver<VerifyResponse> out) {
-    Calls.answer(ASKED, out, () -> verification.verify(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> verification.verify(cluster(), request));
   }
 
   // Settings
 
   @Override
   public void getConfig(GetConfigRequest request, StreamObserver<GetConfigResponse> out) {
-    Calls.answer(ASKED, out, () -> settings.matching(joined, request.getPattern()));
+    RpcHandlers.respond(THIS_NODE, out, () -> settings.matching(joined, request.getPattern()));
   }
 
   @Override
   public void setConfig(SetConfigRequest request, StreamObserver<SetConfigResponse> out) {
-    Calls.answer(ASKED, out, () -> settings.set(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> settings.set(cluster(), request));
   }
 
   @Override
   public void resetConfig(ResetConfigRequest request, StreamObserver<ResetConfigResponse> out) {
-    Calls.answer(ASKED, out, () -> settings.reset(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> settings.reset(cluster(), request));
   }
 
   // Users
 
   @Override
   public void importUsers(ImportUsersRequest request, StreamObserver<ImportUsersResponse> out) {
-    Calls.answer(ASKED, out, () -> users(request));
+    RpcHandlers.respond(THIS_NODE, out, () -> users(request));
   }
 
   private ImportUsersResponse users(ImportUsersRequest request) {
@@ -295,10 +312,10 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     } catch (CharacterCodingException e) {
       throw new AdminException(Kind.INVALID, "bad-users", String.valueOf(e.getMessage()));
     } catch (CommandException e) {
-      String[] said = e.reply().text().split(" ", 2);
-      throw said[0].equals("ERR")
-          ? new AdminException(Kind.INVALID, "bad-users", said[1])
-          : new AdminException(Kind.UNKNOWN_OUTCOME, "users-unconfirmed", said[1]);
+      String[] codeAndMessage = e.reply().text().split(" ", 2);
+      throw codeAndMessage[0].equals("ERR")
+          ? new AdminException(Kind.INVALID, "bad-users", codeAndMessage[1])
+          : new AdminException(Kind.UNKNOWN_OUTCOME, "users-unconfirmed", codeAndMessage[1]);
     }
   }
 
@@ -306,20 +323,21 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void getUpgrade(GetUpgradeRequest request, StreamObserver<UpgradeStatus> out) {
-    Calls.answer(ASKED, out, () -> upgrade(cluster()).status());
+    RpcHandlers.respond(THIS_NODE, out, () -> upgrade(cluster()).status());
   }
 
   @Override
   public void finalizeUpgrade(
       FinalizeUpgradeRequest request, StreamObserver<FinalizeUpgradeResponse> out) {
-    Calls.answer(
-        ASKED,
+    RpcHandlers.respond(
+        THIS_NODE,
         out,
         () -> {
           ClusterContext cluster = cluster();
           FinalizeUpgradeResponse done = upgrade(cluster).complete();
           if (done.getFeatureLevel() > done.getPreviousLevel()) {
-            // An older program refuses a snapshot of the new level, but cannot tell by every log.
+            // An older version rejects a snapshot of the new level, but cannot always detect that
+            // level from the log.
             var unused =
                 executor.submit(
                     () -> snapshots.take(cluster, TakeSnapshotRequest.getDefaultInstance()));
@@ -328,8 +346,9 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         });
   }
 
-  private Upgrade upgrade(ClusterContext cluster) {
-    return new Upgrade(() -> calls.statuses(cluster, false).cluster(calls.self()), cluster::change);
+  private UpgradeFinalizer upgrade(ClusterContext cluster) {
+    return new UpgradeFinalizer(
+        () -> nodeRpc.statuses(cluster, false).cluster(nodeRpc.self()), cluster::change);
   }
 
   // Nodes
@@ -338,96 +357,98 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   public void replaceNode(ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> out) {
     try {
       ClusterContext cluster = cluster();
-      if (passedOn(cluster, request, out)) {
+      if (forwardIfNeeded(cluster, request, out)) {
         return;
       }
-      operations.makeWay();
+      operations.preemptAutomaticOperation();
       new NodeReplacement(
               cluster.metadataGroup(),
               cluster.state(),
               cluster.hints(),
-              links,
+              nodeClient,
               cluster::change,
               out::onNext)
           .run(request);
       out.onCompleted();
     } catch (InterruptedException | RuntimeException e) {
-      Calls.fail(ASKED, out, e);
+      RpcHandlers.fail(THIS_NODE, out, e);
     }
   }
 
   /**
-   * A node that is to be replaced itself has another one do it, because it is going to follow the
-   * metadata no more; and so has one that is still being taken in, because it does not follow them
-   * yet.
+   * Forwards the request to another node if this node is the one being replaced, because it will
+   * stop receiving metadata, or if it is still joining, because it does not receive metadata yet.
    */
-  private boolean passedOn(
+  private boolean forwardIfNeeded(
       ClusterContext cluster, ReplaceNodeRequest request, StreamObserver<ReplaceNodeProgress> out) {
     MetadataState state = cluster.state().get();
-    Node old = Names.maybeNode(state, request.getOldNode());
-    Node me = Names.maybeNode(state, calls.self());
-    boolean leaves = old != null && old.getId().equals(calls.self());
-    boolean comes =
+    Node old = DisplayNames.maybeNode(state, request.getOldNode());
+    Node me = DisplayNames.maybeNode(state, nodeRpc.self());
+    boolean isLeaving = old != null && old.getId().equals(nodeRpc.self());
+    boolean isJoining =
         me == null
-            || (!me.getReplaces().isEmpty() && Names.maybeNode(state, me.getReplaces()) != null);
-    if (!leaves && !comes) {
+            || (!me.getReplaces().isEmpty()
+                && DisplayNames.maybeNode(state, me.getReplaces()) != null);
+    if (!isLeaving && !isJoining) {
       return false;
     }
     Endpoint own = node.identity().getAdmin();
     for (Node other : state.getNodesList()) {
-      if (other.getId().equals(calls.self())
+      if (other.getId().equals(nodeRpc.self())
           || ClusterStatuses.endpoint(other.getAdmin()).equals(own)) {
-        continue; // This node, or the lost one at whose address it is.
+        continue; // Skip this node, and the lost node whose address it has taken.
       }
       try {
         Iterator<ReplaceNodeProgress> progress =
-            links
-                .admin(admin(other), Calls.timeout(NodeReplacement.MEMBER_TIMEOUT))
+            nodeClient
+                .admin(admin(other), RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT))
                 .replaceNode(request);
         progress.forEachRemaining(out::onNext);
         out.onCompleted();
         return true;
       } catch (StatusRuntimeException e) {
-        boolean nobody =
+        boolean unreachable =
             e.getStatus().getCode() == io.grpc.Status.Code.UNAVAILABLE
-                && !(Errors.ofCall(e) instanceof NodeLinks.Refused);
-        if (!nobody) {
+                && !(RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException);
+        if (!unreachable) {
           throw e;
         }
       }
     }
     throw new AdminException(
-        Kind.UNAVAILABLE, "no-other-node", "no other node answers, and none can replace itself");
+        Kind.UNAVAILABLE,
+        "no-other-node",
+        "no other node responds, and a node cannot replace itself");
   }
 
   // Operations
 
   @Override
   public void moveSlots(MoveSlotsRequest request, StreamObserver<OperationStatus> out) {
-    Calls.answer(ASKED, out, () -> operations.move(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> operations.move(cluster(), request));
   }
 
   @Override
   public void reshape(ReshapeRequest request, StreamObserver<OperationStatus> out) {
-    Calls.answer(ASKED, out, () -> operations.reshape(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> operations.changeTopology(cluster(), request));
   }
 
   @Override
   public void listOperations(
       ListOperationsRequest request, StreamObserver<ListOperationsResponse> out) {
-    Calls.answer(ASKED, out, () -> operations.list(cluster(), request.getLocalOnly()));
+    RpcHandlers.respond(THIS_NODE, out, () -> operations.list(cluster(), request.getLocalOnly()));
   }
 
   @Override
   public void cancelOperation(CancelOperationRequest request, StreamObserver<OperationStatus> out) {
-    Calls.answer(ASKED, out, () -> operations.cancel(cluster(), request.getNumber()));
+    RpcHandlers.respond(THIS_NODE, out, () -> operations.cancel(cluster(), request.getNumber()));
   }
 
   // Imports
 
   @Override
   public StreamObserver<ImportRequest> importFile(StreamObserver<ImportProgress> out) {
-    return new ImportCall(
+    return new ImportStreamHandler(
             (ServerCallStreamObserver<ImportProgress>) out,
             executor,
             (begin, file, output) -> {
@@ -435,13 +456,14 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
               new RdbImport(
                       begin,
                       (group, request) -> shardLeaders.load(cluster, group, request, LOAD_TIMEOUT),
-                      () -> Views.of(cluster.state().get()),
+                      () -> ClusterViewBuilder.of(cluster.state().get()),
                       node.commandBytesMax(),
                       System::currentTimeMillis,
                       executor,
                       output)
                   .withElementsUpTo(node.elementBytesMax())
-                  .sharing(shared(cluster, begin), new LibraryImport(shardLeaders, begin))
+                  .withClusterState(
+                      clusterStateImporter(cluster, begin), new LibraryImport(shardLeaders, begin))
                   .run(file);
             })
         .observer();
@@ -454,13 +476,13 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     ClusterContext cluster;
     try {
       cluster = cluster();
-      OperationCalls.slots(request.getSlotsList());
+      OperationHandlers.slots(request.getSlotsList());
     } catch (AdminException e) {
-      Calls.fail(ASKED, out, e);
+      RpcHandlers.fail(THIS_NODE, out, e);
       return;
     }
-    Outflow.run(
-        ASKED,
+    StreamingResponse.run(
+        THIS_NODE,
         out,
         executor,
         parts -> {
@@ -469,10 +491,10 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                     request,
                     cluster.state(),
                     shard -> {
-                      LeaderHint leader = cluster.hints().leader(Views.group(shard));
+                      LeaderHint leader = cluster.hints().leader(ClusterViewBuilder.group(shard));
                       return leader == null ? null : leader.node().hex();
                     },
-                    new CutLinks(links),
+                    new BackupRpcClient(nodeClient),
                     executor,
                     node.identity().getVersion(),
                     System::currentTimeMillis,
@@ -481,34 +503,34 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
           } catch (BackupException e) {
             throw new AdminException(
                 Kind.UNAVAILABLE,
-                e.partWay() ? "export-broken" : "no-cut",
+                e.partial() ? "export-broken" : "no-cut",
                 String.valueOf(e.getMessage()));
           }
         });
   }
 
-  /** What becomes of the settings and users in a backup. */
-  private SharedState shared(ClusterContext cluster, ImportBegin begin) {
-    boolean taken = begin.getSharedState() && !begin.getCheckOnly();
-    return new SharedFields(
+  /** Returns the importer for the settings and users in a backup. */
+  private ClusterStateImporter clusterStateImporter(ClusterContext cluster, ImportBegin begin) {
+    boolean enabled = begin.getSharedState() && !begin.getCheckOnly();
+    return new BackupMetadataFields(
         entry -> {
-          if (taken) {
+          if (enabled) {
             if (entry.hasPutUser()
-                && cluster.state().get().getFeatureLevel() < ClusterUsers.LEVEL) {
+                && cluster.state().get().getFeatureLevel() < ClusterUsers.MIN_FEATURE_LEVEL) {
               throw new AdminException(
                   Kind.FORBIDDEN_NOW,
                   "old-level",
-                  "the backup has users, which come with `flotilla upgrade finalize`");
+                  "the backup contains ACL users, which require `flotilla upgrade finalize`");
             }
-            Verdict unused = cluster.change(entry);
+            ApplyResult unused = cluster.change(entry);
           }
         },
-        () -> taken ? awaitUsers() : List.of());
+        () -> enabled ? awaitUsers() : List.of());
   }
 
   private List<String> awaitUsers() {
     try {
-      return ClusterUsers.awaitObeyed(shardLeaders);
+      return ClusterUsers.awaitEnforced(shardLeaders);
     } catch (CommandException e) {
       throw new AdminException(Kind.UNAVAILABLE, "metadata-unavailable", e.reply().text());
     }
@@ -516,13 +538,13 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void drain(DrainRequest request, StreamObserver<DrainResponse> out) {
-    Calls.answer(ASKED, out, () -> draining.drain(cluster(), request));
+    RpcHandlers.respond(THIS_NODE, out, () -> draining.drain(cluster(), request));
   }
 
   @Override
   public void stop(StopRequest request, StreamObserver<StopResponse> out) {
-    Calls.answer(
-        ASKED, out, () -> StopResponse.newBuilder().setPid(node.identity().getPid()).build());
+    RpcHandlers.respond(
+        THIS_NODE, out, () -> StopResponse.newBuilder().setPid(node.identity().getPid()).build());
     node.stop();
   }
 }

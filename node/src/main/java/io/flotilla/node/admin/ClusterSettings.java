@@ -1,6 +1,9 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.proto.admin.GetConfigResponse;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
@@ -11,7 +14,7 @@ import io.flotilla.proto.admin.SettingScope;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.PutSetting;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
@@ -19,7 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Shows the settings of the cluster and of this node, and changes the cluster's. */
+/** Lists cluster and node settings, and changes cluster settings. */
 final class ClusterSettings {
 
   private final LocalNode node;
@@ -28,7 +31,7 @@ final class ClusterSettings {
     this.node = node;
   }
 
-  /** The pattern is a shell's, with {@code {a,b}}, which those of Redis lack. */
+  /** The pattern is a shell glob; unlike Redis patterns, it supports {@code {a,b}}. */
   GetConfigResponse matching(@Nullable ClusterContext cluster, String pattern) {
     PathMatcher glob =
         FileSystems.getDefault().getPathMatcher("glob:" + (pattern.isEmpty() ? "*" : pattern));
@@ -60,10 +63,10 @@ final class ClusterSettings {
     LocalNode.ClusterSetting known = clusterSetting(request.getName());
     String value;
     try {
-      value = known.normal(request.getValue());
-    } catch (IllegalArgumentException wrong) {
+      value = known.normalize(request.getValue());
+    } catch (IllegalArgumentException e) {
       throw new AdminException(
-          Kind.INVALID, "bad-value", request.getName() + ": " + wrong.getMessage());
+          Kind.INVALID, "bad-value", request.getName() + ": " + e.getMessage());
     }
     MetadataState state = cluster.state().get();
     PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName()).setValue(value);
@@ -84,22 +87,23 @@ final class ClusterSettings {
         .build();
   }
 
-  /** The cluster's setting of this name, or an error that says where else it may be looked for. */
+  /**
+   * Returns the cluster setting with this name, or throws an error that explains if it is a node
+   * setting.
+   */
   private LocalNode.ClusterSetting clusterSetting(String name) {
     if (node.nodeSettings().stream().anyMatch(s -> s.getName().equals(name))) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "node-setting",
-          name + " stands in each node's own file: change it there, and start the node again");
+          name + " is a node setting: change it in each node's config file and restart the node");
     }
     return node.clusterSettings().stream()
         .filter(s -> s.name().equals(name))
         .findFirst()
         .orElseThrow(() ->
             new AdminException(
-                Kind.NOT_FOUND,
-                "unknown-setting",
-                "no setting of the cluster is called \"" + name + "\""));
+                Kind.NOT_FOUND, "unknown-setting", "unknown cluster setting \"" + name + "\""));
   }
 
   private static String valueOf(LocalNode.ClusterSetting setting, MetadataState state) {
@@ -110,8 +114,11 @@ final class ClusterSettings {
         .orElse(setting.defaultValue());
   }
 
-  /** Commits it, if the settings are still those that the caller expects, else those seen here. */
-  private static Verdict put(
+  /**
+   * Commits the change if the settings version matches the caller's expected version or, if none
+   * was given, the version seen here.
+   */
+  private static ApplyResult put(
       ClusterContext cluster, PutSetting.Builder put, long expectedVersion, MetadataState seen) {
     put.setIfSettingsVersion(expectedVersion != 0 ? expectedVersion : seen.getSettingsVersion());
     return cluster.change(MetadataEntry.newBuilder().setPutSetting(put).build());

@@ -1,8 +1,9 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.GroupStatus;
@@ -17,7 +18,7 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.metadata.SlotRanges;
-import io.flotilla.statemachine.metadata.Steps;
+import io.flotilla.statemachine.metadata.TopologySteps;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,52 +28,51 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster's status out of what the metadata says and what each node that answered says: pure.
+ * Computes the cluster status from the metadata and the nodes' status responses. Has no side
+ * effects.
  */
-final class ClusterStatuses {
-  /**
-   * How long a leader's entries may wait while none is committed; elections that go well end
-   * sooner.
-   */
-  private static final long WAITS_MILLIS_MAX = 5_000;
+public final class ClusterStatuses {
+  /** How long a leader's entries may be pending without a commit; a normal election takes less. */
+  private static final long COMMIT_STALL_MILLIS_MAX = 5_000;
 
   private final MetadataState state;
   private final GroupId metadataGroup;
-  private final Map<String, LocalStatusResponse> answers;
+  private final Map<String, LocalStatusResponse> responses;
   private final java.util.function.Function<GroupId, @Nullable LeaderHint> hints;
-  private final boolean onlyOneAsked;
+  private final boolean localOnly;
 
   /**
-   * What is known.
+   * Creates the calculator.
    *
-   * @param answers by node id; nodes that did not answer are missing
-   * @param onlyOneAsked whether nobody but one node was asked, so that silence means nothing
+   * @param responses responses by node id; nodes that did not respond are absent
+   * @param localOnly whether only one node was queried, so that a missing response means nothing
    */
-  ClusterStatuses(
+  public ClusterStatuses(
       MetadataState state,
       GroupId metadataGroup,
-      Map<String, LocalStatusResponse> answers,
+      Map<String, LocalStatusResponse> responses,
       java.util.function.Function<GroupId, @Nullable LeaderHint> hints,
-      boolean onlyOneAsked) {
-    this.onlyOneAsked = onlyOneAsked;
+      boolean localOnly) {
+    this.localOnly = localOnly;
     this.state = state;
     this.metadataGroup = metadataGroup;
-    this.answers = answers;
+    this.responses = responses;
     this.hints = hints;
   }
 
-  ClusterStatus cluster(String answeredBy) {
+  ClusterStatus cluster(String responderId) {
     List<String> down = new ArrayList<>();
     List<String> degraded = new ArrayList<>();
     GroupStatus metadata = metadata();
-    if (!led(metadata)) {
+    if (!hasLeader(metadata)) {
       degraded.add(
-          "the metadata group has no leader that answers: nothing about the cluster can be changed");
+          "the metadata group has no reachable leader: the cluster configuration cannot"
+              + " be changed");
     } else if (isStuck(metadata)) {
       degraded.add(
           "the metadata group has committed nothing for "
               + waitsMillis(metadata) / 1000
-              + " s, though entries wait: nothing about the cluster can be changed");
+              + " s despite pending entries: the cluster configuration cannot be changed");
     }
     List<ShardStatus> shards = shards(state.getShardsList());
     int served = 0;
@@ -83,30 +83,30 @@ final class ClusterStatuses {
                 + shard.getNumber()
                 + " has committed nothing for "
                 + waitsMillis(shard.getGroup()) / 1000
-                + " s, though entries wait: "
+                + " s despite pending entries: "
                 + shard.getSlotCount()
-                + " slots take no writes");
-      } else if (led(shard.getGroup())) {
+                + " slots accept no writes");
+      } else if (hasLeader(shard.getGroup())) {
         served += shard.getSlotCount();
       } else {
         down.add(
             "shard "
                 + shard.getNumber()
-                + " has no leader that answers: "
+                + " has no reachable leader: "
                 + shard.getSlotCount()
                 + " slots are not served");
       }
     }
     List<NodeStatus> nodes = nodes();
     for (NodeStatus node : nodes) {
-      if (!node.getReachable() && !onlyOneAsked) {
-        degraded.add("node " + node.getName() + " does not answer");
+      if (!node.getReachable() && !localOnly) {
+        degraded.add("node " + node.getName() + " is unreachable");
       }
       if (node.getShortOfCount() > 0) {
         degraded.add(
             "node "
                 + node.getName()
-                + " refuses writes: it is short of "
+                + " rejects writes: it is low on "
                 + String.join(" and ", node.getShortOfList()));
       }
     }
@@ -115,7 +115,7 @@ final class ClusterStatuses {
           shard.getGroup().getReplicasList().stream()
               .filter(r -> !r.getReachable() || !r.getVoter())
               .count();
-      if (missing > 0 && !onlyOneAsked && led(shard.getGroup())) {
+      if (missing > 0 && !localOnly && hasLeader(shard.getGroup())) {
         degraded.add(
             "shard "
                 + shard.getNumber()
@@ -133,8 +133,8 @@ final class ClusterStatuses {
             degraded.add(
                 "shard "
                     + shard.getNumber()
-                    + " lacks replicas, and gets them when there are nodes for them"));
-    degraded.addAll(passedBySomeOnly());
+                    + " is missing replicas, which will be added when nodes are available"));
+    degraded.addAll(inconsistentSkips());
     Health health =
         down.isEmpty()
             ? degraded.isEmpty() ? Health.HEALTH_OK : Health.HEALTH_DEGRADED
@@ -152,22 +152,22 @@ final class ClusterStatuses {
         .addAllNodes(nodes)
         .addAllShards(shards)
         .setMetadataVersion(state.getVersion())
-        .setAnsweredBy(answeredBy)
+        .setAnsweredBy(responderId)
         .build();
   }
 
   /**
-   * Entries that some replicas are told to pass and others are not: the others halt at them, or
-   * have applied them and are no longer the same.
+   * Reports entries that only some replicas are configured to skip. The other replicas either halt
+   * at them or have applied them and diverged.
    */
-  private List<String> passedBySomeOnly() {
-    SortedSet<String> passed = new TreeSet<>();
-    answers.values().forEach(a -> passed.addAll(a.getNode().getPassEntriesList()));
+  private List<String> inconsistentSkips() {
+    SortedSet<String> skipped = new TreeSet<>();
+    responses.values().forEach(a -> skipped.addAll(a.getNode().getPassEntriesList()));
     List<String> problems = new ArrayList<>();
-    for (String entry : passed) {
+    for (String entry : skipped) {
       String group = entry.substring(0, entry.indexOf('/'));
       List<String> others =
-          answers.values().stream()
+          responses.values().stream()
               .filter(a -> a.getReplicasList().stream().anyMatch(r -> r.getGroupId().equals(group)))
               .filter(a -> !a.getNode().getPassEntriesList().contains(entry))
               .map(a -> a.getNode().getName())
@@ -177,9 +177,9 @@ final class ClusterStatuses {
         problems.add(
             "log entry "
                 + entry
-                + " is passed by some replicas and not by "
+                + " is skipped by some replicas but not by "
                 + String.join(", ", others)
-                + ": give all nodes the same raft.pass-entries, then \"flotilla verify\"");
+                + ": set the same raft.pass-entries on all nodes, then run \"flotilla verify\"");
       }
     }
     return problems;
@@ -190,17 +190,18 @@ final class ClusterStatuses {
   }
 
   private NodeStatus node(Node node) {
-    LocalStatusResponse answer = answers.get(node.getId());
-    NodeStatus.Builder b = answer == null ? NodeStatus.newBuilder() : answer.getNode().toBuilder();
-    // After a restart with another program, the metadata has the previous level for a moment.
+    LocalStatusResponse response = responses.get(node.getId());
+    NodeStatus.Builder b =
+        response == null ? NodeStatus.newBuilder() : response.getNode().toBuilder();
+    // After a restart with another version, the metadata briefly has the previous level.
     int featureLevel =
-        answer == null
+        response == null
             ? node.getFeatureLevel()
-            : Math.min(node.getFeatureLevel(), answer.getNode().getFeatureLevel());
+            : Math.min(node.getFeatureLevel(), response.getNode().getFeatureLevel());
     b.setNodeId(node.getId())
         .setName(node.getName())
         .setZone(node.getZone())
-        .setReachable(answer != null)
+        .setReachable(response != null)
         .setFeatureLevel(featureLevel)
         .setClient(endpoint(node.getClient()))
         .setRaft(endpoint(node.getRaft()))
@@ -214,7 +215,7 @@ final class ClusterStatuses {
       if (shard.getReplicasList().contains(node.getId())) {
         b.addReplicaOf(shard.getNumber());
       }
-      LeaderHint leader = leader(Views.group(shard));
+      LeaderHint leader = leader(ClusterViewBuilder.group(shard));
       if (leader != null && leader.node().hex().equals(node.getId())) {
         b.addLeads(shard.getNumber());
       }
@@ -231,9 +232,9 @@ final class ClusterStatuses {
   }
 
   private ShardStatus shard(Shard shard) {
-    GroupStatus group = group(Views.group(shard), replicas(shard));
-    boolean whole =
-        onlyOneAsked
+    GroupStatus group = group(ClusterViewBuilder.group(shard), replicas(shard));
+    boolean fullyReplicated =
+        localOnly
             || group.getReplicasList().stream().allMatch(r -> r.getReachable() && r.getVoter());
     ShardStatus.Builder b =
         ShardStatus.newBuilder()
@@ -243,13 +244,13 @@ final class ClusterStatuses {
             .setEpoch(shard.getEpoch())
             .setPreferredLeaderId(shard.getPreferredLeader())
             .setHealth(
-                !led(group) || isStuck(group)
+                !hasLeader(group) || isStuck(group)
                     ? Health.HEALTH_DOWN
-                    : whole && shard.getMissingReplicas() == 0
+                    : fullyReplicated && shard.getMissingReplicas() == 0
                         ? Health.HEALTH_OK
                         : Health.HEALTH_DEGRADED);
     SlotSet slots = SlotRanges.ownedBy(shard, state);
-    b.addAllSlots(OperationCalls.ranges(slots));
+    b.addAllSlots(OperationHandlers.ranges(slots));
     for (ReplicaStatus replica : group.getReplicasList()) {
       if (replica.getNodeId().equals(group.getLeaderId())) {
         b.setKeys(replica.getKeys());
@@ -258,13 +259,13 @@ final class ClusterStatuses {
     return b.setSlotCount(slots.size()).build();
   }
 
-  /** While a replica moves, the leader knows them before the metadata do. */
+  /** During a replica move, the leader knows the new replica set before the metadata does. */
   private List<String> replicas(Shard shard) {
-    if (!Steps.current(state).getMoveReplica().getShard().equals(shard.getId())) {
+    if (!TopologySteps.current(state).getMoveReplica().getShard().equals(shard.getId())) {
       return shard.getReplicasList();
     }
-    return answers.values().stream()
-        .flatMap(answer -> answer.getReplicasList().stream())
+    return responses.values().stream()
+        .flatMap(response -> response.getReplicasList().stream())
         .filter(each ->
             each.getReady()
                 && each.getGroupId().equals(shard.getGroupId())
@@ -283,54 +284,54 @@ final class ClusterStatuses {
     LeaderHint leader = leader(group);
     if (leader != null) {
       b.setLeaderId(leader.node().hex())
-          .setLeaderName(Names.nodeName(state, leader.node().hex()))
+          .setLeaderName(DisplayNames.nodeName(state, leader.node().hex()))
           .setTerm(leader.term());
     }
     for (String member : members) {
       ReplicaStatus.Builder r = ReplicaStatus.newBuilder();
-      LocalStatusResponse answer = answers.get(member);
-      if (answer != null) {
-        for (LocalStatusResponse.LocalReplica replica : answer.getReplicasList()) {
+      LocalStatusResponse response = responses.get(member);
+      if (response != null) {
+        for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
           if (replica.getGroupId().equals(group.toString())) {
             r.mergeFrom(replica.getStatus()).setReachable(true);
           }
         }
       }
-      b.addReplicas(r.setNodeId(member).setNodeName(Names.nodeName(state, member)));
+      b.addReplicas(r.setNodeId(member).setNodeName(DisplayNames.nodeName(state, member)));
     }
     return b.build();
   }
 
-  /** The leader that the node of the highest term names, or that is hinted here. */
-  @Nullable LeaderHint leader(GroupId group) {
+  /** Returns the leader with the highest term among the responses and the local hint. */
+  public @Nullable LeaderHint leader(GroupId group) {
     LeaderHint best = hints.apply(group);
-    for (LocalStatusResponse answer : answers.values()) {
-      for (LocalStatusResponse.LocalReplica replica : answer.getReplicasList()) {
+    for (LocalStatusResponse response : responses.values()) {
+      for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
         boolean known =
             replica.getGroupId().equals(group.toString()) && !replica.getLeaderId().isEmpty();
         if (known && (best == null || replica.getLeaderTerm() > best.term())) {
           best =
               new LeaderHint(
                   replica.getLeaderTerm(),
-                  new io.flotilla.statemachine.metadata.NodeId(replica.getLeaderId()));
+                  new io.flotilla.statemachine.ids.NodeId(replica.getLeaderId()));
         }
       }
     }
     return best;
   }
 
-  /** Whether the leader answers; where it was not asked, whether one is known. */
-  private boolean led(GroupStatus group) {
-    boolean asked =
+  /** Whether the leader responded or, if it was not queried, whether a leader is known. */
+  private boolean hasLeader(GroupStatus group) {
+    boolean leaderResponded =
         group.getReplicasList().stream()
             .anyMatch(r -> r.getNodeId().equals(group.getLeaderId()) && r.getReachable());
-    if (onlyOneAsked && !asked) {
+    if (localOnly && !leaderResponded) {
       return !group.getLeaderId().isEmpty();
     }
     return leading(group).findAny().isPresent();
   }
 
-  /** The replica that leads, if it answers. */
+  /** Returns the leader's replica status, if it responded. */
   private static Stream<ReplicaStatus> leading(GroupStatus group) {
     return group.getReplicasList().stream()
         .filter(r ->
@@ -345,6 +346,6 @@ final class ClusterStatuses {
 
   /** Whether the group has a leader that commits nothing. */
   private static boolean isStuck(GroupStatus group) {
-    return waitsMillis(group) > WAITS_MILLIS_MAX;
+    return waitsMillis(group) > COMMIT_STALL_MILLIS_MAX;
   }
 }

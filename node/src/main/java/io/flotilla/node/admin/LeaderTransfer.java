@@ -1,14 +1,20 @@
 package io.flotilla.node.admin;
 
-import static io.flotilla.node.admin.NodeCalls.admin;
-import static io.flotilla.node.admin.NodeCalls.remote;
+import static io.flotilla.node.rpc.NodeRpcClient.admin;
+import static io.flotilla.node.rpc.NodeRpcClient.remote;
 
-import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.AmbiguousConflictException;
+import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.PreferredLeaders;
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.NodeRpcClient;
+import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.TransferLeaderRequest;
@@ -19,50 +25,53 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.PreferLeaders;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.HandOverRequest;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 
-/** Moves the leadership of a group at an operator's word, and keeps it there. */
+/**
+ * Transfers a group's leadership on an operator's request and makes the new leader the preferred
+ * one.
+ */
 final class LeaderTransfer {
-  /** How often a preference is looked at again when something else was written down meanwhile. */
+  /** Maximum attempts to store the preference when concurrent metadata changes conflict with it. */
   private static final int PREFER_ATTEMPTS = 5;
 
-  private final NodeCalls calls;
-  private final GrpcLinks links;
+  private final NodeRpcClient nodeRpc;
+  private final GrpcNodeClient nodeClient;
 
-  LeaderTransfer(NodeCalls calls, GrpcLinks links) {
-    this.calls = calls;
-    this.links = links;
+  LeaderTransfer(NodeRpcClient nodeRpc, GrpcNodeClient nodeClient) {
+    this.nodeRpc = nodeRpc;
+    this.nodeClient = nodeClient;
   }
 
   TransferLeaderResponse transfer(ClusterContext cluster, TransferLeaderRequest request)
       throws InterruptedException {
     MetadataState state = cluster.state().get();
-    long begin = System.nanoTime();
-    Duration timeout = Calls.timeoutAsked(request.getTimeoutMillis());
+    long startNanos = System.nanoTime();
+    Duration timeout = RpcHandlers.requestedTimeout(request.getTimeoutMillis());
     GroupId group;
     List<String> voters;
     String preferred = "";
     Shard moved = null;
-    if (request.getShard().equals(Names.METADATA)) {
+    if (request.getShard().equals(DisplayNames.METADATA)) {
       group = cluster.metadataGroup();
       voters =
           state.getNodesList().stream().filter(Node::getMetadataVoter).map(Node::getId).toList();
     } else {
-      moved = Names.shard(state, request.getShard());
-      group = Views.group(moved);
+      moved = DisplayNames.shard(state, request.getShard());
+      group = ClusterViewBuilder.group(moved);
       voters = moved.getReplicasList();
       preferred = moved.getPreferredLeader();
     }
-    LeaderHint leader = calls.leader(cluster, group);
+    LeaderHint leader = nodeRpc.leader(cluster, group);
     String from = leader.node().hex();
     String to;
     if (!request.getToNode().isEmpty()) {
-      to = Names.node(state, request.getToNode()).getId();
+      to = DisplayNames.node(state, request.getToNode()).getId();
     } else if (!preferred.isEmpty() && !preferred.equals(from)) {
       to = preferred;
     } else {
@@ -73,49 +82,49 @@ final class LeaderTransfer {
           Kind.FORBIDDEN_NOW,
           "no-replica",
           "node "
-              + (to.isEmpty() ? "(none)" : Names.nodeName(state, to))
-              + " is no voting replica of it");
+              + (to.isEmpty() ? "(none)" : DisplayNames.nodeName(state, to))
+              + " is not a voting replica of this group");
     }
-    refuseDrained(Names.node(state, to));
+    rejectIfDrained(DisplayNames.node(state, to));
     boolean preferenceChanged = moved != null && prefer(cluster, moved.getId(), to);
     if (!to.equals(from)) {
       try {
         remote(
-            Names.nodeName(state, from),
+            DisplayNames.nodeName(state, from),
             () ->
-                links
-                    .node(admin(Names.node(state, from)), timeout)
+                nodeClient
+                    .node(admin(DisplayNames.node(state, from)), timeout)
                     .handOver(
                         HandOverRequest.newBuilder()
                             .setGroupId(group.toString())
                             .setToNodeId(to)
                             .build()));
       } catch (AdminException e) {
-        throw preferenceChanged ? afterPreference(e, Names.nodeName(state, to)) : e;
+        throw preferenceChanged ? afterPreference(e, DisplayNames.nodeName(state, to)) : e;
       }
     }
-    LeaderHint now = calls.statuses(cluster, false).leader(group);
+    LeaderHint now = nodeRpc.statuses(cluster, false).leader(group);
     return TransferLeaderResponse.newBuilder()
         .setFromNodeId(from)
-        .setFromNodeName(Names.nodeName(state, from))
+        .setFromNodeName(DisplayNames.nodeName(state, from))
         .setToNodeId(to)
-        .setToNodeName(Names.nodeName(state, to))
+        .setToNodeName(DisplayNames.nodeName(state, to))
         .setTerm(now == null ? 0 : now.term())
-        .setTookMillis(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin))
+        .setTookMillis(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos))
         .build();
   }
 
   /**
-   * It would give the leadership away again at once. The metadata hear of that a second late, so
-   * the node is asked.
+   * A drained node would transfer the leadership away again immediately. The metadata learns of a
+   * drain a second late, so this queries the node.
    */
-  private void refuseDrained(Node to) throws InterruptedException {
-    Identity identity = calls.identities(List.of(to)).get(to.getId());
+  private void rejectIfDrained(Node to) throws InterruptedException {
+    Identity identity = nodeRpc.identities(List.of(to)).get(to.getId());
     if (identity != null && identity.getPhase() == NodePhase.NODE_PHASE_DRAINED) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "drained",
-          "node " + to.getName() + " is drained: undrain it first, or name another");
+          "node " + to.getName() + " is drained: undrain it first, or choose another node");
     }
   }
 
@@ -137,7 +146,7 @@ final class LeaderTransfer {
     for (int attempt = 1; ; attempt++) {
       MetadataState state = cluster.state().get();
       Map<String, String> changes =
-          PreferredLeaders.moved(state.getShardsList(), Names.shard(state, shard), to);
+          PreferredLeaders.moved(state.getShardsList(), DisplayNames.shard(state, shard), to);
       if (changes.isEmpty()) {
         return ambiguous != null;
       }
@@ -146,7 +155,7 @@ final class LeaderTransfer {
           preferences.addPreferences(
               PreferLeaders.Preference.newBuilder().setShard(id).setNode(node)));
       try {
-        Verdict unused =
+        ApplyResult unused =
             cluster.change(
                 MetadataEntry.newBuilder()
                     .setIfVersion(state.getVersion())

@@ -1,8 +1,13 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.admin.AdminException.Kind;
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
 import io.flotilla.proto.admin.Identity;
@@ -10,33 +15,33 @@ import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.List;
 import java.util.Map;
 
-/** Has this node give its leaderships away, or take them again. */
+/** Drains this node by transferring its leaderships, or undrains it. */
 final class NodeDrain {
 
   private final LocalNode node;
-  private final NodeCalls calls;
+  private final NodeRpcClient nodeRpc;
 
-  NodeDrain(LocalNode node, NodeCalls calls) {
+  NodeDrain(LocalNode node, NodeRpcClient nodeRpc) {
     this.node = node;
-    this.calls = calls;
+    this.nodeRpc = nodeRpc;
   }
 
   DrainResponse drain(ClusterContext cluster, DrainRequest request) throws InterruptedException {
 
     if (!request.getUndrain()) {
-      refuseWhereNobodyIsLeft(cluster.state().get());
+      rejectIfNoOtherLeader(cluster.state().get());
     }
-    int given = node.drain(request.getUndrain());
-    DrainResponse.Builder b = DrainResponse.newBuilder().setTransferred(given);
+    int transferred = node.drain(request.getUndrain());
+    DrainResponse.Builder b = DrainResponse.newBuilder().setTransferred(transferred);
     for (Shard shard : cluster.state().get().getShardsList()) {
-      LeaderHint leader = cluster.hints().leader(Views.group(shard));
+      LeaderHint leader = cluster.hints().leader(ClusterViewBuilder.group(shard));
       if (!request.getUndrain()
           && leader != null
-          && leader.node().equals(new NodeId(calls.self()))) {
+          && leader.node().equals(new NodeId(nodeRpc.self()))) {
         b.addStillLed(shard.getNumber());
       }
     }
@@ -44,34 +49,34 @@ final class NodeDrain {
   }
 
   /**
-   * A drained node leads nothing. If nobody else can lead a shard that others have a replica of,
-   * its leadership would go round, and clients with it.
+   * A drained node leads nothing. If no other replica of a shard can lead, its leadership would
+   * keep moving, and clients with it.
    */
-  private void refuseWhereNobodyIsLeft(MetadataState state) throws InterruptedException {
+  private void rejectIfNoOtherLeader(MetadataState state) throws InterruptedException {
     List<Node> others =
-        state.getNodesList().stream().filter(n -> !n.getId().equals(calls.self())).toList();
-    Map<String, Identity> answers = calls.identities(others);
+        state.getNodesList().stream().filter(n -> !n.getId().equals(nodeRpc.self())).toList();
+    Map<String, Identity> identities = nodeRpc.identities(others);
     for (Shard shard : state.getShardsList()) {
       List<String> replicas =
-          shard.getReplicasList().stream().filter(id -> !id.equals(calls.self())).toList();
-      boolean mine = replicas.size() < shard.getReplicasCount();
-      boolean somebodyCan =
+          shard.getReplicasList().stream().filter(id -> !id.equals(nodeRpc.self())).toList();
+      boolean hasLocalReplica = replicas.size() < shard.getReplicasCount();
+      boolean otherCanLead =
           replicas.stream()
-              .map(answers::get)
+              .map(identities::get)
               .anyMatch(i -> i != null && i.getPhase() == NodePhase.NODE_PHASE_SERVING);
-      if (mine && !replicas.isEmpty() && !somebodyCan) {
+      if (hasLocalReplica && !replicas.isEmpty() && !otherCanLead) {
         throw new AdminException(
             Kind.FORBIDDEN_NOW,
             "last-node",
-            "nobody else could lead shard "
+            "no other node could lead shard "
                 + shard.getNumber()
                 + ": "
                 + String.join(
                     ", ",
                     replicas.stream()
                         .map(id ->
-                            Names.nodeName(state, id)
-                                + (answers.containsKey(id) ? " is drained" : " does not answer"))
+                            DisplayNames.nodeName(state, id)
+                                + (identities.containsKey(id) ? " is drained" : " is unreachable"))
                         .toList())
                 + ". Undrain or start one of them first");
       }

@@ -1,11 +1,17 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.LeaderHints;
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.NodeRpcClient;
+import io.flotilla.node.rpc.PlacementRpcClient;
+import io.flotilla.node.rpc.RpcErrors;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplaceNodeState;
@@ -27,7 +33,7 @@ import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.OpenReplicaRequest;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -47,102 +53,106 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replacement of a node that is lost, or whose data cannot be trusted, by one that has joined
- * no cluster yet.
+ * Replaces a node that is lost, or whose data cannot be trusted, with one that has not joined a
+ * cluster yet.
  *
  * <pre>
- *   state             is reached when                                     what is lost if it stops here
- *   REGISTERED        M: RegisterNode(new, replaces = old)                nothing: the new node is nobody's member
- *   ADOPTED           new: fsynced cluster id; listener in M's Raft group nothing
- *   SHARD_MOVED (×n)  shard's Raft configuration: old → new, then         the shard has its members; M may still name the old one
+ *   state             reached when                                        effect of stopping here
+ *   REGISTERED        M: RegisterNode(new, replaces = old)                none: the new node is in no group
+ *   ADOPTED           new: fsynced cluster id; listener in M's Raft group none
+ *   SHARD_MOVED (×n)  shard's Raft configuration: old → new, then         the shard is complete; M may still list the old node
  *                     M: ReplaceReplica(old → new)
  *   METADATA_MOVED    M's Raft configuration: old → new, then the votes   likewise
- *   DONE              M: RetireNode(old): the id never comes back         –
+ *   DONE              M: RetireNode(old): the id is never reused          –
  * </pre>
  *
- * <p>Nothing is remembered here: each step looks whether it is done already, so the same call
- * resumes wherever the process stopped, on whichever node it is asked, and two calls at once do no
- * harm. A Raft group changes one member at a time by compare-and-set, and its new replica has
- * started empty and has caught up before it counts. Where two of three voters stay, the leader is
- * asked for the exchange, and decides who comes or goes first; where fewer do, the new one is added
- * first, and the old one leaves when that is done. Raft's configuration is changed before the
- * metadata follows it, because the first is what protects writes, and the second what people see.
+ * <p>This class is stateless: each step first checks whether it is already done, so repeating the
+ * call on any node resumes an interrupted replacement, and concurrent calls are harmless. A Raft
+ * group changes one member at a time by compare-and-set, and a new replica starts empty and catches
+ * up before it counts toward the quorum. If two of three voters remain, the leader is asked to swap
+ * the two nodes and chooses the order; if fewer remain, the new node is added first and the old one
+ * removed afterward. The Raft configuration changes before the metadata, because the former
+ * protects writes and the latter is only what users see.
  */
 final class NodeReplacement {
   private static final Logger log = LoggerFactory.getLogger(NodeReplacement.class);
 
-  /** A new replica has to fetch a snapshot of its shard: minutes for large ones. */
+  /** A new replica must fetch its shard's snapshot, which takes minutes for a large shard. */
   static final Duration MEMBER_TIMEOUT = Duration.ofMinutes(10);
 
   private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);
 
-  /** How often and how long to look for a leader or for a replica that opens. */
-  private static final Duration PAUSE = Duration.ofMillis(100);
+  /** Polling interval and attempt limit when waiting for a leader or for a replica to open. */
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
-  private static final int LOOKS = 150;
+  private static final int MAX_POLLS = 150;
 
-  /** Between two attempts at a step: an election takes about as long. */
+  /** Delay between attempts at a step; about the duration of an election. */
   private static final Duration RETRY_PAUSE = Duration.ofMillis(500);
 
-  /** The reason of a leader that is making another change of members. */
-  private static final String UNDER_WAY = "change-under-way";
-
-  /** With so many voters one is exchanged by one call: a majority of the new ones is of the old. */
-  private static final int EXCHANGED_VOTERS_LEAST = 3;
+  /** Reason code from a leader that has another membership change in progress. */
+  private static final String CHANGE_IN_PROGRESS = "change-under-way";
 
   /**
-   * How long a step is tried again that fails for reasons that pass: a leader that is lost in the
-   * middle, another change under way. Several elections on a busy machine; a change that is being
-   * made is waited for by its own time.
+   * Minimum number of voters for swapping one in a single call: a majority of the new voters are
+   * then also old voters.
    */
-  private static final Duration STEP_PATIENCE = Duration.ofSeconds(60);
+  private static final int MIN_VOTERS_FOR_SWAP = 3;
+
+  /**
+   * How long a step is retried after transient failures, such as a lost leader or a concurrent
+   * change. Covers several elections on a busy host. A membership change in progress has its own
+   * timeout.
+   */
+  private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
 
   private final GroupId metadataGroup;
   private final Supplier<MetadataState> state;
   private final LeaderHints hints;
-  private final GrpcLinks links;
-  private final Function<MetadataEntry, Verdict> change;
+  private final GrpcNodeClient nodeClient;
+  private final Function<MetadataEntry, ApplyResult> change;
   private final Consumer<ReplaceNodeProgress> progress;
 
   /**
-   * A replacement.
+   * Creates a replacement.
    *
-   * @param state the metadata as this node has applied them
+   * @param state the metadata as applied on this node
    * @param change changes the metadata, or throws {@link AdminException}
-   * @param progress is told of each state as it is reached
+   * @param progress notified of each state as it is reached
    */
   NodeReplacement(
       GroupId metadataGroup,
       Supplier<MetadataState> state,
       LeaderHints hints,
-      GrpcLinks links,
-      Function<MetadataEntry, Verdict> change,
+      GrpcNodeClient nodeClient,
+      Function<MetadataEntry, ApplyResult> change,
       Consumer<ReplaceNodeProgress> progress) {
     this.metadataGroup = metadataGroup;
     this.state = state;
     this.hints = hints;
-    this.links = links;
+    this.nodeClient = nodeClient;
     this.change = change;
     this.progress = progress;
   }
 
-  /** Changes the metadata, and waits until this node has seen it. */
+  /** Changes the metadata and waits until this node has applied the change. */
   private void change(MetadataEntry.Builder entry) throws InterruptedException {
-    Verdict verdict = change.apply(entry.build());
-    for (int i = 0; i < LOOKS && state.get().getVersion() < verdict.version(); i++) {
-      Thread.sleep(PAUSE);
+    ApplyResult result = change.apply(entry.build());
+    for (int i = 0; i < MAX_POLLS && state.get().getVersion() < result.version(); i++) {
+      Thread.sleep(POLL_INTERVAL);
     }
-    if (state.get().getVersion() < verdict.version()) {
+    if (state.get().getVersion() < result.version()) {
       throw new AdminException(
-          Kind.UNAVAILABLE, "behind", "this node does not follow the metadata group");
+          Kind.UNAVAILABLE, "behind", "this node lags behind the metadata group");
     }
   }
 
   private Greeting greetSuccessor(ClusterView.Endpoint admin, String oldNode)
       throws InterruptedException {
     try {
-      return NodeCalls.remote(
-          admin.toString(), links.greet(admin, GreetRequest.getDefaultInstance(), CALL_TIMEOUT));
+      return NodeRpcClient.remote(
+          admin.toString(),
+          nodeClient.greet(admin, GreetRequest.getDefaultInstance(), CALL_TIMEOUT));
     } catch (AdminException e) {
       if (e.kind() != Kind.UNAVAILABLE) {
         throw e;
@@ -151,23 +161,24 @@ final class NodeReplacement {
           Kind.UNAVAILABLE,
           "node-failed",
           e.getMessage()
-              + ". Start the node that is to replace "
+              + ". First start the replacement for "
               + oldNode
-              + " there first, with an empty directory; if the old disk is whole, start it with that and replace nothing");
+              + " at that address with an empty directory. If the old disk is intact, restart"
+              + " the node on it instead of replacing it");
     }
   }
 
   void run(ReplaceNodeRequest request) throws InterruptedException {
     if (request.getOldNode().isEmpty()) {
-      throw new AdminException(Kind.INVALID, "incomplete", "which node is to be replaced?");
+      throw new AdminException(Kind.INVALID, "incomplete", "the node to replace is required");
     }
-    // What an earlier call has done may not have come here yet.
+    // Changes made by an earlier call may not have reached this node yet.
     change(MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()));
     ClusterView.Endpoint admin =
         request.hasNewAdmin()
             ? new ClusterView.Endpoint(
                 request.getNewAdmin().getHost(), request.getNewAdmin().getPort())
-            : NodeCalls.admin(atAddressOf(request.getOldNode()));
+            : NodeRpcClient.admin(atAddressOf(request.getOldNode()));
     Greeting greeting = greetSuccessor(admin, request.getOldNode());
     String clusterId = state.get().getClusterId();
     if (!greeting.getClusterId().isEmpty() && !greeting.getClusterId().equals(clusterId)) {
@@ -184,10 +195,11 @@ final class NodeReplacement {
           "same-node",
           "the node at "
               + admin
-              + " is the one to be replaced, with its data: start one with an empty directory");
+              + " is the node to be replaced and still has its data: start one with an empty"
+              + " directory");
     }
 
-    Node member = Names.maybeNode(state.get(), newId);
+    Node member = DisplayNames.maybeNode(state.get(), newId);
     if (member != null
         && member.getReplaces().isEmpty()
         && state.get().getFeatureLevel() > FeatureLevel.FIRST) {
@@ -195,35 +207,38 @@ final class NodeReplacement {
           Kind.FORBIDDEN_NOW,
           "member",
           member.getName()
-              + " is a member already: 'flotilla node remove' gives a node's replicas to the others");
+              + " is already a member: use 'flotilla node remove' to move a node's replicas to"
+              + " the others");
     }
     register(greeting.getNode(), oldId);
-    say(ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED, newId, -1, "the new node's id is " + newId);
+    report(
+        ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED, newId, -1, "the new node's id is " + newId);
     adopt(admin, newId);
-    listen(newId);
-    say(
+    addMetadataListener(newId);
+    report(
         ReplaceNodeState.REPLACE_NODE_STATE_ADOPTED,
         newId,
         -1,
         "the new node follows the metadata group");
-    takeOver(chain(oldId), newId, admin);
-    say(
+    takeOver(replacementChain(oldId), newId, admin);
+    report(
         ReplaceNodeState.REPLACE_NODE_STATE_DONE,
         newId,
         -1,
-        "node id " + oldId + " is retired for ever");
+        "node id " + oldId + " is permanently retired");
   }
 
   /**
-   * Puts the new node everywhere in the place of the lost ones, and retires them. They are handled
-   * together, because a group may count one of them where the metadata still lists another.
+   * Substitutes the new node for the lost ones in every group and retires them. They are handled
+   * together because a group's configuration may contain one while the metadata still lists
+   * another.
    */
   private void takeOver(List<String> lost, String newId, ClusterView.Endpoint admin)
       throws InterruptedException {
     for (Shard shard : state.get().getShardsList()) {
       if (!Collections.disjoint(shard.getReplicasList(), lost)) {
         moveShard(shard, lost, newId, admin);
-        say(
+        report(
             ReplaceNodeState.REPLACE_NODE_STATE_SHARD_MOVED,
             newId,
             shard.getNumber(),
@@ -231,25 +246,25 @@ final class NodeReplacement {
       }
     }
     moveMetadata(lost, newId);
-    say(
+    report(
         ReplaceNodeState.REPLACE_NODE_STATE_METADATA_MOVED,
         newId,
         -1,
-        "the metadata group no longer counts " + String.join(", ", lost));
+        "the metadata group no longer includes " + String.join(", ", lost));
     for (String node : lost) {
       change(MetadataEntry.newBuilder().setRetireNode(RetireNode.newBuilder().setNode(node)));
     }
   }
 
   /**
-   * The node to be replaced, behind those whose replacement it had not finished when it was lost
-   * itself: they are retired first, because only it leads to them.
+   * Returns the node to be replaced, preceded by the nodes it had not finished replacing when it
+   * was lost. Those are retired first because they can only be found through it.
    */
-  private List<String> chain(String oldId) {
+  private List<String> replacementChain(String oldId) {
     List<String> lost = new ArrayList<>(List.of(oldId));
-    Node node = Names.maybeNode(state.get(), oldId);
+    Node node = DisplayNames.maybeNode(state.get(), oldId);
     while (node != null && !node.getReplaces().isEmpty()) {
-      node = Names.maybeNode(state.get(), node.getReplaces());
+      node = DisplayNames.maybeNode(state.get(), node.getReplaces());
       if (node != null) {
         lost.addFirst(node.getId());
       }
@@ -257,23 +272,25 @@ final class NodeReplacement {
     return lost;
   }
 
-  /** The old node, or the one that took its place and its address in an earlier call. */
+  /** Returns the old node, or the node that took over its role and address in an earlier call. */
   private Node atAddressOf(String nameOrId) {
     for (Node node : state.get().getNodesList()) {
-      if (node.getReplaces().equals(nameOrId) && Names.maybeNode(state.get(), nameOrId) == null) {
+      if (node.getReplaces().equals(nameOrId)
+          && DisplayNames.maybeNode(state.get(), nameOrId) == null) {
         return node;
       }
     }
-    return Names.node(state.get(), nameOrId);
+    return DisplayNames.node(state.get(), nameOrId);
   }
 
   /**
-   * The id of the node to be replaced; on a resumed call its name may already be the new node's.
+   * Returns the id of the node to be replaced. On a resumed call its name may already belong to the
+   * new node.
    */
   private String oldId(String nameOrId, String newId) {
     MetadataState now = state.get();
-    Node named = Names.maybeNode(now, nameOrId);
-    Node replacing = Names.maybeNode(now, newId);
+    Node named = DisplayNames.maybeNode(now, nameOrId);
+    Node replacing = DisplayNames.maybeNode(now, newId);
     if (replacing != null && !replacing.getReplaces().isEmpty()) {
       boolean same =
           nameOrId.equals(replacing.getReplaces())
@@ -286,13 +303,13 @@ final class NodeReplacement {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "replaces-other",
-          "the new node replaces " + replacing.getReplaces() + " already");
+          "the new node already replaces " + replacing.getReplaces());
     }
-    return named != null ? named.getId() : Names.node(now, nameOrId).getId();
+    return named != null ? named.getId() : DisplayNames.node(now, nameOrId).getId();
   }
 
   private void register(Node greeted, String oldId) throws InterruptedException {
-    if (Names.maybeNode(state.get(), greeted.getId()) == null) {
+    if (DisplayNames.maybeNode(state.get(), greeted.getId()) == null) {
       change(
           MetadataEntry.newBuilder()
               .setRegisterNode(
@@ -303,40 +320,41 @@ final class NodeReplacement {
 
   private void adopt(ClusterView.Endpoint admin, String newId) throws InterruptedException {
     MetadataState now = state.get();
-    NodeCalls.remote(
+    NodeRpcClient.remote(
         admin.toString(),
-        links.adopt(admin, PlacementCalls.adoption(now, metadataGroup, newId), CALL_TIMEOUT));
+        nodeClient.adopt(
+            admin, PlacementRpcClient.adoption(now, metadataGroup, newId), CALL_TIMEOUT));
   }
 
   /** Makes the new node a listener of the metadata group, unless it is a member already. */
-  private void listen(String newId) throws InterruptedException {
-    settle(
+  private void addMetadataListener(String newId) throws InterruptedException {
+    reconcile(
         metadataGroup,
-        led -> led.members().contains(newId),
-        led -> {
+        leaderView -> leaderView.members().contains(newId),
+        leaderView -> {
           awaitReplica(newId, metadataGroup);
-          List<String> listeners = new ArrayList<>(led.listeners());
+          List<String> listeners = new ArrayList<>(leaderView.listeners());
           listeners.add(newId);
-          changeMembers(metadataGroup, led, led.voters(), listeners);
+          changeMembers(metadataGroup, leaderView, leaderView.voters(), listeners);
         });
   }
 
   private void moveShard(
       Shard shard, List<String> lost, String newId, ClusterView.Endpoint newAdmin)
       throws InterruptedException {
-    GroupId group = Views.group(shard);
-    settle(
+    GroupId group = ClusterViewBuilder.group(shard);
+    reconcile(
         group,
-        led -> led.voters().contains(newId) && haveLeft(group, led, lost),
-        led -> {
-          NodeCalls.remote(
+        leaderView -> leaderView.voters().contains(newId) && haveLeft(group, leaderView, lost),
+        leaderView -> {
+          NodeRpcClient.remote(
               "new",
               () ->
-                  links
+                  nodeClient
                       .node(newAdmin, CALL_TIMEOUT)
                       .openReplica(
                           OpenReplicaRequest.newBuilder().setGroupId(group.toString()).build()));
-          exchange(group, led, nextToLeave(led, lost), newId);
+          swapVoter(group, leaderView, nextToLeave(leaderView, lost), newId);
         });
     String listed = lost.stream().filter(shard.getReplicasList()::contains).findAny().orElseThrow();
     change(
@@ -357,16 +375,18 @@ final class NodeReplacement {
     List<String> listedVoters =
         known.stream().filter(Node::getMetadataVoter).map(Node::getId).toList();
     boolean votes =
-        !listedVoters.isEmpty() || !Collections.disjoint(led(metadataGroup).voters(), lost);
-    settle(
+        !listedVoters.isEmpty() || !Collections.disjoint(leaderView(metadataGroup).voters(), lost);
+    reconcile(
         metadataGroup,
-        led -> (!votes || led.voters().contains(newId)) && haveLeft(metadataGroup, led, lost),
-        led -> {
-          String oldId = nextToLeave(led, lost);
+        leaderView ->
+            (!votes || leaderView.voters().contains(newId))
+                && haveLeft(metadataGroup, leaderView, lost),
+        leaderView -> {
+          String oldId = nextToLeave(leaderView, lost);
           if (votes) {
-            exchange(metadataGroup, led, oldId, newId);
+            swapVoter(metadataGroup, leaderView, oldId, newId);
           } else {
-            Led next = leadAway(metadataGroup, led, oldId);
+            LeaderView next = transferLeadershipAway(metadataGroup, leaderView, oldId);
             changeMembers(
                 metadataGroup, next, next.voters(), without(next.listeners(), oldId, oldId));
           }
@@ -389,32 +409,35 @@ final class NodeReplacement {
    *
    * @throws AdminException if the reported configuration has none of them and is not committed
    */
-  private boolean haveLeft(GroupId group, Led led, List<String> lost) {
-    if (!Collections.disjoint(led.members(), lost)) {
+  private boolean haveLeft(GroupId group, LeaderView leaderView, List<String> lost) {
+    if (!Collections.disjoint(leaderView.members(), lost)) {
       return false;
     }
-    changeMembers(group, led, led.voters(), led.listeners());
+    changeMembers(group, leaderView, leaderView.voters(), leaderView.listeners());
     return true;
   }
 
-  /** Voters leave before listeners, and a lost successor before the node that it was to replace. */
-  private static String nextToLeave(Led led, List<String> lost) {
-    return Stream.of(led.voters(), led.listeners())
+  /** Voters are removed before listeners, and a lost successor before the node it was replacing. */
+  private static String nextToLeave(LeaderView leaderView, List<String> lost) {
+    return Stream.of(leaderView.voters(), leaderView.listeners())
         .flatMap(members -> lost.reversed().stream().filter(members::contains))
         .findFirst()
         .orElse(lost.getLast());
   }
 
-  /** Brings the new node nearer to voting in the old one's place: by one change of members. */
-  private void exchange(GroupId group, Led led, String oldId, String newId)
+  /**
+   * Performs the next membership change toward making the new node a voter instead of the old one.
+   */
+  private void swapVoter(GroupId group, LeaderView leaderView, String oldId, String newId)
       throws InterruptedException {
-    if (!led.voters().contains(newId) && led.voters().size() < EXCHANGED_VOTERS_LEAST) {
-      List<String> more = new ArrayList<>(led.voters());
-      more.add(newId);
-      changeMembers(group, led, more, without(led.listeners(), newId, newId));
+    if (!leaderView.voters().contains(newId) && leaderView.voters().size() < MIN_VOTERS_FOR_SWAP) {
+      List<String> votersWithNew = new ArrayList<>(leaderView.voters());
+      votersWithNew.add(newId);
+      changeMembers(
+          group, leaderView, votersWithNew, without(leaderView.listeners(), newId, newId));
       return;
     }
-    Led next = leadAway(group, led, oldId);
+    LeaderView next = transferLeadershipAway(group, leaderView, oldId);
     changeMembers(
         group, next, swapped(next.voters(), oldId, newId), without(next.listeners(), oldId, newId));
   }
@@ -426,10 +449,10 @@ final class NodeReplacement {
                 ChangeMetadataVoter.newBuilder().setNode(node).setVoter(voter)));
   }
 
-  // Raft groups, as their leaders see them
+  // Raft groups as reported by their leaders
 
-  /** A group as its leader sees it. */
-  private record Led(Node leader, List<String> voters, List<String> listeners) {
+  /** A group's membership as reported by its leader. */
+  private record LeaderView(Node leader, List<String> voters, List<String> listeners) {
     Set<String> members() {
       Set<String> members = new HashSet<>(voters);
       members.addAll(listeners);
@@ -437,46 +460,50 @@ final class NodeReplacement {
     }
   }
 
-  /** A change of a group, made at the leader that was seen. */
+  /** A change to a group, executed on the observed leader. */
   @FunctionalInterface
   private interface Step {
-    void at(Led led) throws InterruptedException;
+    void run(LeaderView leaderView) throws InterruptedException;
   }
 
   /**
-   * Brings a group to where it should be: looks, changes, and looks again until it is so. A change
-   * that failed is not believed to have failed, and one that succeeded is looked for too: what
-   * counts is what the group's leader says.
+   * Reconciles a group with the desired state: checks, changes, and checks again until {@code done}
+   * holds. Neither the failure nor the success of a change is trusted; only the state reported by
+   * the group's leader counts.
    */
-  private void settle(GroupId group, Predicate<Led> done, Step step) throws InterruptedException {
-    long begin = System.nanoTime();
-    String told = "";
+  private void reconcile(GroupId group, Predicate<LeaderView> done, Step action)
+      throws InterruptedException {
+    long startNanos = System.nanoTime();
+    String lastLogged = "";
     while (true) {
-      long tookNanos = System.nanoTime() - begin;
+      long tookNanos = System.nanoTime() - startNanos;
       try {
-        Led led = led(group);
-        if (done.test(led)) {
+        LeaderView leaderView = leaderView(group);
+        if (done.test(leaderView)) {
           return;
         }
-        step.at(led);
+        action.run(leaderView);
       } catch (AdminException e) {
-        boolean passes = e.kind() != Kind.INVALID;
-        // A new member is being filled, at an earlier caller's wish perhaps.
-        boolean underWay = e.reason().equals(UNDER_WAY);
-        Duration patience = underWay ? MEMBER_TIMEOUT : STEP_PATIENCE;
-        if (!passes || tookNanos >= patience.toNanos() || Context.current().isCancelled()) {
+        boolean retryable = e.kind() != Kind.INVALID;
+        // A new member is catching up, possibly for an earlier caller.
+        boolean inProgress = e.reason().equals(CHANGE_IN_PROGRESS);
+        Duration timeout = inProgress ? MEMBER_TIMEOUT : STEP_TIMEOUT;
+        if (!retryable || tookNanos >= timeout.toNanos() || Context.current().isCancelled()) {
           throw new AdminException(e.kind(), e.reason(), named(group) + ": " + e.message());
         }
-        if (!e.message().equals(told)) {
-          told = e.message();
-          log.info("replacement: {}: tried again, because {}", named(group), told);
+        if (!e.message().equals(lastLogged)) {
+          lastLogged = e.message();
+          log.info(
+              "node replacement step failed, retrying: group={} cause={}",
+              named(group),
+              lastLogged);
         }
         Thread.sleep(RETRY_PAUSE);
       }
     }
   }
 
-  /** A group as an operator knows it. */
+  /** Returns the operator-facing name of a group. */
   private String named(GroupId group) {
     return state.get().getShardsList().stream()
         .filter(s -> s.getGroupId().equals(group.toString()))
@@ -485,35 +512,35 @@ final class NodeReplacement {
         .orElse("the metadata group");
   }
 
-  /** Waits until a leader tells how its group stands. */
-  private Led led(GroupId group) throws InterruptedException {
-    for (int i = 0; i < LOOKS; i++) {
+  /** Waits until a leader reports its group's membership. */
+  private LeaderView leaderView(GroupId group) throws InterruptedException {
+    for (int i = 0; i < MAX_POLLS; i++) {
       for (Node candidate : candidates(group)) {
-        LocalStatusResponse answer = maybeStatus(candidate);
-        if (answer == null) {
+        LocalStatusResponse response = maybeStatus(candidate);
+        if (response == null) {
           continue;
         }
-        for (LocalStatusResponse.LocalReplica replica : answer.getReplicasList()) {
+        for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
           if (replica.getGroupId().equals(group.toString())
               && replica.getStatus().getRole() == ReplicaRole.REPLICA_ROLE_LEADER
               && replica.getReady()) {
-            return new Led(candidate, replica.getVotersList(), replica.getListenersList());
+            return new LeaderView(candidate, replica.getVotersList(), replica.getListenersList());
           }
         }
       }
-      Thread.sleep(PAUSE);
+      Thread.sleep(POLL_INTERVAL);
     }
     throw new AdminException(
         Kind.UNAVAILABLE,
         "no-leader",
-        "it has no leader that answers; to replace a replica takes a majority of them");
+        "it has no reachable leader; replacing a replica requires a quorum");
   }
 
-  /** The hinted leader first, then all. */
+  /** Returns the hinted leader first, then all other nodes. */
   private List<Node> candidates(GroupId group) {
     MetadataState now = state.get();
     LeaderHint hint = hints.leader(group);
-    Node hinted = hint == null ? null : Names.maybeNode(now, hint.node().hex());
+    Node hinted = hint == null ? null : DisplayNames.maybeNode(now, hint.node().hex());
     Set<Node> candidates = new LinkedHashSet<>();
     if (hinted != null) {
       candidates.add(hinted);
@@ -522,98 +549,102 @@ final class NodeReplacement {
     return List.copyOf(candidates);
   }
 
-  /** What the node says of itself; null if it does not answer, or another is at its address. */
+  /** Returns the node's status, or null if it does not respond or another node has its address. */
   private @Nullable LocalStatusResponse maybeStatus(Node node) {
     try {
-      LocalStatusResponse answer =
-          links
-              .node(NodeCalls.admin(node), CALL_TIMEOUT)
+      LocalStatusResponse response =
+          nodeClient
+              .node(NodeRpcClient.admin(node), CALL_TIMEOUT)
               .localStatus(LocalStatusRequest.getDefaultInstance());
-      return answer.getNode().getNodeId().equals(node.getId()) ? answer : null;
+      return response.getNode().getNodeId().equals(node.getId()) ? response : null;
     } catch (StatusRuntimeException e) {
       return null;
     }
   }
 
   private void awaitReplica(String nodeId, GroupId group) throws InterruptedException {
-    for (int i = 0; i < LOOKS; i++) {
-      Node node = Names.maybeNode(state.get(), nodeId);
-      LocalStatusResponse answer = node == null ? null : maybeStatus(node);
-      if (answer != null
-          && answer.getReplicasList().stream()
+    for (int i = 0; i < MAX_POLLS; i++) {
+      Node node = DisplayNames.maybeNode(state.get(), nodeId);
+      LocalStatusResponse response = node == null ? null : maybeStatus(node);
+      if (response != null
+          && response.getReplicasList().stream()
               .anyMatch(r -> r.getGroupId().equals(group.toString()))) {
         return;
       }
-      Thread.sleep(PAUSE);
+      Thread.sleep(POLL_INTERVAL);
     }
     throw new AdminException(
         Kind.UNAVAILABLE, "not-open", "the new node has not opened group " + group);
   }
 
-  /** If the old node leads, hands its leadership to another voter. */
-  private Led leadAway(GroupId group, Led led, String oldId) throws InterruptedException {
-    if (!led.leader().getId().equals(oldId)) {
-      return led;
+  /** Transfers the leadership to another voter if the old node is the leader. */
+  private LeaderView transferLeadershipAway(GroupId group, LeaderView leaderView, String oldId)
+      throws InterruptedException {
+    if (!leaderView.leader().getId().equals(oldId)) {
+      return leaderView;
     }
     String to =
-        led.voters().stream()
+        leaderView.voters().stream()
             .filter(v -> !v.equals(oldId))
-            .filter(v -> maybeStatus(Names.node(state.get(), v)) != null)
+            .filter(v -> maybeStatus(DisplayNames.node(state.get(), v)) != null)
             .findFirst()
             .orElseThrow(() ->
                 new AdminException(
                     Kind.UNAVAILABLE,
                     "no-successor",
-                    "the node leads it, and no other voter answers"));
-    NodeCalls.remote(
-        led.leader().getName(),
+                    "the old node is its leader, and no other voter responds"));
+    NodeRpcClient.remote(
+        leaderView.leader().getName(),
         () ->
-            links
-                .node(NodeCalls.admin(led.leader()), CALL_TIMEOUT)
+            nodeClient
+                .node(NodeRpcClient.admin(leaderView.leader()), CALL_TIMEOUT)
                 .handOver(
                     HandOverRequest.newBuilder()
                         .setGroupId(group.toString())
                         .setToNodeId(to)
                         .build()));
-    return led(group);
+    return leaderView(group);
   }
 
-  private void changeMembers(GroupId group, Led led, List<String> voters, List<String> listeners) {
+  private void changeMembers(
+      GroupId group, LeaderView leaderView, List<String> voters, List<String> listeners) {
     MetadataState now = state.get();
     ChangeMembersRequest.Builder b =
         ChangeMembersRequest.newBuilder()
             .setGroupId(group.toString())
-            .addAllExpectedVoters(led.voters())
-            .addAllExpectedListeners(led.listeners());
-    voters.forEach(v -> b.addVoters(Names.node(now, v)));
-    listeners.forEach(l -> b.addListeners(Names.node(now, l)));
-    NodeCalls.remote(
-        led.leader().getName(),
+            .addAllExpectedVoters(leaderView.voters())
+            .addAllExpectedListeners(leaderView.listeners());
+    voters.forEach(v -> b.addVoters(DisplayNames.node(now, v)));
+    listeners.forEach(l -> b.addListeners(DisplayNames.node(now, l)));
+    NodeRpcClient.remote(
+        leaderView.leader().getName(),
         () -> {
           try {
-            return links
-                .node(NodeCalls.admin(led.leader()), MEMBER_TIMEOUT)
+            return nodeClient
+                .node(NodeRpcClient.admin(leaderView.leader()), MEMBER_TIMEOUT)
                 .changeMembers(b.build());
           } catch (StatusRuntimeException e) {
-            throw plainly(e);
+            throw translateRejection(e);
           }
         });
   }
 
-  /** A leader's refusal in words for an operator, whatever version of the program it runs. */
-  private static RuntimeException plainly(StatusRuntimeException refusal) {
-    String reason = Errors.reason(refusal);
+  /**
+   * Translates a leader's rejection into a message for the operator, independent of the leader's
+   * version.
+   */
+  private static RuntimeException translateRejection(StatusRuntimeException rejection) {
+    String reason = RpcErrors.reason(rejection);
     return switch (reason) {
-      case UNDER_WAY ->
-          new AdminException(Kind.OVERTAKEN, reason, "another change of its members is under way");
+      case CHANGE_IN_PROGRESS ->
+          new AdminException(Kind.OVERTAKEN, reason, "another membership change is in progress");
       case "different-members" ->
-          new AdminException(Kind.OVERTAKEN, reason, "its members have changed meanwhile");
+          new AdminException(Kind.OVERTAKEN, reason, "its membership changed concurrently");
       case "new-member-too-slow" ->
           new AdminException(
-              Kind.FORBIDDEN_NOW, reason, "the new node does not answer, or does not catch up");
-      case "not-leader" ->
-          new AdminException(Kind.UNAVAILABLE, reason, "its leader has changed meanwhile");
-      default -> refusal;
+              Kind.FORBIDDEN_NOW, reason, "the new node does not respond or does not catch up");
+      case "not-leader" -> new AdminException(Kind.UNAVAILABLE, reason, "its leader changed");
+      default -> rejection;
     };
   }
 
@@ -630,7 +661,7 @@ final class NodeReplacement {
     return listeners.stream().filter(l -> !l.equals(one) && !l.equals(other)).toList();
   }
 
-  private void say(ReplaceNodeState state, String newId, int shard, String message) {
+  private void report(ReplaceNodeState state, String newId, int shard, String message) {
     ReplaceNodeProgress.Builder b =
         ReplaceNodeProgress.newBuilder().setState(state).setNewNodeId(newId).setMessage(message);
     if (shard >= 0) {

@@ -1,9 +1,15 @@
 package io.flotilla.node.admin;
 
-import static io.flotilla.node.admin.NodeCalls.admin;
+import static io.flotilla.node.rpc.NodeRpcClient.admin;
 
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.NodeRpcClient;
+import io.flotilla.node.rpc.RpcErrors;
+import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.proto.admin.SnapshotResult;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.TakeSnapshotResponse;
@@ -20,73 +26,77 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
-/** Has replicas take snapshots now, all at once, and tells how each went. */
+/** Triggers snapshots on replicas in parallel and reports each result. */
 final class RequestedSnapshots {
 
-  private final NodeCalls calls;
-  private final GrpcLinks links;
+  private final NodeRpcClient nodeRpc;
+  private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
 
-  RequestedSnapshots(NodeCalls calls, GrpcLinks links, ExecutorService executor) {
-    this.calls = calls;
-    this.links = links;
+  RequestedSnapshots(NodeRpcClient nodeRpc, GrpcNodeClient nodeClient, ExecutorService executor) {
+    this.nodeRpc = nodeRpc;
+    this.nodeClient = nodeClient;
     this.executor = executor;
   }
 
   TakeSnapshotResponse take(ClusterContext cluster, TakeSnapshotRequest request)
       throws InterruptedException {
     MetadataState state = cluster.state().get();
-    Duration timeout = Calls.timeoutOfOthers(NodeLinkService.SNAPSHOT_MOST);
+    Duration timeout = RpcHandlers.downstreamTimeout(NodeRpcService.SNAPSHOT_MAX_TIMEOUT);
     List<String> nodes = new ArrayList<>();
     if (request.getLocalOnly()) {
-      nodes.add(calls.self());
+      nodes.add(nodeRpc.self());
     } else if (request.getNodesList().isEmpty()) {
       state.getNodesList().forEach(n -> nodes.add(n.getId()));
     } else {
-      request.getNodesList().forEach(n -> nodes.add(Names.node(state, n).getId()));
+      request.getNodesList().forEach(n -> nodes.add(DisplayNames.node(state, n).getId()));
     }
-    List<Callable<SnapshotResult>> todo = new ArrayList<>();
+    List<Callable<SnapshotResult>> tasks = new ArrayList<>();
     boolean all = request.getShardsList().isEmpty();
     for (String id : nodes) {
-      Node on = Names.node(state, id);
-      if (all || request.getShardsList().contains(Names.METADATA)) {
-        todo.add(() -> snapshot(on, Names.METADATA, cluster.metadataGroup(), timeout));
+      Node node = DisplayNames.node(state, id);
+      if (all || request.getShardsList().contains(DisplayNames.METADATA)) {
+        tasks.add(() -> snapshot(node, DisplayNames.METADATA, cluster.metadataGroup(), timeout));
       }
       List<String> named =
-          request.getShardsList().stream().filter(s -> !s.equals(Names.METADATA)).toList();
+          request.getShardsList().stream().filter(s -> !s.equals(DisplayNames.METADATA)).toList();
       if (all || !named.isEmpty()) {
-        for (Shard shard : Names.shards(state, named)) {
+        for (Shard shard : DisplayNames.shards(state, named)) {
           if (shard.getReplicasList().contains(id)) {
-            todo.add(() ->
-                snapshot(on, Integer.toString(shard.getNumber()), Views.group(shard), timeout));
+            tasks.add(() ->
+                snapshot(
+                    node,
+                    Integer.toString(shard.getNumber()),
+                    ClusterViewBuilder.group(shard),
+                    timeout));
           }
         }
       }
     }
     TakeSnapshotResponse.Builder b = TakeSnapshotResponse.newBuilder();
-    for (Future<SnapshotResult> result : executor.invokeAll(todo)) {
+    for (Future<SnapshotResult> result : executor.invokeAll(tasks)) {
       b.addResults(result.resultNow());
     }
     return b.build();
   }
 
-  private SnapshotResult snapshot(Node on, String shard, GroupId group, Duration timeout) {
-    long begin = System.nanoTime();
+  private SnapshotResult snapshot(Node node, String shard, GroupId group, Duration timeout) {
+    long startNanos = System.nanoTime();
     SnapshotResult.Builder b =
         SnapshotResult.newBuilder()
-            .setNodeId(on.getId())
-            .setNodeName(on.getName())
+            .setNodeId(node.getId())
+            .setNodeName(node.getName())
             .setShard(shard)
             .setIndex(-1);
     try {
       b.setIndex(
-          links
-              .node(admin(on), timeout)
+          nodeClient
+              .node(admin(node), timeout)
               .snapshot(SnapshotRequest.newBuilder().setGroupId(group.toString()).build())
               .getIndex());
     } catch (StatusRuntimeException e) {
-      b.setError(Errors.describe(e.getStatus()));
+      b.setError(RpcErrors.describe(e.getStatus()));
     }
-    return b.setTookMillis(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin)).build();
+    return b.setTookMillis(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos)).build();
   }
 }

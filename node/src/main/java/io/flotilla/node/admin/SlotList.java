@@ -1,9 +1,11 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.metadata.Views;
+import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.migration.SlotOperations;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.proto.admin.ListSlotsResponse;
 import io.flotilla.proto.admin.SlotOwner;
 import io.flotilla.proto.admin.SlotRange;
@@ -12,7 +14,7 @@ import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.Shard;
 import java.util.Arrays;
 
-/** Who owns which slots, in the longest ranges of one owner and one destination. */
+/** Lists slot ownership as maximal ranges with the same owner and migration target. */
 final class SlotList {
   private SlotList() {}
 
@@ -28,7 +30,7 @@ final class SlotList {
         ListSlotsResponse.newBuilder().setUnassigned(ClusterView.SLOTS);
     SlotOwner.Builder run = SlotOwner.newBuilder();
     for (OwnedSlots owned : state.getSlotsList()) {
-      Shard shard = Names.shard(state, Integer.toString(owned.getShardNumber()));
+      Shard shard = DisplayNames.shard(state, Integer.toString(owned.getShardNumber()));
       for (int slot = owned.getRange().getFirst(); slot <= owned.getRange().getLast(); slot++) {
         String to = destinations[slot].equals(shard.getId()) ? "" : destinations[slot];
         if (!run.getShardId().equals(shard.getId()) || !run.getMovingToShardId().equals(to)) {
@@ -38,10 +40,10 @@ final class SlotList {
                   .setShardNumber(shard.getNumber())
                   .setShardId(shard.getId())
                   .setMovingToShardId(to);
-          LeaderHint leader = cluster.hints().leader(Views.group(shard));
+          LeaderHint leader = cluster.hints().leader(ClusterViewBuilder.group(shard));
           if (leader != null) {
             run.setLeaderId(leader.node().hex())
-                .setLeaderName(Names.nodeName(state, leader.node().hex()));
+                .setLeaderName(DisplayNames.nodeName(state, leader.node().hex()));
           }
         }
         run.setEpoch(Math.max(run.getEpoch(), owned.getEpoch())).getRangeBuilder().setLast(slot);

@@ -1,4 +1,4 @@
-/** The operator's service and the calls between nodes, over gRPC: the only room that knows it. */
+/** The admin service and the node-to-node RPCs; the only package that uses gRPC. */
 @NullMarked
 package io.flotilla.node.admin;
 

@@ -1,19 +1,19 @@
 package io.flotilla.node.backup;
 
-/** A backup that could not be made; nothing was changed. */
+/** Signals a failed backup. The cluster is unchanged. */
 public final class BackupException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** Whether some of the file had been handed on by then. */
-  private final boolean partWay;
+  /** Whether part of the file had already been sent. */
+  private final boolean partial;
 
-  BackupException(boolean partWay, String sentence, Throwable cause) {
-    super(sentence, cause);
-    this.partWay = partWay;
+  BackupException(boolean partial, String message, Throwable cause) {
+    super(message, cause);
+    this.partial = partial;
   }
 
-  /** Whether some of the file had been handed on by then. */
-  public boolean partWay() {
-    return partWay;
+  /** Whether part of the file had already been sent. */
+  public boolean partial() {
+    return partial;
   }
 }

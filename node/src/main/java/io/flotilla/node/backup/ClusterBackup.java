@@ -32,72 +32,74 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One backup: a {@link ClusterCut}, and the file that is made of it.
+ * Runs one backup: takes a {@link ClusterSnapshot} and writes it as an RDB file.
  *
  * <pre>
  *   "REDIS" version
- *   redis-ver, redis-bits, ctime                             what Redis itself says of a file
+ *   redis-ver, redis-bits, ctime                             Redis's standard AUX fields
  *   {@value #FORMAT}, flotilla-ver, flotilla-cluster, flotilla-cut-millis
- *   {@value #SETTING}NAME, {@value #USER}NAME                 what the whole cluster shares
- *   libraries of functions                                   as Redis writes them
+ *   {@value #SETTING_PREFIX}NAME, {@value #USER_PREFIX}NAME                 cluster-wide state
+ *   function libraries                                       as Redis writes them
  *   keys of shard 0, of shard 1, …
  *   flotilla-shard:N                                         index, keys
  *   255 crc64
  * </pre>
  *
- * <p>All of ours stands in fields about the file, which whoever does not know them skips. Until the
- * first byte is handed on, whatever goes wrong is tried again with another cut; from then on it
- * ends the backup, and the file has no end that a reader would accept.
+ * <p>All Flotilla-specific data is stored in AUX fields, which other readers skip. Until the first
+ * byte is sent, any failure is retried with a new snapshot. After that a failure aborts the backup,
+ * and the file lacks a valid trailer, so readers reject it.
  */
 public final class ClusterBackup {
   private static final Logger log = LoggerFactory.getLogger(ClusterBackup.class);
 
-  /** Names the field that tells a file of ours, and the form of what stands in it. */
+  /** Name of the AUX field that identifies a Flotilla backup and its format version. */
   public static final String FORMAT = "flotilla-backup";
 
-  /** Begins the name of a field with a cluster's setting. */
-  public static final String SETTING = "flotilla-setting:";
+  /** Name prefix of the AUX fields that hold cluster settings. */
+  public static final String SETTING_PREFIX = "flotilla-setting:";
 
-  /** Begins the name of a field with a user's rules. */
-  public static final String USER = "flotilla-user:";
+  /** Name prefix of the AUX fields that hold ACL users. */
+  public static final String USER_PREFIX = "flotilla-user:";
 
-  /** Names the field with the moment of the cut. */
-  public static final String CUT_MILLIS = "flotilla-cut-millis";
+  /** Name of the AUX field that holds the snapshot time. */
+  public static final String SNAPSHOT_MILLIS = "flotilla-cut-millis";
 
-  /** Attempts at a cut: with their pauses half a minute, which is several elections. */
-  private static final int ATTEMPTS = 10;
+  /**
+   * Maximum snapshot attempts. With backoff they span half a minute, enough for several elections.
+   */
+  private static final int MAX_ATTEMPTS = 10;
 
-  private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
-  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(5);
+  private static final Duration INITIAL_BACKOFF = Duration.ofMillis(250);
+  private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
-  /** Between two words of how far it is. */
-  private static final Duration TELL = Duration.ofMillis(500);
+  /** Interval between progress reports. */
+  private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(500);
 
   private final BackupRequest request;
   private final Supplier<MetadataState> state;
   private final Function<Shard, @Nullable String> leaders;
-  private final CutNodes nodes;
+  private final BackupRpc nodes;
   private final ExecutorService executor;
   private final String version;
   private final LongSupplier wallMillis;
   private final Consumer<BackupPart> output;
-  private final SecureRandom dice = new SecureRandom();
-  private String again = "";
+  private final SecureRandom random = new SecureRandom();
+  private String retryReason = "";
 
   /**
-   * A backup.
+   * Creates a backup.
    *
-   * @param state the metadata as this node has applied them
-   * @param leaders who leads a shard as far as is known, by id
-   * @param executor virtual threads
-   * @param version of this program
-   * @param output takes the file and how it gets on; what it throws ends the backup
+   * @param state the metadata as applied on this node
+   * @param leaders returns the ID of a shard's last known leader
+   * @param executor runs tasks on virtual threads
+   * @param version the Flotilla version
+   * @param output receives the file and progress reports; an exception from it aborts the backup
    */
   public ClusterBackup(
       BackupRequest request,
       Supplier<MetadataState> state,
       Function<Shard, @Nullable String> leaders,
-      CutNodes nodes,
+      BackupRpc nodes,
       ExecutorService executor,
       String version,
       LongSupplier wallMillis,
@@ -112,84 +114,85 @@ public final class ClusterBackup {
     this.output = output;
   }
 
-  /** Makes it; returns when the report has been handed on. */
+  /** Runs the backup and returns after the final report has been sent. */
   public void run() throws BackupException {
-    ClusterCut cut = cut();
+    ClusterSnapshot snapshot = snapshot();
     try {
-      write(cut);
+      write(snapshot);
     } finally {
-      cut.drop();
+      snapshot.release();
     }
   }
 
-  // ---------------------------------------------------------------- the cut
+  // ---------------------------------------------------------------- snapshot
 
-  private ClusterCut cut() throws BackupException {
-    Duration pause = FIRST_PAUSE;
+  private ClusterSnapshot snapshot() throws BackupException {
+    Duration backoff = INITIAL_BACKOFF;
     for (int attempt = 0; ; attempt++) {
-      ClusterCut cut = null;
-      boolean whole = false;
+      ClusterSnapshot snapshot = null;
+      boolean complete = false;
       try {
-        tell(BackupPhase.BACKUP_PHASE_CUT, null, 0);
-        cut =
-            new ClusterCut(
+        reportProgress(BackupPhase.BACKUP_PHASE_CUT, null, 0);
+        snapshot =
+            new ClusterSnapshot(
                 state.get(),
                 leaders,
-                dice.nextLong(1, Long.MAX_VALUE),
+                random.nextLong(1, Long.MAX_VALUE),
                 attempt,
                 request.getSlotsList(),
                 nodes,
                 executor);
-        cut.make(wallMillis);
-        count(cut);
-        whole = true;
-        return cut;
+        snapshot.take(wallMillis);
+        count(snapshot);
+        complete = true;
+        return snapshot;
       } catch (IOException e) {
-        again = String.valueOf(e.getMessage());
-        log.info("backup: the cut is tried again: {}", again);
-        if (attempt == ATTEMPTS - 1 || Thread.currentThread().isInterrupted()) {
-          throw new BackupException(false, "no cut of all shards could be made: " + again, e);
+        retryReason = String.valueOf(e.getMessage());
+        log.info("backup snapshot attempt failed: cause={}", retryReason);
+        if (attempt == MAX_ATTEMPTS - 1 || Thread.currentThread().isInterrupted()) {
+          throw new BackupException(
+              false, "could not take a snapshot of all shards: " + retryReason, e);
         }
       } finally {
-        if (cut != null && !whole) {
-          cut.drop();
+        if (snapshot != null && !complete) {
+          snapshot.release();
         }
       }
-      rest(pause);
-      pause =
-          pause.multipliedBy(2).compareTo(LONGEST_PAUSE) < 0
-              ? pause.multipliedBy(2)
-              : LONGEST_PAUSE;
+      sleep(backoff);
+      backoff =
+          backoff.multipliedBy(2).compareTo(MAX_BACKOFF) < 0
+              ? backoff.multipliedBy(2)
+              : MAX_BACKOFF;
     }
   }
 
-  private static void rest(Duration pause) throws BackupException {
+  private static void sleep(Duration backoff) throws BackupException {
     try {
-      Thread.sleep(pause);
+      Thread.sleep(backoff);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new BackupException(false, "the node stops", e);
+      throw new BackupException(false, "the node is shutting down", e);
     }
   }
 
-  private void count(ClusterCut cut) throws IOException {
+  private void count(ClusterSnapshot snapshot) throws IOException {
     Future<?> counting =
         executor.submit(() -> {
-          cut.count();
+          snapshot.count();
           return null;
         });
     try {
       while (true) {
         try {
-          Object unused = counting.get(TELL.toMillis(), TimeUnit.MILLISECONDS);
+          Object unused = counting.get(PROGRESS_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
           return;
         } catch (TimeoutException e) {
-          cut.maybeRemind(wallMillis.getAsLong());
-          long read = cut.parts().stream().mapToLong(p -> p.count.getReadBytes()).sum();
-          boolean kept = cut.parts().stream().allMatch(p -> p.count.getOfBytes() > 0);
-          tell(
-              kept ? BackupPhase.BACKUP_PHASE_COUNT : BackupPhase.BACKUP_PHASE_CUT,
-              kept ? cut : null,
+          snapshot.maybeSendKeepAlives(wallMillis.getAsLong());
+          long read = snapshot.parts().stream().mapToLong(p -> p.count.getReadBytes()).sum();
+          boolean allPinned = snapshot.parts().stream().allMatch(p -> p.count.getOfBytes() > 0);
+          reportProgress(
+              allPinned ? BackupPhase.BACKUP_PHASE_COUNT : BackupPhase.BACKUP_PHASE_CUT,
+              allPinned ? snapshot : null,
               read);
         }
       }
@@ -198,17 +201,18 @@ public final class ClusterBackup {
       throw new IOException(cause.getMessage(), cause);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IOException("the node stops", e);
+      throw new IOException("the node is shutting down", e);
     } finally {
       counting.cancel(true);
     }
   }
 
-  private void tell(BackupPhase phase, @Nullable ClusterCut cut, long doneBytes) {
+  private void reportProgress(
+      BackupPhase phase, @Nullable ClusterSnapshot snapshot, long doneBytes) {
     BackupProgress.Builder progress =
-        BackupProgress.newBuilder().setPhase(phase).setDoneBytes(doneBytes).setAgain(again);
-    if (cut != null) {
-      for (ClusterCut.Part part : cut.parts()) {
+        BackupProgress.newBuilder().setPhase(phase).setDoneBytes(doneBytes).setAgain(retryReason);
+    if (snapshot != null) {
+      for (ClusterSnapshot.Part part : snapshot.parts()) {
         progress
             .setOfBytes(progress.getOfBytes() + part.count.getOfBytes())
             .setKeys(progress.getKeys() + part.count.getKeys());
@@ -217,40 +221,40 @@ public final class ClusterBackup {
     output.accept(BackupPart.newBuilder().setProgress(progress).build());
   }
 
-  // ---------------------------------------------------------------- the file
+  // ---------------------------------------------------------------- file
 
-  private void write(ClusterCut cut) throws BackupException {
+  private void write(ClusterSnapshot snapshot) throws BackupException {
     MetadataState metadata = state.get();
     long keys = 0;
-    long deadlines = 0;
-    boolean fieldDeadlines = false;
-    for (ClusterCut.Part part : cut.parts()) {
+    long keysWithTtl = 0;
+    boolean hasFieldTtls = false;
+    for (ClusterSnapshot.Part part : snapshot.parts()) {
       keys += part.count.getKeys();
-      deadlines += part.count.getKeysWithDeadline();
-      fieldDeadlines |= part.count.getFieldDeadlines();
+      keysWithTtl += part.count.getKeysWithDeadline();
+      hasFieldTtls |= part.count.getFieldDeadlines();
     }
-    int rdb = fieldDeadlines ? RdbFileWriter.VERSION_WITH_FIELD_DEADLINES : RdbFileWriter.VERSION;
+    int rdb = hasFieldTtls ? RdbFileWriter.VERSION_WITH_FIELD_TTLS : RdbFileWriter.VERSION;
     BackupReport.Builder report =
         BackupReport.newBuilder()
             .setClusterId(metadata.getClusterId())
-            .setCutMillis(cut.cutMillis())
+            .setCutMillis(snapshot.snapshotMillis())
             .setRdbVersion(rdb)
-            .setOldestRedis(fieldDeadlines ? "7.4" : "7.0")
+            .setOldestRedis(hasFieldTtls ? "7.4" : "7.0")
             .setKeys(keys)
             .setSettings(metadata.getSettingsCount())
             .setUsers(metadata.getUsersCount())
             .setLibraries(metadata.getLibrariesCount());
-    BytePieces pieces =
-        new BytePieces(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
-    RdbFileWriter file = new RdbFileWriter(pieces);
+    ChunkBuffer chunks =
+        new ChunkBuffer(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
+    RdbFileWriter file = new RdbFileWriter(chunks);
     file.begin(rdb);
-    about(file, metadata, cut, fieldDeadlines);
-    file.sizes(keys, deadlines);
-    long before = 0;
-    for (ClusterCut.Part part : cut.parts()) {
+    writeAuxFields(file, metadata, snapshot, hasFieldTtls);
+    file.sizes(keys, keysWithTtl);
+    long previousBytes = 0;
+    for (ClusterSnapshot.Part part : snapshot.parts()) {
       long from = file.bytes();
-      export(cut, part, file, before);
-      before += part.count.getOfBytes();
+      export(snapshot, part, file, previousBytes);
+      previousBytes += part.count.getOfBytes();
       report.addShards(
           BackupShard.newBuilder()
               .setNumber(part.shard.getNumber())
@@ -260,52 +264,55 @@ public final class ClusterBackup {
               .setBytes(file.bytes() - from));
       report.setPartsLeftOut(report.getPartsLeftOut() + part.count.getPartsLeftOut());
     }
-    for (ClusterCut.Part part : cut.parts()) {
+    for (ClusterSnapshot.Part part : snapshot.parts()) {
       CutCount count = part.count;
-      file.about(
+      file.aux(
           "flotilla-shard:" + part.shard.getNumber(),
           Ascii.bytes("index=" + count.getIndex() + " keys=" + count.getKeys()));
     }
     file.end();
-    pieces.flush();
+    chunks.flush();
     output.accept(BackupPart.newBuilder().setReport(report.setBytes(file.bytes())).build());
   }
 
-  private void about(
-      RdbFileWriter file, MetadataState metadata, ClusterCut cut, boolean fieldDeadlines) {
-    file.about("redis-ver", Ascii.bytes(fieldDeadlines ? "7.4.0" : "7.0.0"));
-    file.about("redis-bits", Ascii.bytes("64"));
-    file.about("ctime", Ascii.bytes("" + cut.cutMillis() / 1000));
-    file.about(FORMAT, Ascii.bytes("1"));
-    file.about("flotilla-ver", Ascii.bytes(version));
-    file.about("flotilla-cluster", Ascii.bytes(metadata.getClusterId()));
-    file.about(CUT_MILLIS, Ascii.bytes("" + cut.cutMillis()));
+  private void writeAuxFields(
+      RdbFileWriter file, MetadataState metadata, ClusterSnapshot snapshot, boolean hasFieldTtls) {
+    file.aux("redis-ver", Ascii.bytes(hasFieldTtls ? "7.4.0" : "7.0.0"));
+    file.aux("redis-bits", Ascii.bytes("64"));
+    file.aux("ctime", Ascii.bytes("" + snapshot.snapshotMillis() / 1000));
+    file.aux(FORMAT, Ascii.bytes("1"));
+    file.aux("flotilla-ver", Ascii.bytes(version));
+    file.aux("flotilla-cluster", Ascii.bytes(metadata.getClusterId()));
+    file.aux(SNAPSHOT_MILLIS, Ascii.bytes("" + snapshot.snapshotMillis()));
     for (Setting setting : metadata.getSettingsList()) {
-      file.about(SETTING + setting.getName(), setting.getValueBytes().toByteArray());
+      file.aux(SETTING_PREFIX + setting.getName(), setting.getValueBytes().toByteArray());
     }
     for (User user : metadata.getUsersList()) {
-      file.about(
-          USER + Ascii.text(user.getNameBytes().toByteArray()), user.getRules().toByteArray());
+      file.aux(
+          USER_PREFIX + Ascii.text(user.getNameBytes().toByteArray()),
+          user.getRules().toByteArray());
     }
     for (Library library : metadata.getLibrariesList()) {
       file.library(library.getCode().toByteArray());
     }
   }
 
-  private void export(ClusterCut cut, ClusterCut.Part part, RdbFileWriter file, long before)
+  private void export(
+      ClusterSnapshot snapshot, ClusterSnapshot.Part part, RdbFileWriter file, long previousBytes)
       throws BackupException {
-    long[] toldNanos = {System.nanoTime()};
+    long[] lastReportNanos = {System.nanoTime()};
     try {
       nodes.export(
           part.exporter,
           part.request,
-          piece -> {
-            cut.maybeRemind(wallMillis.getAsLong());
-            ByteString keys = piece.getKeys();
+          chunk -> {
+            snapshot.maybeSendKeepAlives(wallMillis.getAsLong());
+            ByteString keys = chunk.getKeys();
             file.keys(keys.toByteArray(), 0, keys.size());
-            if (System.nanoTime() - toldNanos[0] > TELL.toNanos()) {
-              toldNanos[0] = System.nanoTime();
-              tell(BackupPhase.BACKUP_PHASE_WRITE, cut, before + piece.getReadBytes());
+            if (System.nanoTime() - lastReportNanos[0] > PROGRESS_INTERVAL.toNanos()) {
+              lastReportNanos[0] = System.nanoTime();
+              reportProgress(
+                  BackupPhase.BACKUP_PHASE_WRITE, snapshot, previousBytes + chunk.getReadBytes());
             }
           });
     } catch (IOException e) {
@@ -313,7 +320,7 @@ public final class ClusterBackup {
           true,
           "shard "
               + part.shard.getNumber()
-              + " could not be read to its end from node "
+              + " could not be read completely from node "
               + part.exporter.getName()
               + ": "
               + e.getMessage(),

@@ -1,4 +1,4 @@
-/** The whole cluster in one file: a cut at one moment, and the way back from it. */
+/** Backs up the whole cluster to one file from a point-in-time snapshot, and restores it. */
 @NullMarked
 package io.flotilla.node.backup;
 

@@ -4,8 +4,8 @@ import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
-import io.flotilla.statemachine.access.Denial;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,12 +13,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection's waiting: the command that blocks it, until when, and who wants to unblock it.
+ * The blocking state of one connection: the blocked command, its deadline and any pending CLIENT
+ * UNBLOCK calls.
  *
- * <p>The time is this node's own, by its monotonic clock; the shard only hears that it is over. The
- * reply decides: a client that was served in that moment is told what it got.
+ * <p>The timeout runs on this node's monotonic clock; the shard is only notified when it expires.
+ * The shard's reply is authoritative: a client served at that same moment still receives its
+ * element.
  *
- * <p>Threads: the connection's loop, but for {@link #describe}.
+ * <p>Confined to the connection's event loop, except for {@link #describe}.
  */
 final class BlockedClient implements SessionFeature {
   private static final Reply UNBLOCKED =
@@ -27,18 +29,16 @@ final class BlockedClient implements SessionFeature {
   private final Session session;
   private final List<Consumer<Boolean>> unblockers = new ArrayList<>(1);
   private @Nullable Runnable endWait;
-  private long deadlineNanos = TimeoutPlace.FOR_EVER;
-  private @Nullable ClientRequest blocking;
+  private long deadlineNanos = TimeoutPosition.FOREVER;
+  private @Nullable ClientRequest blockedRequest;
 
-  /**
-   * What the client is told if its wait ends without an element; null for the shard's own reply.
-   */
-  private @Nullable Reply instead;
+  /** The reply to send if the wait ends without an element; null to use the shard's reply. */
+  private @Nullable Reply overrideReply;
 
-  /** When the timer looks that is set; timers cannot be taken back, so there is one at a time. */
-  private long timerNanos = TimeoutPlace.FOR_EVER;
+  /** When the pending timer fires. Timers cannot be canceled, so only one is set at a time. */
+  private long timerNanos = TimeoutPosition.FOREVER;
 
-  private volatile boolean waiting;
+  private volatile boolean blocked;
 
   private BlockedClient(Session session) {
     this.session = session;
@@ -48,18 +48,18 @@ final class BlockedClient implements SessionFeature {
     return session.feature(BlockedClient.class, BlockedClient::new);
   }
 
-  /** Runs a command that may wait for so long. */
-  void begin(ClientRequest request, long timeoutNanos) {
-    waiting = true;
-    blocking = request;
-    session.front().clients().blocked(1);
+  /** Runs a command that may block for up to the given timeout. */
+  void block(ClientRequest request, long timeoutNanos) {
+    blocked = true;
+    blockedRequest = request;
+    session.context().clients().blocked(1);
     session.blockInShard();
     deadlineNanos =
-        timeoutNanos == TimeoutPlace.FOR_EVER
-            ? TimeoutPlace.FOR_EVER
-            : session.front().nanoTime() + timeoutNanos;
-    endWait = session.askToWait(request, this::end);
-    if (waiting) { // it may have been refused at once
+        timeoutNanos == TimeoutPosition.FOREVER
+            ? TimeoutPosition.FOREVER
+            : session.context().nanoTime() + timeoutNanos;
+    endWait = session.submitBlocking(request, this::end);
+    if (blocked) { // it may have been rejected immediately
       setTimer();
     }
     if (session.hasInputEnded()) {
@@ -67,35 +67,35 @@ final class BlockedClient implements SessionFeature {
     }
   }
 
-  /** An element that the command has taken by now is still delivered. */
+  /** An element that the command has already popped is still delivered. */
   @Override
   public void inputEnded() {
-    if (waiting) {
+    if (blocked) {
       endWait();
     }
   }
 
   private void setTimer() {
-    if (deadlineNanos != TimeoutPlace.FOR_EVER
-        && (timerNanos == TimeoutPlace.FOR_EVER || deadlineNanos - timerNanos < 0)) {
-      long mine = deadlineNanos;
-      timerNanos = mine;
+    if (deadlineNanos != TimeoutPosition.FOREVER
+        && (timerNanos == TimeoutPosition.FOREVER || deadlineNanos - timerNanos < 0)) {
+      long deadline = deadlineNanos;
+      timerNanos = deadline;
       session
           .connection()
           .loop()
-          .schedule(() -> look(mine), Math.max(0, mine - session.front().nanoTime()));
+          .schedule(() -> onTimer(deadline), Math.max(0, deadline - session.context().nanoTime()));
     }
   }
 
-  /** A timer's time has come; it may be that of an earlier wait. */
-  private void look(long timer) {
+  /** Handles a fired timer, which may belong to an earlier wait. */
+  private void onTimer(long timer) {
     if (timerNanos == timer) {
-      timerNanos = TimeoutPlace.FOR_EVER;
+      timerNanos = TimeoutPosition.FOREVER;
     }
-    if (!waiting || deadlineNanos == TimeoutPlace.FOR_EVER) {
+    if (!blocked || deadlineNanos == TimeoutPosition.FOREVER) {
       return;
     }
-    if (session.front().nanoTime() - deadlineNanos >= 0) {
+    if (session.context().nanoTime() - deadlineNanos >= 0) {
       endWait();
     } else {
       setTimer();
@@ -109,66 +109,72 @@ final class BlockedClient implements SessionFeature {
     }
   }
 
-  /** The wait is over; what the client is told. */
+  /** Ends the wait and returns the reply for the client. */
   private Reply end(Reply reply) {
-    waiting = false;
+    blocked = false;
     endWait = null;
-    deadlineNanos = TimeoutPlace.FOR_EVER;
-    session.front().clients().blocked(-1);
-    boolean inVain = reply instanceof Reply.Nil || reply instanceof Reply.NilArray;
-    boolean unblocked = inVain && !unblockers.isEmpty();
+    deadlineNanos = TimeoutPosition.FOREVER;
+    session.context().clients().blocked(-1);
+    boolean empty = reply instanceof Reply.Nil || reply instanceof Reply.NilArray;
+    boolean unblocked = empty && !unblockers.isEmpty();
     for (int i = 0; i < unblockers.size(); i++) {
       unblockers.get(i).accept(unblocked && i == 0);
     }
     unblockers.clear();
-    Reply told = inVain && instead != null ? instead : reply;
-    if (inVain && session.hasInputEnded() && blocking != null) {
-      session.leaveWithoutReply(blocking); // as in Redis, the rest of the pipeline does not run
+    Reply result = empty && overrideReply != null ? overrideReply : reply;
+    if (empty && session.hasInputEnded() && blockedRequest != null) {
+      session.closeWithoutReply(
+          blockedRequest); // as in Redis, the rest of the pipeline does not run
     }
-    instead = null;
-    blocking = null;
+    overrideReply = null;
+    blockedRequest = null;
     session.block(false);
-    return told;
+    return result;
   }
 
   /**
-   * CLIENT UNBLOCK.
+   * Implements CLIENT UNBLOCK.
    *
-   * @param told whether this was what ended the wait
+   * @param callback receives whether this call ended the wait
    */
-  void unblock(boolean error, Consumer<Boolean> told) {
-    if (!waiting) {
-      told.accept(false);
+  void unblock(boolean error, Consumer<Boolean> callback) {
+    if (!blocked) {
+      callback.accept(false);
       return;
     }
     if (unblockers.isEmpty() && error) {
-      instead = UNBLOCKED;
+      overrideReply = UNBLOCKED;
     }
-    unblockers.add(told);
+    unblockers.add(callback);
     endWait();
   }
 
   @Override
-  public void recheck(Rights rights) {
+  public void recheck(Permissions rights) {
     Denial denial =
-        blocking == null ? null : rights.denial(blocking.entry().command(), blocking.arguments());
+        blockedRequest == null
+            ? null
+            : rights.denial(blockedRequest.entry().command(), blockedRequest.arguments());
     if (denial != null) {
-      instead = denial.reply();
+      overrideReply = denial.reply();
       endWait();
     }
   }
 
-  /** Whoever sees the client gone from CLIENT LIST loses nothing to it: this goes ahead of all. */
+  /**
+   * Ends the wait before any other cleanup, so a client that has left CLIENT LIST cannot consume an
+   * element.
+   */
   @Override
   public void closed() {
-    if (waiting) {
+    if (blocked) {
       endWait();
     }
   }
 
   @Override
   public void describe(ClientDescription client) {
-    if (waiting) {
+    if (blocked) {
       client.flag('b');
     }
   }

@@ -1,53 +1,54 @@
 package io.flotilla.node.blocking;
 
 import io.flotilla.node.session.ClientRequest;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.blocking.Waiter;
-import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets clients wait for keys.
+ * Runs commands that block on keys.
  *
- * <p>Who waits for what, and who is served first, is the shard's machine's affair, alike on all
- * replicas (see {@code statemachine.apply.WaiterService}). The node has the client: it takes
- * nothing further from the connection meanwhile, counts the time, and takes the waiter back when
- * that is over, the client has gone, or somebody unblocks it.
+ * <p>The shard's state machine tracks which clients are blocked on which keys and in what order
+ * they are served, identically on all replicas (see {@code statemachine.apply.BlockingService}).
+ * The node owns the connection: it processes no further requests from it, runs the timeout, and
+ * cancels the waiter on timeout, disconnect or CLIENT UNBLOCK.
  *
- * <p>So an element is given to one client, once. What was popped for a connection that broke in
- * that very moment is gone, as in Redis; BLMOVE and XREADGROUP keep it where it can be found.
+ * <p>Each element is therefore delivered to one client, once. As in Redis, an element popped for a
+ * connection that breaks at that moment is lost; BLMOVE and XREADGROUP keep it recoverable.
  */
 public final class BlockingCommands implements NodeFeature {
-  /** Each command that always may wait, and how it says for how long. */
-  private static final Map<String, TimeoutPlace> COMMANDS =
+  /** The commands that can block, and the position of their timeout argument. */
+  private static final Map<String, TimeoutPosition> COMMANDS =
       Map.of(
-          "blpop", TimeoutPlace.LAST,
-          "brpop", TimeoutPlace.LAST,
-          "blmove", TimeoutPlace.LAST,
-          "brpoplpush", TimeoutPlace.LAST,
-          "bzpopmin", TimeoutPlace.LAST,
-          "bzpopmax", TimeoutPlace.LAST,
-          "blmpop", TimeoutPlace.FIRST,
-          "bzmpop", TimeoutPlace.FIRST,
-          "xread", TimeoutPlace.BEHIND_BLOCK,
-          "xreadgroup", TimeoutPlace.BEHIND_BLOCK);
+          "blpop", TimeoutPosition.LAST,
+          "brpop", TimeoutPosition.LAST,
+          "blmove", TimeoutPosition.LAST,
+          "brpoplpush", TimeoutPosition.LAST,
+          "bzpopmin", TimeoutPosition.LAST,
+          "bzpopmax", TimeoutPosition.LAST,
+          "blmpop", TimeoutPosition.FIRST,
+          "bzmpop", TimeoutPosition.FIRST,
+          "xread", TimeoutPosition.AFTER_BLOCK,
+          "xreadgroup", TimeoutPosition.AFTER_BLOCK);
 
-  private static final Reply TOO_MANY_WAIT =
+  private static final Reply TOO_MANY_BLOCKED =
       Reply.error(
-          "TRYAGAIN too many clients wait for keys of this shard (client.waiting-mebibytes)");
+          "TRYAGAIN too many clients are blocked on keys of this shard"
+              + " (client.waiting-mebibytes)");
 
   private final long maxWaitingBytes;
 
   /**
-   * The feature.
+   * Creates the feature.
    *
-   * @param maxWaitingBytes what the waiting clients of a shard may take on each replica
+   * @param maxWaitingBytes the memory limit for a shard's blocked clients on each replica
    */
   public BlockingCommands(long maxWaitingBytes) {
     this.maxWaitingBytes = maxWaitingBytes;
@@ -55,26 +56,26 @@ public final class BlockingCommands implements NodeFeature {
 
   @Override
   public void bind(Bindings bindings) {
-    COMMANDS.forEach((name, place) -> bindings.run(name, new Runner(place)));
-    bindings.inTurn("client|unblock", (NodeCommand.Slow) BlockingCommands::unblock);
+    COMMANDS.forEach((name, timeoutPosition) -> bindings.run(name, new Runner(timeoutPosition)));
+    bindings.inOrder("client|unblock", (NodeCommand.Async) BlockingCommands::unblock);
   }
 
   private final class Runner implements CommandRunner {
-    private final TimeoutPlace place;
+    private final TimeoutPosition timeoutPosition;
 
-    Runner(TimeoutPlace place) {
-      this.place = place;
+    Runner(TimeoutPosition timeoutPosition) {
+      this.timeoutPosition = timeoutPosition;
     }
 
     @Override
     public void run(Session session, ClientRequest request) {
       byte[][] argv = request.arguments();
-      if (request.route() == null || !place.mayWait(argv)) {
-        session.askAsUsual(request);
-      } else if (session.waitingBytes(request) + Waiter.bytes(argv) > maxWaitingBytes) {
-        request.answer(TOO_MANY_WAIT);
+      if (request.route() == null || !timeoutPosition.mayBlock(argv)) {
+        session.runOnShard(request);
+      } else if (session.blockedBytes(request) + Waiter.bytes(argv) > maxWaitingBytes) {
+        request.complete(TOO_MANY_BLOCKED);
       } else {
-        BlockedClient.of(session).begin(request, place.nanos(argv));
+        BlockedClient.of(session).block(request, timeoutPosition.nanos(argv));
       }
     }
 
@@ -84,31 +85,31 @@ public final class BlockingCommands implements NodeFeature {
     }
 
     @Override
-    public Turn turn() {
-      return Turn.AT_ONCE;
+    public Ordering ordering() {
+      return Ordering.IMMEDIATE;
     }
   }
 
-  private static void unblock(Session session, byte[][] argv, NodeCommand.Later later) {
-    Reply problem = null;
-    boolean asError = argv.length == 4 && isWord(argv[3], "ERROR");
+  private static void unblock(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    Reply error = null;
+    boolean asError = argv.length == 4 && isKeyword(argv[3], "ERROR");
     if (argv.length > 4) {
-      problem = Errors.SYNTAX;
-    } else if (argv.length == 4 && !asError && !isWord(argv[3], "TIMEOUT")) {
-      problem = Reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+      error = RedisErrors.SYNTAX;
+    } else if (argv.length == 4 && !asError && !isKeyword(argv[3], "TIMEOUT")) {
+      error = Reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     }
-    @Nullable Long id = TimeoutPlace.integer(argv[2]);
-    if (problem == null && id == null) {
-      problem = Errors.NOT_AN_INTEGER;
+    @Nullable Long id = TimeoutPosition.integer(argv[2]);
+    if (error == null && id == null) {
+      error = RedisErrors.NOT_AN_INTEGER;
     }
-    if (problem != null || id == null) {
-      later.answer(problem == null ? Errors.NOT_AN_INTEGER : problem);
+    if (error != null || id == null) {
+      later.complete(error == null ? RedisErrors.NOT_AN_INTEGER : error);
       return;
     }
-    Session other = session.front().clients().find(id);
+    Session other = session.context().clients().find(id);
     BlockedClient blocked = other == null ? null : other.featureIfUsed(BlockedClient.class);
     if (other == null || blocked == null) {
-      later.answer(Reply.ZERO);
+      later.complete(Reply.ZERO);
       return;
     }
     other
@@ -121,10 +122,10 @@ public final class BlockingCommands implements NodeFeature {
                     session
                         .connection()
                         .loop()
-                        .execute(() -> later.answer(unblocked ? Reply.ONE : Reply.ZERO))));
+                        .execute(() -> later.complete(unblocked ? Reply.ONE : Reply.ZERO))));
   }
 
-  private static boolean isWord(byte[] argument, String upperCase) {
+  private static boolean isKeyword(byte[] argument, String upperCase) {
     return io.flotilla.statemachine.bytes.Ascii.text(argument).equalsIgnoreCase(upperCase);
   }
 }

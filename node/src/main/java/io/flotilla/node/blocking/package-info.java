@@ -1,4 +1,4 @@
-/** Commands that let their client wait until somebody brings what they ask for. */
+/** Blocking commands, which suspend their client until the requested data is available. */
 @NullMarked
 package io.flotilla.node.blocking;
 

@@ -1,89 +1,89 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.ADMIN;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** CLIENT: connections, one's own and others'. */
+/** The CLIENT subcommands, which inspect and control connections. */
 final class ClientCommands {
-  static final List<Row> CONTAINER =
+  static final List<CommandSpec> CONTAINER =
       List.of(
-          Row.container("CLIENT")
+          CommandSpec.container("CLIENT")
               .summary("A container for client connection commands.")
               .since("2.4.0")
               .complexity("Depends on subcommand."));
 
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          own(
+          spec(
               "CLIENT CACHING <YES | NO>",
               "6.0.0",
               "Instructs the server whether to track the keys in the next request."),
-          own("CLIENT GETNAME", "2.6.9", "Returns the name of the connection."),
-          own(
+          spec("CLIENT GETNAME", "2.6.9", "Returns the name of the connection."),
+          spec(
               "CLIENT GETREDIR",
               "6.0.0",
               "Returns the client ID to which the connection's tracking notifications are redirected."),
-          Row.node("CLIENT HELP")
+          CommandSpec.node("CLIENT HELP")
               .summary("Returns helpful text about the different subcommands.")
               .since("5.0.0")
               .complexity("O(1)")
               .flags(LOADING, STALE),
-          own("CLIENT ID", "5.0.0", "Returns the unique client ID of the connection."),
-          own("CLIENT INFO", "6.2.0", "Returns information about the connection.")
+          spec("CLIENT ID", "5.0.0", "Returns the unique client ID of the connection."),
+          spec("CLIENT INFO", "6.2.0", "Returns information about the connection.")
               .tips("nondeterministic_output"),
-          admin(
+          adminSpec(
               "CLIENT KILL <ip:port | filter> [value ...]",
               "2.4.0",
               "Terminates open connections."),
-          admin(
+          adminSpec(
                   "CLIENT LIST [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]] [filter value [filter value ...]]",
                   "2.4.0",
                   "Lists open connections.")
               .tips("nondeterministic_output"),
-          admin(
+          adminSpec(
               "CLIENT NO-EVICT <ON | OFF>",
               "7.0.0",
               "Sets the client eviction mode of the connection."),
-          own(
+          spec(
               "CLIENT NO-TOUCH <ON | OFF>",
               "7.2.0",
               "Controls whether commands sent by the client affect the LRU/LFU of accessed keys."),
-          admin("CLIENT PAUSE timeout [WRITE | ALL]", "3.0.0", "Suspends commands processing."),
-          own(
+          adminSpec("CLIENT PAUSE timeout [WRITE | ALL]", "3.0.0", "Suspends commands processing."),
+          spec(
               "CLIENT REPLY <ON | OFF | SKIP>",
               "3.2.0",
               "Instructs the server whether to reply to commands."),
-          own(
+          spec(
                   "CLIENT SETINFO <LIB-NAME libname | LIB-VER libver>",
                   "7.2.0",
                   "Sets information specific to the client or connection.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          own("CLIENT SETNAME connection-name", "2.6.9", "Sets the connection name.")
+          spec("CLIENT SETNAME connection-name", "2.6.9", "Sets the connection name.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          own(
+          spec(
               "CLIENT TRACKING <ON | OFF> [option ...]",
               "6.0.0",
               "Controls server-assisted client-side caching for the connection."),
-          own(
+          spec(
               "CLIENT TRACKINGINFO",
               "6.2.0",
               "Returns information about server-assisted client-side caching for the connection."),
-          admin(
+          adminSpec(
               "CLIENT UNBLOCK client-id [TIMEOUT | ERROR]",
               "5.0.0",
               "Unblocks a client blocked by a blocking command from a different connection."),
-          admin("CLIENT UNPAUSE", "6.2.0", "Resumes processing commands from paused clients."));
+          adminSpec("CLIENT UNPAUSE", "6.2.0", "Resumes processing commands from paused clients."));
 
   private static final Reply BAD_NAME =
       Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
@@ -95,41 +95,41 @@ final class ClientCommands {
       Reply.error(
           "ERR a client name, lib-name or lib-ver may have at most " + MAX_NAME_BYTES + " bytes");
 
-  private static Row own(String reference, String since, String summary) {
-    return Row.node(reference)
+  private static CommandSpec spec(String syntax, String since, String summary) {
+    return CommandSpec.node(syntax)
         .since(since)
         .summary(summary)
         .complexity("O(1)")
         .flags(NOSCRIPT, LOADING, STALE);
   }
 
-  private static Row admin(String reference, String since, String summary) {
-    return own(reference, since, summary).flags(ADMIN);
+  private static CommandSpec adminSpec(String syntax, String since, String summary) {
+    return spec(syntax, since, summary).flags(ADMIN);
   }
 
   static void bind(Bindings bindings) {
     bindings
-        .inTurn(
+        .inOrder(
             "client|getname",
-            Words.prompt((session, argv) ->
+            CommandUtils.prompt((session, argv) ->
                 session.client().name().length == 0
                     ? Reply.NIL
                     : Reply.bulk(session.client().name())))
-        .atOnce("client|id", Words.prompt((session, argv) -> Reply.integer(session.id())))
-        .inTurn(
+        .immediate("client|id", CommandUtils.prompt((session, argv) -> Reply.integer(session.id())))
+        .inOrder(
             "client|no-evict",
-            Words.prompt((session, argv) -> onOff(argv[2], session.client()::noEvict)))
-        .inTurn(
+            CommandUtils.prompt((session, argv) -> onOff(argv[2], session.client()::noEvict)))
+        .inOrder(
             "client|no-touch",
-            Words.prompt((session, argv) -> onOff(argv[2], session.client()::noTouch)))
-        .inTurn("client|pause", Words.prompt(ClientCommands::pause))
-        .inTurn("client|reply", Words.prompt(ClientCommands::reply))
-        .inTurn("client|setinfo", Words.prompt(ClientCommands::setInfo))
-        .inTurn("client|setname", Words.prompt(ClientCommands::setName))
-        .inTurn(
+            CommandUtils.prompt((session, argv) -> onOff(argv[2], session.client()::noTouch)))
+        .inOrder("client|pause", CommandUtils.prompt(ClientCommands::pause))
+        .inOrder("client|reply", CommandUtils.prompt(ClientCommands::reply))
+        .inOrder("client|setinfo", CommandUtils.prompt(ClientCommands::setInfo))
+        .inOrder("client|setname", CommandUtils.prompt(ClientCommands::setName))
+        .inOrder(
             "client|unpause",
-            Words.prompt((session, argv) -> {
-              session.front().clients().unpause();
+            CommandUtils.prompt((session, argv) -> {
+              session.context().clients().unpause();
               return Reply.OK;
             }));
   }
@@ -144,12 +144,12 @@ final class ClientCommands {
     return true;
   }
 
-  private static Reply onOff(byte[] word, java.util.function.Consumer<Boolean> setting) {
-    switch (Words.upper(word)) {
+  private static Reply onOff(byte[] arg, java.util.function.Consumer<Boolean> setting) {
+    switch (CommandUtils.upper(arg)) {
       case "ON" -> setting.accept(true);
       case "OFF" -> setting.accept(false);
       default -> {
-        return Errors.SYNTAX;
+        return RedisErrors.SYNTAX;
       }
     }
     return Reply.OK;
@@ -194,21 +194,21 @@ final class ClientCommands {
   }
 
   private static Reply reply(Session session, byte[][] argv) {
-    switch (Words.upper(argv[2])) {
+    switch (CommandUtils.upper(argv[2])) {
       case "ON" -> session.mute(false);
       case "OFF" -> session.mute(true);
       case "SKIP" -> session.muteNext();
       default -> {
-        return Errors.SYNTAX;
+        return RedisErrors.SYNTAX;
       }
     }
-    return Reply.OK; // the session keeps it to itself unless replies are on
+    return Reply.OK; // the session suppresses this reply unless replies are on
   }
 
   private static Reply pause(Session session, byte[][] argv) {
     boolean all = true;
     if (argv.length == 4) {
-      switch (Words.upper(argv[3])) {
+      switch (CommandUtils.upper(argv[3])) {
         case "WRITE" -> all = false;
         case "ALL" -> all = true;
         default -> {
@@ -216,20 +216,20 @@ final class ClientCommands {
         }
       }
     } else if (argv.length > 4) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
-    Long millis = Words.integer(argv[2]);
+    Long millis = CommandUtils.integer(argv[2]);
     if (millis == null) {
       return Reply.error("ERR timeout is not an integer or out of range");
     }
     if (millis < 0) {
       return Reply.error("ERR timeout is negative");
     }
-    long now = session.front().wallMillis();
+    long now = session.context().wallMillis();
     if (millis > Long.MAX_VALUE - now) {
       return Reply.error("ERR timeout is out of range");
     }
-    session.front().clients().pause(now, now + millis, all);
+    session.context().clients().pause(now, now + millis, all);
     return Reply.OK;
   }
 }

@@ -2,7 +2,7 @@ package io.flotilla.node.commands;
 
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientState;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
@@ -11,11 +11,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Predicate;
 
 /**
- * CLIENT LIST, INFO and KILL: who is connected, and whom of them to close.
+ * CLIENT LIST, CLIENT INFO and CLIENT KILL.
  *
- * <p>What a feature knows of a client it adds by {@link
- * io.flotilla.node.session.SessionFeature#describe}, and what else clients can be chosen by with
- * {@link Bindings#clientFilter}.
+ * <p>Features add their own fields through {@link io.flotilla.node.session.SessionFeature#describe}
+ * and their own filters through {@link Bindings#clientFilter}.
  */
 public final class ClientList {
   private static final Reply NO_SUCH_CLIENT = Reply.error("ERR No such client");
@@ -24,62 +23,65 @@ public final class ClientList {
 
   static void bind(Bindings bindings) {
     bindings
-        .inTurn(
+        .inOrder(
             "client|info",
-            Words.prompt((session, argv) -> Words.text(line(session, requestBytes(argv)) + "\n")))
-        .inTurn("client|kill", Words.prompt(ClientList::kill))
-        .inTurn("client|list", Words.prompt(ClientList::list));
+            CommandUtils.prompt(
+                (session, argv) -> CommandUtils.text(line(session, requestBytes(argv)) + "\n")))
+        .inOrder("client|kill", CommandUtils.prompt(ClientList::kill))
+        .inOrder("client|list", CommandUtils.prompt(ClientList::list));
   }
 
   // ------------------------------------------------------------------ LIST and INFO
 
   private static Reply list(Session session, byte[][] argv) {
-    Predicate<Session> wanted;
+    Predicate<Session> filter;
     try {
-      wanted = ClientChoice.listed(session, argv);
+      filter = ClientSelector.forList(session, argv);
     } catch (CommandException e) {
       return e.reply();
     }
     StringBuilder lines = new StringBuilder();
-    for (Session each : session.front().clients().all()) {
-      if (wanted.test(each)) {
+    for (Session each : session.context().clients().all()) {
+      if (filter.test(each)) {
         lines.append(line(each, each.id() == session.id() ? requestBytes(argv) : 0)).append('\n');
       }
     }
     return new Reply.Verbatim("txt", lines.toString().getBytes(StandardCharsets.ISO_8859_1));
   }
 
-  /** How long a request is as an array of bulk strings: Redis counts the one that it runs too. */
+  /**
+   * Returns the request's size as an array of bulk strings; Redis counts the running request too.
+   */
   private static long requestBytes(byte[][] argv) {
-    long bytes = headBytes(argv.length);
+    long bytes = headerBytes(argv.length);
     for (byte[] argument : argv) {
-      bytes += headBytes(argument.length) + argument.length + 2;
+      bytes += headerBytes(argument.length) + argument.length + 2;
     }
     return bytes;
   }
 
-  private static int headBytes(int number) {
+  private static int headerBytes(int number) {
     return 1 + Integer.toString(number).length() + 2;
   }
 
-  /** A client as CLIENT LIST shows it to others. */
+  /** Formats a client as CLIENT LIST shows it to other clients. */
   public static String line(Session session) {
     return line(session, 0);
   }
 
   /**
-   * A client as CLIENT LIST shows it.
+   * Formats a client for CLIENT LIST.
    *
-   * @param running bytes of the request that it is running, if it is the one that asks
+   * @param runningBytes size in bytes of the running request, if this client is the caller
    */
-  private static String line(Session session, long running) {
-    return description(session, running).toString();
+  private static String line(Session session, long runningBytes) {
+    return description(session, runningBytes).toString();
   }
 
-  static ClientDescription description(Session session, long running) {
+  static ClientDescription description(Session session, long runningBytes) {
     ClientState client = session.client();
     var connection = session.connection();
-    long input = connection.inputBytes() + running;
+    long input = connection.inputBytes() + runningBytes;
     long output = connection.outputBytes();
     ClientDescription line =
         new ClientDescription()
@@ -105,7 +107,7 @@ public final class ClientList {
             .set("obl", 0)
             .set("oll", output > 0 ? 1 : 0)
             .set("omem", output)
-            .set("tot-mem", session.heldBytes() + running)
+            .set("tot-mem", session.heldBytes() + runningBytes)
             .set("events", "r")
             .set("cmd", client.lastCommand())
             .set("user", "default")
@@ -135,35 +137,35 @@ public final class ClientList {
   private static Reply kill(Session session, byte[][] argv) {
     if (argv.length == 3) {
       String address = Ascii.text(argv[2]);
-      for (Session each : session.front().clients().all()) {
+      for (Session each : session.context().clients().all()) {
         if (each.connection().remote().equals(address)) {
-          end(each, session);
+          close(each, session);
           return Reply.OK;
         }
       }
       return NO_SUCH_CLIENT;
     }
-    Predicate<Session> wanted;
+    Predicate<Session> filter;
     try {
-      wanted = ClientChoice.killed(session, argv);
+      filter = ClientSelector.forKill(session, argv);
     } catch (CommandException e) {
       return e.reply();
     }
     int killed = 0;
-    for (Session each : session.front().clients().all()) {
-      if (wanted.test(each)) {
-        end(each, session);
+    for (Session each : session.context().clients().all()) {
+      if (filter.test(each)) {
+        close(each, session);
         killed++;
       }
     }
     return Reply.integer(killed);
   }
 
-  private static void end(Session victim, Session killer) {
-    if (victim.id() == killer.id()) {
-      killer.leave();
+  private static void close(Session target, Session caller) {
+    if (target.id() == caller.id()) {
+      caller.closeAfterReply();
     } else {
-      victim.kill();
+      target.kill();
     }
   }
 }

@@ -1,20 +1,20 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.ADMIN;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.metadata.ClusterView.SlotRange;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.command.Row;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -25,54 +25,54 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * CLUSTER: Flotilla's cluster in the words of Redis Cluster, from which clients learn where the
- * slots are.
+ * The CLUSTER subcommands, which present Flotilla's topology in Redis Cluster's format so that
+ * clients can route by slot.
  *
- * <p>Redis has nodes that are masters or replicas of one; here a node holds replicas of several
- * shards and leads some of them. So a node that leads any shard is shown as a master with all slots
- * of the shards that it leads, and nowhere as a replica; one that leads none is shown as a replica
- * of whoever leads its first shard, and CLUSTER SLOTS lists it under each shard that it holds,
- * while it can be read. Clients keep one role per address: redis-py and node-redis take the last
- * one that they read, so a node told as a master here and a replica there would drop out of their
- * walks over all masters (SCAN, KEYS, DBSIZE) without a word. Everything is a view of {@link
- * RouteTable}, and no command here asks another node.
+ * <p>A Redis node is either a master or a replica of one master, whereas a Flotilla node holds
+ * replicas of several shards and leads some of them. A node that leads any shard is therefore shown
+ * as a master with the slots of all shards it leads, and never as a replica. A node that leads none
+ * is shown as a replica of its first shard's leader, and CLUSTER SLOTS lists it under every shard
+ * it holds, as long as it is readable. The reason is that clients keep one role per address:
+ * redis-py and node-redis use the last one they read, so a node listed in both roles would silently
+ * be omitted when they iterate over all masters (SCAN, KEYS, DBSIZE). All replies are derived from
+ * the {@link RouteTable}; no command here contacts another node.
  */
 final class ClusterCommands {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          row("CLUSTER HELP", "5.0.0", "Returns helpful text about the different subcommands.")
+          spec("CLUSTER HELP", "5.0.0", "Returns helpful text about the different subcommands.")
               .flags(LOADING),
-          row("CLUSTER INFO", "3.0.0", "Returns information about the state of a node.")
+          spec("CLUSTER INFO", "3.0.0", "Returns information about the state of a node.")
               .tips("nondeterministic_output"),
-          row("CLUSTER KEYSLOT key", "3.0.0", "Returns the hash slot for a key.").keys(),
-          row("CLUSTER LINKS", "7.0.0", "Returns a list of all TCP links to and from peer nodes.")
+          spec("CLUSTER KEYSLOT key", "3.0.0", "Returns the hash slot for a key.").keys(),
+          spec("CLUSTER LINKS", "7.0.0", "Returns a list of all TCP links to and from peer nodes.")
               .tips("nondeterministic_output"),
-          row("CLUSTER MYID", "3.0.0", "Returns the ID of a node."),
-          row("CLUSTER MYSHARDID", "7.2.0", "Returns the shard ID of a node.")
+          spec("CLUSTER MYID", "3.0.0", "Returns the ID of a node."),
+          spec("CLUSTER MYSHARDID", "7.2.0", "Returns the shard ID of a node.")
               .tips("nondeterministic_output"),
-          row("CLUSTER NODES", "3.0.0", "Returns the cluster configuration for a node.")
+          spec("CLUSTER NODES", "3.0.0", "Returns the cluster configuration for a node.")
               .tips("nondeterministic_output"),
-          row("CLUSTER REPLICAS node-id", "5.0.0", "Lists the replica nodes of a master node.")
+          spec("CLUSTER REPLICAS node-id", "5.0.0", "Lists the replica nodes of a master node.")
               .flags(ADMIN)
               .tips("nondeterministic_output"),
-          row("CLUSTER SLAVES node-id", "3.0.0", "Lists the replica nodes of a master node.")
+          spec("CLUSTER SLAVES node-id", "3.0.0", "Lists the replica nodes of a master node.")
               .flags(ADMIN)
               .tips("nondeterministic_output"),
-          row("CLUSTER SHARDS", "7.0.0", "Returns the mapping of cluster slots to shards.")
+          spec("CLUSTER SHARDS", "7.0.0", "Returns the mapping of cluster slots to shards.")
               .flags(LOADING)
               .tips("nondeterministic_output"),
-          row("CLUSTER SLOTS", "3.0.0", "Returns the mapping of cluster slots to nodes.")
+          spec("CLUSTER SLOTS", "3.0.0", "Returns the mapping of cluster slots to nodes.")
               .flags(LOADING)
               .tips("nondeterministic_output"));
 
-  private final NodeFacts facts;
+  private final NodeInfo nodeInfo;
 
-  ClusterCommands(NodeFacts facts) {
-    this.facts = facts;
+  ClusterCommands(NodeInfo nodeInfo) {
+    this.nodeInfo = nodeInfo;
   }
 
-  private static Row row(String reference, String since, String summary) {
-    return Row.node(reference)
+  private static CommandSpec spec(String syntax, String since, String summary) {
+    return CommandSpec.node(syntax)
         .since(since)
         .summary(summary)
         .complexity("O(N) where N is the number of nodes")
@@ -81,29 +81,35 @@ final class ClusterCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .inTurn("cluster|info", Words.prompt((session, argv) -> Words.text(info(routes(session)))))
-        .atOnce(
-            "cluster|keyslot", Words.prompt((session, argv) -> Reply.integer(HashSlot.of(argv[2]))))
-        .inTurn("cluster|links", Words.prompt((session, argv) -> links()))
-        .atOnce("cluster|myid", Words.prompt((session, argv) -> Reply.bulk(facts.self().hex())))
-        .inTurn(
+        .inOrder(
+            "cluster|info",
+            CommandUtils.prompt((session, argv) -> CommandUtils.text(info(routes(session)))))
+        .immediate(
+            "cluster|keyslot",
+            CommandUtils.prompt((session, argv) -> Reply.integer(HashSlot.of(argv[2]))))
+        .inOrder("cluster|links", CommandUtils.prompt((session, argv) -> links()))
+        .immediate(
+            "cluster|myid",
+            CommandUtils.prompt((session, argv) -> Reply.bulk(nodeInfo.self().hex())))
+        .inOrder(
             "cluster|myshardid",
-            Words.prompt((session, argv) -> Reply.bulk(myShard(routes(session)))))
-        .inTurn(
-            "cluster|nodes", Words.prompt((session, argv) -> Words.text(nodes(routes(session)))))
-        .inTurn("cluster|replicas", Words.prompt(this::replicas))
-        .inTurn("cluster|slaves", Words.prompt(this::replicas))
-        .inTurn("cluster|shards", Words.prompt((session, argv) -> shards(routes(session))))
-        .inTurn("cluster|slots", Words.prompt((session, argv) -> slots(routes(session))));
+            CommandUtils.prompt((session, argv) -> Reply.bulk(myShard(routes(session)))))
+        .inOrder(
+            "cluster|nodes",
+            CommandUtils.prompt((session, argv) -> CommandUtils.text(nodes(routes(session)))))
+        .inOrder("cluster|replicas", CommandUtils.prompt(this::replicas))
+        .inOrder("cluster|slaves", CommandUtils.prompt(this::replicas))
+        .inOrder("cluster|shards", CommandUtils.prompt((session, argv) -> shards(routes(session))))
+        .inOrder("cluster|slots", CommandUtils.prompt((session, argv) -> slots(routes(session))));
   }
 
   private static RouteTable routes(Session session) {
-    return session.front().router().table();
+    return session.context().router().table();
   }
 
   /**
-   * Who is shown as the master of a shard: its leader, else the last one that was written down,
-   * else any replica.
+   * Returns the node shown as a shard's master: its leader, else the last recorded leader, else any
+   * replica.
    */
   private static @Nullable NodeId master(RouteTable routes, Shard shard) {
     NodeId leader = routes.leader(shard);
@@ -117,13 +123,15 @@ final class ClusterCommands {
     return shard.replicas().isEmpty() ? null : shard.replicas().get(0);
   }
 
-  private static List<Shard> mastered(RouteTable routes, NodeId node) {
+  private static List<Shard> shardsLedBy(RouteTable routes, NodeId node) {
     return routes.view().shards().stream()
         .filter(shard -> node.equals(master(routes, shard)))
         .toList();
   }
 
-  /** The master of a shard, then those of its replicas that are master of no other. */
+  /**
+   * Returns a shard's master, followed by its replicas that are not the master of another shard.
+   */
   private static List<Node> members(RouteTable routes, Shard shard) {
     NodeId master = master(routes, shard);
     List<Node> members = new ArrayList<>();
@@ -134,7 +142,7 @@ final class ClusterCommands {
       }
       if (id.equals(master)) {
         members.add(0, node);
-      } else if (mastered(routes, id).isEmpty()) {
+      } else if (shardsLedBy(routes, id).isEmpty()) {
         members.add(node);
       }
     }
@@ -150,29 +158,29 @@ final class ClusterCommands {
       shard.slots().forEach(range -> all.add(new Owned(range, shard)));
     }
     all.sort(Comparator.comparingInt(owned -> owned.range().first()));
-    List<Reply> rows = new ArrayList<>();
+    List<Reply> entries = new ArrayList<>();
     for (Owned owned : all) {
-      List<Reply> row = new ArrayList<>();
-      row.add(Reply.integer(owned.range().first()));
-      row.add(Reply.integer(owned.range().last()));
+      List<Reply> entry = new ArrayList<>();
+      entry.add(Reply.integer(owned.range().first()));
+      entry.add(Reply.integer(owned.range().last()));
       NodeId master = master(routes, owned.shard());
       for (Node node : members(routes, owned.shard())) {
-        if (!node.id().equals(master) && facts.health(node.id()) != NodeFacts.Health.ONLINE) {
-          continue; // clients connect to all who are named here
+        if (!node.id().equals(master) && nodeInfo.health(node.id()) != NodeInfo.Health.ONLINE) {
+          continue; // clients connect to every node listed here
         }
-        row.add(
+        entry.add(
             Reply.array(
                 Reply.bulk(node.client().host()),
                 Reply.integer(node.client().port()),
                 Reply.bulk(node.id().hex()),
-                Reply.EMPTY_MAP)); // no metadata: never nil, which some clients do not take
+                Reply.EMPTY_MAP)); // empty metadata rather than nil, which some clients reject
       }
-      rows.add(Reply.array(row));
+      entries.add(Reply.array(entry));
     }
-    return Reply.array(rows);
+    return Reply.array(entries);
   }
 
-  /** One entry a master, as in Redis, where a node is of one shard. */
+  /** Returns one entry per master, as in Redis, where each node belongs to one shard. */
   private Reply shards(RouteTable routes) {
     return Reply.array(
         routes.view().shards().stream()
@@ -185,27 +193,27 @@ final class ClusterCommands {
 
   private Reply shardOf(RouteTable routes, NodeId master) {
     List<Reply> ranges = new ArrayList<>();
-    for (SlotRange range : slotsOf(mastered(routes, master))) {
+    for (SlotRange range : slotsOf(shardsLedBy(routes, master))) {
       ranges.add(Reply.integer(range.first()));
       ranges.add(Reply.integer(range.last()));
     }
     List<Reply> nodes = new ArrayList<>();
     for (Node node : routes.view().nodes().values()) {
       if (node.id().equals(master)) {
-        nodes.addFirst(described(node, "master"));
-      } else if (master.equals(followed(routes, node.id()))) {
-        nodes.add(described(node, "replica"));
+        nodes.addFirst(describeNode(node, "master"));
+      } else if (master.equals(masterOf(routes, node.id()))) {
+        nodes.add(describeNode(node, "replica"));
       }
     }
     return new Reply.Map(
         List.of(Reply.bulk("slots"), Reply.array(ranges), Reply.bulk("nodes"), Reply.array(nodes)));
   }
 
-  private Reply described(Node node, String role) {
-    NodeFacts.Health known = facts.health(node.id());
+  private Reply describeNode(Node node, String role) {
+    NodeInfo.Health known = nodeInfo.health(node.id());
     // A master serves its slots while its replicas of other shards catch up.
-    boolean serves = role.equals("master") && known == NodeFacts.Health.LOADING;
-    String health = (serves ? NodeFacts.Health.ONLINE : known).name().toLowerCase(Locale.ROOT);
+    boolean serves = role.equals("master") && known == NodeInfo.Health.LOADING;
+    String health = (serves ? NodeInfo.Health.ONLINE : known).name().toLowerCase(Locale.ROOT);
     return new Reply.Map(
         List.of(
             Reply.bulk("id"), Reply.bulk(node.id().hex()),
@@ -213,7 +221,7 @@ final class ClusterCommands {
             Reply.bulk("ip"), Reply.bulk(node.client().host()),
             Reply.bulk("endpoint"), Reply.bulk(node.client().host()),
             Reply.bulk("role"), Reply.bulk(role),
-            Reply.bulk("replication-offset"), Reply.integer(facts.offset(node.id())),
+            Reply.bulk("replication-offset"), Reply.integer(nodeInfo.offset(node.id())),
             Reply.bulk("health"), Reply.bulk(health)));
   }
 
@@ -224,10 +232,10 @@ final class ClusterCommands {
         .toList();
   }
 
-  /** Whose replica a node is shown to be; null for a master. */
-  private static @Nullable NodeId followed(RouteTable routes, NodeId node) {
+  /** Returns the master that a node is shown as replicating, or null if the node is a master. */
+  private static @Nullable NodeId masterOf(RouteTable routes, NodeId node) {
     List<Shard> held = routes.view().shardsOn(node);
-    return held.isEmpty() || !mastered(routes, node).isEmpty()
+    return held.isEmpty() || !shardsLedBy(routes, node).isEmpty()
         ? null
         : master(routes, held.getFirst());
   }
@@ -243,13 +251,13 @@ final class ClusterCommands {
   }
 
   private String line(RouteTable routes, Node node) {
-    List<Shard> mastered = mastered(routes, node.id());
+    List<Shard> ledShards = shardsLedBy(routes, node.id());
     List<Shard> held = routes.view().shardsOn(node.id());
-    boolean self = node.id().equals(facts.self());
-    boolean failed = !self && facts.health(node.id()) == NodeFacts.Health.FAIL;
-    NodeId master = followed(routes, node.id());
+    boolean self = node.id().equals(nodeInfo.self());
+    boolean failed = !self && nodeInfo.health(node.id()) == NodeInfo.Health.FAIL;
+    NodeId master = masterOf(routes, node.id());
     long epoch =
-        (mastered.isEmpty() && !held.isEmpty() ? List.of(held.get(0)) : mastered)
+        (ledShards.isEmpty() && !held.isEmpty() ? List.of(held.get(0)) : ledShards)
             .stream().mapToLong(Shard::epoch).max().orElse(0);
     StringBuilder line = new StringBuilder();
     line.append(node.id().hex()).append(' ');
@@ -262,9 +270,9 @@ final class ClusterCommands {
         .append(master == null ? "master" : "slave")
         .append(failed ? ",fail " : " ");
     line.append(master == null ? "-" : master.hex());
-    line.append(" 0 ").append(self ? 0 : facts.lastHeardMillis(node.id()));
+    line.append(" 0 ").append(self ? 0 : nodeInfo.lastContactMillis(node.id()));
     line.append(' ').append(epoch).append(failed ? " disconnected" : " connected");
-    for (SlotRange range : slotsOf(mastered)) {
+    for (SlotRange range : slotsOf(ledShards)) {
       line.append(' ').append(range.first());
       if (range.last() != range.first()) {
         line.append('-').append(range.last());
@@ -275,21 +283,21 @@ final class ClusterCommands {
 
   private Reply replicas(Session session, byte[][] argv) {
     RouteTable routes = routes(session);
-    String wanted = Ascii.text(argv[2]);
+    String nodeId = Ascii.text(argv[2]);
     Node master =
         routes.view().nodes().values().stream()
-            .filter(node -> node.id().hex().equals(wanted))
+            .filter(node -> node.id().hex().equals(nodeId))
             .findFirst()
             .orElse(null);
     if (master == null) {
-      return Reply.error("ERR Unknown node " + wanted);
+      return Reply.error("ERR Unknown node " + nodeId);
     }
-    List<Shard> mastered = mastered(routes, master.id());
-    if (mastered.isEmpty() && !routes.view().shardsOn(master.id()).isEmpty()) {
+    List<Shard> ledShards = shardsLedBy(routes, master.id());
+    if (ledShards.isEmpty() && !routes.view().shardsOn(master.id()).isEmpty()) {
       return Reply.error("ERR The specified node is not a master");
     }
     return Reply.array(
-        mastered.stream()
+        ledShards.stream()
             .flatMap(shard -> members(routes, shard).stream())
             .filter(node -> !node.id().equals(master.id()))
             .distinct()
@@ -297,7 +305,7 @@ final class ClusterCommands {
             .toList());
   }
 
-  // ------------------------------------------------------------------ INFO and the rest
+  // ------------------------------------------------------------------ INFO and others
 
   private String info(RouteTable routes) {
     ClusterView view = routes.view();
@@ -310,8 +318,8 @@ final class ClusterCommands {
     int assigned = view.slotsAssigned();
     long masters =
         view.nodes().keySet().stream()
-            .filter(
-                node -> mastered(routes, node).stream().anyMatch(shard -> !shard.slots().isEmpty()))
+            .filter(node ->
+                shardsLedBy(routes, node).stream().anyMatch(shard -> !shard.slots().isEmpty()))
             .count();
     long epoch = routes.led().stream().mapToLong(Shard::epoch).max().orElse(0);
     return "cluster_state:"
@@ -345,30 +353,30 @@ final class ClusterCommands {
   }
 
   /**
-   * As Redis without cluster-require-full-coverage: a shard without a leader does not keep clients
-   * from the others. Only a node that starts or is cut off says "fail".
+   * Behaves like Redis without cluster-require-full-coverage: a leaderless shard does not stop
+   * clients from using the others. Only a node that is starting or partitioned reports "fail".
    */
   private boolean isOk(ClusterView view, int servedSlots) {
-    long reached =
+    long reachable =
         view.nodes().keySet().stream()
-            .filter(node -> facts.health(node) != NodeFacts.Health.FAIL)
+            .filter(node -> nodeInfo.health(node) != NodeInfo.Health.FAIL)
             .count();
-    return 2 * reached > view.nodes().size()
-        && (servedSlots == ClusterView.SLOTS || !facts.isLoading());
+    return 2 * reachable > view.nodes().size()
+        && (servedSlots == ClusterView.SLOTS || !nodeInfo.isLoading());
   }
 
   private String myShard(RouteTable routes) {
-    List<Shard> mine = mastered(routes, facts.self());
-    List<Shard> held = routes.view().shardsOn(facts.self());
-    if (!mine.isEmpty()) {
-      return mine.get(0).id().hex();
+    List<Shard> ledShards = shardsLedBy(routes, nodeInfo.self());
+    List<Shard> held = routes.view().shardsOn(nodeInfo.self());
+    if (!ledShards.isEmpty()) {
+      return ledShards.get(0).id().hex();
     }
-    return held.isEmpty() ? facts.self().hex() : held.get(0).id().hex();
+    return held.isEmpty() ? nodeInfo.self().hex() : held.get(0).id().hex();
   }
 
   private Reply links() {
     return Reply.array(
-        facts.links().stream()
+        nodeInfo.links().stream()
             .map(link ->
                 new Reply.Map(
                     List.of(

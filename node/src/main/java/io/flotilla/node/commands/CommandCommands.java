@@ -1,23 +1,23 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.MatchBudget;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
 import io.flotilla.statemachine.command.KeySpec.KeyFlag;
 import io.flotilla.statemachine.command.KeyUses;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -29,38 +29,42 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** COMMAND: the table, told to clients, which learn from it where keys stand. */
+/**
+ * The COMMAND subcommands, which expose the command table so that clients can locate keys in
+ * arguments.
+ */
 final class CommandCommands {
 
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          row(
+          commandSpec(
                   "COMMAND [subcommand [argument ...]]",
                   "2.8.13",
                   "Returns detailed information about all commands.")
               .arity(-1)
               .tips("nondeterministic_output_order"),
-          row("COMMAND COUNT", "2.8.13", "Returns a count of commands."),
-          row(
+          commandSpec("COMMAND COUNT", "2.8.13", "Returns a count of commands."),
+          commandSpec(
                   "COMMAND DOCS [command-name [command-name ...]]",
                   "7.0.0",
                   "Returns documentary information about one, multiple or all commands.")
               .tips("nondeterministic_output_order"),
-          row(
+          commandSpec(
               "COMMAND GETKEYS command [arg ...]",
               "2.8.13",
               "Extracts the key names from an arbitrary command."),
-          row(
+          commandSpec(
               "COMMAND GETKEYSANDFLAGS command [arg ...]",
               "7.0.0",
               "Extracts the key names and access flags for an arbitrary command."),
-          row("COMMAND HELP", "5.0.0", "Returns helpful text about the different subcommands."),
-          row(
+          commandSpec(
+              "COMMAND HELP", "5.0.0", "Returns helpful text about the different subcommands."),
+          commandSpec(
                   "COMMAND INFO [command-name [command-name ...]]",
                   "2.8.13",
                   "Returns information about one, multiple or all commands.")
               .tips("nondeterministic_output_order"),
-          row(
+          commandSpec(
                   "COMMAND LIST [FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]",
                   "7.0.0",
                   "Returns a list of command names.")
@@ -72,8 +76,8 @@ final class CommandCommands {
     this.table = table;
   }
 
-  private static Row row(String reference, String since, String summary) {
-    return Row.node(reference)
+  private static CommandSpec commandSpec(String syntax, String since, String summary) {
+    return CommandSpec.node(syntax)
         .since(since)
         .summary(summary)
         .complexity("O(N) where N is the number of commands to look up")
@@ -82,18 +86,19 @@ final class CommandCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .atOnce("command", Words.prompt((session, argv) -> info(table.commands())))
-        .atOnce(
+        .immediate("command", CommandUtils.prompt((session, argv) -> info(table.commands())))
+        .immediate(
             "command|count",
-            Words.prompt((session, argv) -> Reply.integer(table.commands().size())))
-        .atOnce("command|docs", Words.lookup(this::docs))
-        .atOnce("command|getkeys", Words.prompt((session, argv) -> keys(argv, false)))
-        .atOnce("command|getkeysandflags", Words.prompt((session, argv) -> keys(argv, true)))
-        .atOnce("command|info", Words.lookup(this::info))
-        .atOnce("command|list", Words.lookup(this::list));
+            CommandUtils.prompt((session, argv) -> Reply.integer(table.commands().size())))
+        .immediate("command|docs", CommandUtils.lookup(this::docs))
+        .immediate("command|getkeys", CommandUtils.prompt((session, argv) -> keys(argv, false)))
+        .immediate(
+            "command|getkeysandflags", CommandUtils.prompt((session, argv) -> keys(argv, true)))
+        .immediate("command|info", CommandUtils.lookup(this::info))
+        .immediate("command|list", CommandUtils.lookup(this::list));
   }
 
-  /** A command by its name, or a subcommand by {@code container|name}. */
+  /** Finds a command by name, or a subcommand by {@code container|name}. */
   private @Nullable Command find(byte[] name) {
     String text = Ascii.text(name);
     int bar = text.indexOf('|');
@@ -111,13 +116,13 @@ final class CommandCommands {
       return info(table.commands());
     }
     List<Reply> infos = new ArrayList<>();
-    Map<String, Reply> made = new HashMap<>();
+    Map<String, Reply> cache = new HashMap<>();
     for (int i = 2; i < argv.length; i++) {
       Command command = find(argv[i]);
       infos.add(
           command == null
               ? Reply.NIL
-              : made.computeIfAbsent(command.fullName(), name -> info(command)));
+              : cache.computeIfAbsent(command.fullName(), name -> info(command)));
     }
     return Reply.array(infos);
   }
@@ -131,18 +136,19 @@ final class CommandCommands {
     return Reply.array(
         Reply.bulk(command.fullName()),
         Reply.integer(command.arity()),
-        words(command.flags().stream().map(Flag::redisName).toList()),
+        simpleStrings(command.flags().stream().map(CommandFlag::redisName).toList()),
         Reply.integer(range[0]),
         Reply.integer(range[1]),
         Reply.integer(range[2]),
-        words(command.categories().stream().map(category -> "@" + category.redisName()).toList()),
+        simpleStrings(
+            command.categories().stream().map(category -> "@" + category.redisName()).toList()),
         bulks(command.tips()),
-        new Reply.Set(command.keySpecs().stream().map(CommandCommands::spec).toList()),
+        new Reply.Set(command.keySpecs().stream().map(CommandCommands::keySpec).toList()),
         Reply.array(command.subcommands().values().stream().map(CommandCommands::info).toList()));
   }
 
-  private static Reply words(List<String> words) {
-    return new Reply.Set(words.stream().map(Reply.Simple::new).toList());
+  private static Reply simpleStrings(List<String> values) {
+    return new Reply.Set(values.stream().map(Reply.Simple::new).toList());
   }
 
   private static Reply bulks(List<String> texts) {
@@ -150,31 +156,31 @@ final class CommandCommands {
   }
 
   private static Reply flags(Set<KeyFlag> flags) {
-    List<String> words = new ArrayList<>();
+    List<String> names = new ArrayList<>();
     for (KeyFlag flag : KeyFlag.values()) {
       if (flags.contains(flag)) {
-        boolean brief = flag.name().length() == 2; // Redis writes RW RO OW RM in capitals
-        words.add(brief ? flag.name() : flag.name().toLowerCase(Locale.ROOT));
+        boolean upperCase = flag.name().length() == 2; // Redis writes RW RO OW RM in capitals
+        names.add(upperCase ? flag.name() : flag.name().toLowerCase(Locale.ROOT));
       }
     }
-    return words(words);
+    return simpleStrings(names);
   }
 
-  private static Reply spec(KeySpec spec) {
+  private static Reply keySpec(KeySpec keySpec) {
     Reply begin =
-        switch (spec.begin()) {
+        switch (keySpec.begin()) {
           case Begin.Index index ->
-              typed("index", List.of(Reply.bulk("index"), Reply.integer(index.place())));
+              typed("index", List.of(Reply.bulk("index"), Reply.integer(index.argIndex())));
           case Begin.Keyword keyword ->
               typed(
                   "keyword",
                   List.of(
-                      Reply.bulk("keyword"), Reply.bulk(keyword.word()),
+                      Reply.bulk("keyword"), Reply.bulk(keyword.token()),
                       Reply.bulk("startfrom"), Reply.integer(keyword.from())));
           case Begin.Unknown unknown -> typed("unknown", List.of());
         };
     Reply find =
-        switch (spec.find()) {
+        switch (keySpec.find()) {
           case Find.Range range ->
               typed(
                   "range",
@@ -193,14 +199,14 @@ final class CommandCommands {
         };
     return new Reply.Map(
         List.of(
-            Reply.bulk("flags"), flags(spec.flags()),
+            Reply.bulk("flags"), flags(keySpec.flags()),
             Reply.bulk("begin_search"), begin,
             Reply.bulk("find_keys"), find));
   }
 
-  private static Reply typed(String type, List<Reply> spec) {
+  private static Reply typed(String type, List<Reply> fields) {
     return new Reply.Map(
-        List.of(Reply.bulk("type"), Reply.bulk(type), Reply.bulk("spec"), new Reply.Map(spec)));
+        List.of(Reply.bulk("type"), Reply.bulk(type), Reply.bulk("spec"), new Reply.Map(fields)));
   }
 
   private Reply docs(Session session, byte[][] argv) {
@@ -208,12 +214,12 @@ final class CommandCommands {
     if (argv.length == 2) {
       table.commands().forEach(command -> addDocs(docs, command));
     }
-    Map<String, Reply> made = new HashMap<>();
+    Map<String, Reply> cache = new HashMap<>();
     for (int i = 2; i < argv.length; i++) {
       Command command = find(argv[i]);
       if (command != null) {
         docs.add(Reply.bulk(command.fullName()));
-        docs.add(made.computeIfAbsent(command.fullName(), name -> doc(command)));
+        docs.add(cache.computeIfAbsent(command.fullName(), name -> doc(command)));
       }
     }
     return new Reply.Map(docs);
@@ -232,11 +238,11 @@ final class CommandCommands {
     if (!command.complexity().isEmpty()) {
       addDoc(doc, "complexity", command.complexity());
     }
-    int nameWords = command.fullName().split("\\|", -1).length;
-    List<Synopsis.Argument> arguments = Synopsis.of(command.reference(), nameWords);
+    int nameTokens = command.fullName().split("\\|", -1).length;
+    List<CommandSyntax.Argument> arguments = CommandSyntax.of(command.reference(), nameTokens);
     if (!arguments.isEmpty()) {
       doc.add(Reply.bulk("arguments"));
-      doc.add(Synopsis.told(arguments, command.keySpecs().size()));
+      doc.add(CommandSyntax.toReply(arguments, command.keySpecs().size()));
     }
     if (!command.subcommands().isEmpty()) {
       List<Reply> subcommands = new ArrayList<>();
@@ -253,63 +259,63 @@ final class CommandCommands {
   }
 
   private Reply keys(byte[][] argv, boolean withFlags) {
-    byte[][] asked = java.util.Arrays.copyOfRange(argv, 2, argv.length);
-    Command command = table.find(asked);
+    byte[][] commandArgv = java.util.Arrays.copyOfRange(argv, 2, argv.length);
+    Command command = table.find(commandArgv);
     if (command == null) {
       return Reply.error("ERR Invalid command specified");
     }
     if (command.keySpecs().isEmpty()) {
       return Reply.error("ERR The command has no key arguments");
     }
-    if (!command.acceptsCount(asked.length)) {
+    if (!command.acceptsCount(commandArgv.length)) {
       return Reply.error("ERR Invalid number of arguments specified for command");
     }
-    List<KeyUses.Use> uses = KeyUses.of(command, asked);
+    List<KeyUses.Use> uses = KeyUses.of(command, commandArgv);
     if (uses == null) {
       return Reply.error("ERR Invalid arguments specified for command");
     }
     List<Reply> keys = new ArrayList<>();
     Map<Set<KeyFlag>, Reply> flagLists = new HashMap<>();
     for (KeyUses.Use use : uses) {
-      Reply key = Reply.bulk(asked[use.place()]);
+      Reply key = Reply.bulk(commandArgv[use.argIndex()]);
       keys.add(
           withFlags
               ? Reply.array(key, flagLists.computeIfAbsent(use.flags(), CommandCommands::flags))
               : key);
     }
-    return keys.isEmpty() && !command.has(Flag.NO_MANDATORY_KEYS)
+    return keys.isEmpty() && !command.has(CommandFlag.NO_MANDATORY_KEYS)
         ? Reply.error("ERR The command has no key arguments")
         : Reply.array(keys);
   }
 
   private Reply list(Session session, byte[][] argv) {
-    return MatchBudget.answer(budget -> list(argv, budget));
+    return MatchBudget.run(budget -> list(argv, budget));
   }
 
   private Reply list(byte[][] argv, MatchBudget budget) {
-    Predicate<Command> wanted = command -> true;
-    if (argv.length == 5 && Words.upper(argv[2]).equals("FILTERBY")) {
+    Predicate<Command> filter = command -> true;
+    if (argv.length == 5 && CommandUtils.upper(argv[2]).equals("FILTERBY")) {
       String value = Ascii.text(argv[4]);
-      switch (Words.upper(argv[3])) {
-        case "MODULE" -> wanted = command -> false;
+      switch (CommandUtils.upper(argv[3])) {
+        case "MODULE" -> filter = command -> false;
         case "ACLCAT" -> {
           AclCategory category = AclCategory.named(value);
-          wanted = command -> category != null && command.categories().contains(category);
+          filter = command -> category != null && command.categories().contains(category);
         }
         case "PATTERN" -> {
-          Predicate<String> names = Patterns.of(value, budget);
-          wanted = command -> names.test(command.fullName());
+          Predicate<String> names = NamePatterns.of(value, budget);
+          filter = command -> names.test(command.fullName());
         }
         default -> {
-          return Errors.SYNTAX;
+          return RedisErrors.SYNTAX;
         }
       }
     } else if (argv.length != 2) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
     return Reply.array(
         table.all().stream()
-            .filter(wanted)
+            .filter(filter)
             .map(command -> Reply.bulk(command.fullName()))
             .toList());
   }

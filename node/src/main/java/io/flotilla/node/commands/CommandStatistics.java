@@ -3,18 +3,18 @@ package io.flotilla.node.commands;
 import static io.flotilla.node.commands.InfoText.decimal;
 import static io.flotilla.node.commands.InfoText.field;
 
-import io.flotilla.node.session.CommandBook;
-import io.flotilla.node.session.Front;
+import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.SessionContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** INFO's sections with a line for each command or error. */
+/** Writes the INFO sections that have one line per command or error code. */
 final class CommandStatistics {
   private CommandStatistics() {}
 
-  static void commandStats(Front front, StringBuilder out) {
-    for (CommandBook.BoundCommand entry : front.book().entries()) {
+  static void commandStats(SessionContext context, StringBuilder out) {
+    for (CommandRegistry.BoundCommand entry : context.registry().entries()) {
       if (entry.calls() + entry.rejectedCalls() + entry.failedCalls() > 0) {
         double each = entry.calls() == 0 ? 0 : (double) entry.micros() / entry.calls();
         field(
@@ -34,27 +34,29 @@ final class CommandStatistics {
     }
   }
 
-  static void errorStats(Front front, StringBuilder out) {
-    front
+  static void errorStats(SessionContext context, StringBuilder out) {
+    context
         .counters()
         .errors()
         .forEach((code, count) -> field(out, "errorstat_" + code, "count=" + count));
   }
 
-  static void latencyStats(Front front, Parameters parameters, StringBuilder out) {
-    String percentiles = parameters.value(front, "latency-tracking-info-percentiles");
-    if (percentiles.isEmpty() || parameters.value(front, "latency-tracking").equals("no")) {
+  static void latencyStats(SessionContext context, ConfigParameters parameters, StringBuilder out) {
+    String percentiles = parameters.value(context, "latency-tracking-info-percentiles");
+    if (percentiles.isEmpty() || parameters.value(context, "latency-tracking").equals("no")) {
       return;
     }
-    for (CommandBook.BoundCommand entry : front.book().entries()) {
+    for (CommandRegistry.BoundCommand entry : context.registry().entries()) {
       if (entry.durations().count() > 0) {
-        List<String> told = new ArrayList<>();
+        List<String> fields = new ArrayList<>();
         for (String percent : percentiles.split(" ", -1)) {
           long nanos = entry.durations().percentileNanos(Double.parseDouble(percent));
-          told.add(String.format(Locale.ROOT, "p%s=%.3f", percent, nanos / 1000.0));
+          fields.add(String.format(Locale.ROOT, "p%s=%.3f", percent, nanos / 1000.0));
         }
         field(
-            out, "latency_percentiles_usec_" + entry.command().fullName(), String.join(",", told));
+            out,
+            "latency_percentiles_usec_" + entry.command().fullName(),
+            String.join(",", fields));
       }
     }
   }

@@ -1,19 +1,19 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.ADMIN;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.commands.Parameters.BadValue;
-import io.flotilla.node.session.CommandBook.Bindings;
-import io.flotilla.node.session.Front;
+import io.flotilla.node.commands.ConfigParameters.BadValue;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.MatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,46 +25,44 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * CONFIG: the {@link Parameters}, read and changed. All of a CONFIG SET is checked before any of it
- * is done.
+ * The CONFIG subcommands, which read and change the {@link ConfigParameters}. CONFIG SET validates
+ * all of its arguments before applying any.
  */
 final class ConfigCommands {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.container("CONFIG")
+          CommandSpec.container("CONFIG")
               .since("2.0.0")
               .summary("A container for server configuration commands.")
               .complexity("Depends on subcommand."),
-          row(
+          spec(
               "CONFIG GET parameter [parameter ...]",
               "Returns the effective values of configuration parameters."),
-          row(
+          spec(
                   "CONFIG SET parameter value [parameter value ...]",
                   "Sets configuration parameters in-flight.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          row("CONFIG RESETSTAT", "Resets the server's statistics.")
+          spec("CONFIG RESETSTAT", "Resets the server's statistics.")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          row(
-                  "CONFIG REWRITE",
-                  "Persists the effective configuration to file: not here, the file is the operator's.")
+          spec("CONFIG REWRITE", "Not supported: Flotilla never rewrites the configuration file.")
               .since("2.8.0")
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          Row.node("CONFIG HELP")
+          CommandSpec.node("CONFIG HELP")
               .since("5.0.0")
               .summary("Returns helpful text about the different subcommands.")
               .complexity("O(1)")
               .flags(LOADING, STALE));
 
-  private final NodeFacts facts;
-  private final Parameters parameters;
+  private final NodeInfo nodeInfo;
+  private final ConfigParameters parameters;
 
-  ConfigCommands(NodeFacts facts, Parameters parameters) {
-    this.facts = facts;
+  ConfigCommands(NodeInfo nodeInfo, ConfigParameters parameters) {
+    this.nodeInfo = nodeInfo;
     this.parameters = parameters;
   }
 
-  private static Row row(String reference, String summary) {
-    return Row.node(reference)
+  private static CommandSpec spec(String syntax, String summary) {
+    return CommandSpec.node(syntax)
         .since("2.0.0")
         .summary(summary)
         .complexity("O(N) when N is the number of configuration parameters provided")
@@ -73,26 +71,27 @@ final class ConfigCommands {
 
   void bind(Bindings bindings) {
     bindings
-        .inTurn("config|get", Words.lookup(this::get))
-        .inTurn("config|set", (NodeCommand.Slow) this::set)
-        .inTurn("config|resetstat", (NodeCommand.Slow) this::resetStat)
-        .inTurn(
+        .inOrder("config|get", CommandUtils.lookup(this::get))
+        .inOrder("config|set", (NodeCommand.Async) this::set)
+        .inOrder("config|resetstat", (NodeCommand.Async) this::resetStat)
+        .inOrder(
             "config|rewrite",
-            Words.prompt((session, argv) ->
+            CommandUtils.prompt((session, argv) ->
                 Reply.error(
-                    "ERR CONFIG REWRITE makes no sense on Flotilla: the node's file is the operator's, and what the cluster"
-                        + " shares is kept by the metadata group; see 'flotilla config'")));
+                    "ERR CONFIG REWRITE is not supported on Flotilla: the node never modifies its"
+                        + " configuration file, and cluster-wide settings are stored in the metadata"
+                        + " group; see 'flotilla config'")));
   }
 
   private Reply get(Session session, byte[][] argv) {
-    return MatchBudget.answer(budget -> get(session, argv, budget));
+    return MatchBudget.run(budget -> get(session, argv, budget));
   }
 
   private Reply get(Session session, byte[][] argv, MatchBudget budget) {
     List<String> patterns = Arrays.stream(argv).skip(2).map(Ascii::text).toList();
     List<Reply> pairs = new ArrayList<>();
     parameters
-        .matching(session.front(), patterns, budget)
+        .matching(session.context(), patterns, budget)
         .forEach((name, value) -> {
           pairs.add(Reply.bulk(name));
           pairs.add(Reply.bulk(value));
@@ -100,10 +99,10 @@ final class ConfigCommands {
     return new Reply.Map(pairs);
   }
 
-  private void set(Session session, byte[][] argv, NodeCommand.Later later) {
-    Front front = session.front();
+  private void set(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    SessionContext context = session.context();
     if (argv.length % 2 != 0) {
-      later.answer(Errors.SYNTAX);
+      later.complete(RedisErrors.SYNTAX);
       return;
     }
     Map<String, String> changes = new LinkedHashMap<>();
@@ -111,86 +110,84 @@ final class ConfigCommands {
       String given = Ascii.text(argv[i]);
       String name = given.toLowerCase(Locale.ROOT);
       if (!parameters.exists(name)) {
-        later.answer(
+        later.complete(
             Reply.error(
                 "ERR Unknown option or number of arguments for CONFIG SET - '" + given + "'"));
         return;
       }
       if (changes.containsKey(name)) {
-        later.answer(failed(name, "duplicate parameter"));
+        later.complete(failed(name, "duplicate parameter"));
         return;
       }
-      if (name.equals("requirepass") && !front.book().logins().takesNodePassword()) {
-        later.answer(
-            failed(
-                name,
-                "the passwords of the default user are the cluster's: use ACL SETUSER default"));
+      if (name.equals("requirepass") && !context.registry().authenticator().usesNodePassword()) {
+        later.complete(
+            failed(name, "the default user has cluster-wide passwords: use ACL SETUSER default"));
         return;
       }
       changes.put(name, Ascii.text(argv[i + 1]));
     }
-    Map<String, String> own = new LinkedHashMap<>();
+    Map<String, String> local = new LinkedHashMap<>();
     Map<String, String> shared = new LinkedHashMap<>();
     for (Map.Entry<String, String> change : changes.entrySet()) {
       String name = change.getKey();
       try {
-        String value = parameters.check(front, name, change.getValue());
+        String value = parameters.check(context, name, change.getValue());
         String sharedName = parameters.sharedName(name);
         if (sharedName == null) {
-          own.put(name, value);
-        } else if (!value.equals(parameters.value(front, name))) {
+          local.put(name, value);
+        } else if (!value.equals(parameters.value(context, name))) {
           shared.put(sharedName, value);
         }
-      } catch (BadValue wrong) {
-        later.answer(failed(name, String.valueOf(wrong.getMessage())));
+      } catch (BadValue e) {
+        later.complete(failed(name, String.valueOf(e.getMessage())));
         return;
       }
     }
     if (shared.isEmpty()) {
-      own.forEach((name, value) -> parameters.apply(front, name, value));
-      later.answer(Reply.OK);
+      local.forEach((name, value) -> parameters.apply(context, name, value));
+      later.complete(Reply.OK);
       return;
     }
     String first = shared.keySet().iterator().next();
-    facts.changeSettings(
+    nodeInfo.changeSettings(
         shared,
-        problem ->
+        failure ->
             session
                 .connection()
                 .loop()
                 .execute(() -> {
-                  if (problem == null) {
-                    own.forEach((name, value) -> parameters.apply(front, name, value));
+                  if (failure == null) {
+                    local.forEach((name, value) -> parameters.apply(context, name, value));
                   }
-                  later.answer(problem == null ? Reply.OK : failed(first, problem));
+                  later.complete(failure == null ? Reply.OK : failed(first, failure));
                 }));
   }
 
   private static Reply failed(String name, SettingsFailure failure) {
     return failure.mayTakeEffect()
-        ? Reply.error("TIMEOUT outcome unknown: " + failure.why())
-        : failed(name, failure.why());
+        ? Reply.error("TIMEOUT outcome unknown: " + failure.reason())
+        : failed(name, failure.reason());
   }
 
-  private static Reply failed(String name, String why) {
+  private static Reply failed(String name, String reason) {
     return Reply.error(
-        "ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why);
+        "ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + reason);
   }
 
-  /** The shards' own counts are on their loops; one that is busy resets them a moment later. */
-  private void resetStat(Session session, byte[][] argv, NodeCommand.Later later) {
+  /** Each shard resets its counters on its own loop, so a busy shard resets them slightly later. */
+  private void resetStat(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
     CompletableFuture<?> unused =
-        facts
+        nodeInfo
             .resetCounts()
-            .completeOnTimeout(null, InfoCommand.PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
-            .whenComplete((done, problem) ->
+            .completeOnTimeout(null, InfoCommand.REFRESH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+            .whenComplete((done, failure) ->
                 session
                     .connection()
                     .loop()
                     .execute(() -> {
-                      session.front().counters().reset();
-                      session.front().book().resetCounters();
-                      later.answer(Reply.OK);
+                      session.context().counters().reset();
+                      session.context().registry().resetCounters();
+                      later.complete(Reply.OK);
                     }));
   }
 }

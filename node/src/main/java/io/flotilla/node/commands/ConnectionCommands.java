@@ -1,72 +1,72 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.ALLOW_BUSY;
-import static io.flotilla.statemachine.command.Flag.FAST;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
-import static io.flotilla.statemachine.command.Flag.NO_AUTH;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.ALLOW_BUSY;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.NO_AUTH;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ClientType;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
-/** Saying hello, who one is, and good-bye. */
+/** Connection commands: handshake, authentication, read mode and disconnect. */
 final class ConnectionCommands {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.node("PING [message]")
+          CommandSpec.node("PING [message]")
               .summary("Returns the server's liveliness response.")
               .complexity("O(1)")
               .flags(FAST)
               .tips("request_policy:all_shards", "response_policy:all_succeeded"),
-          Row.node("ECHO message")
+          CommandSpec.node("ECHO message")
               .summary("Returns the given string.")
               .complexity("O(1)")
               .flags(LOADING, STALE, FAST),
-          Row.node("HELLO [protover [AUTH username password] [SETNAME clientname]]")
+          CommandSpec.node("HELLO [protover [AUTH username password] [SETNAME clientname]]")
               .summary("Handshakes with the server.")
               .since("6.0.0")
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY),
-          Row.node("AUTH [username] password")
+          CommandSpec.node("AUTH [username] password")
               .summary("Authenticates the connection.")
               .complexity("O(N) where N is the number of passwords defined for the user")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY),
-          Row.node("SELECT index")
+          CommandSpec.node("SELECT index")
               .summary("Changes the selected database.")
               .complexity("O(1)")
               .flags(LOADING, STALE, FAST),
-          Row.node("QUIT")
+          CommandSpec.node("QUIT")
               .arity(-1)
               .summary("Closes the connection.")
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY),
-          Row.node("RESET")
+          CommandSpec.node("RESET")
               .summary("Resets the connection.")
               .since("6.2.0")
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST, NO_AUTH, ALLOW_BUSY));
 
-  static final List<Row> CLUSTER_ROWS =
+  static final List<CommandSpec> CLUSTER_SPECS =
       List.of(
-          Row.node("READONLY")
+          CommandSpec.node("READONLY")
               .summary("Enables read-only queries for a connection to a replica of a shard.")
               .since("3.0.0")
               .complexity("O(1)")
               .flags(FAST, LOADING, STALE),
-          Row.node("READWRITE")
-              .summary("Lets a connection read from leaders only.")
+          CommandSpec.node("READWRITE")
+              .summary("Disables reads from replicas for the connection.")
               .since("3.0.0")
               .complexity("O(1)")
               .flags(FAST, LOADING, STALE),
-          Row.node("ASKING")
+          CommandSpec.node("ASKING")
               .summary("Signals that the next command follows an -ASK redirect.")
               .since("3.0.0")
               .complexity("O(1)")
@@ -86,51 +86,52 @@ final class ConnectionCommands {
               + " option can be used to authenticate the client and select the RESP protocol version at the same time");
   private static final Reply.Simple RESET = new Reply.Simple("RESET");
 
-  private final NodeFacts facts;
+  private final NodeInfo nodeInfo;
 
-  private ConnectionCommands(NodeFacts facts) {
-    this.facts = facts;
+  private ConnectionCommands(NodeInfo nodeInfo) {
+    this.nodeInfo = nodeInfo;
   }
 
-  static void bind(Bindings bindings, NodeFacts facts) {
-    ConnectionCommands here = new ConnectionCommands(facts);
+  static void bind(Bindings bindings, NodeInfo nodeInfo) {
+    ConnectionCommands commands = new ConnectionCommands(nodeInfo);
     bindings
-        .atOnce("ping", Words.prompt(ConnectionCommands::ping))
-        .atOnce("echo", Words.prompt((session, argv) -> Reply.bulk(argv[1])))
-        .inTurn("hello", Words.prompt(here::hello))
-        .inTurn("auth", Words.prompt(ConnectionCommands::auth))
-        .atOnce("select", Words.prompt(ConnectionCommands::select))
-        .inTurn("quit", Words.prompt(ConnectionCommands::quit))
-        .inTurn("reset", Words.prompt(ConnectionCommands::reset))
-        .atOnce("readonly", Words.prompt((session, argv) -> readOnly(session, true)))
-        .atOnce("readwrite", Words.prompt((session, argv) -> readOnly(session, false)))
-        .atOnce("asking", Words.prompt((session, argv) -> Reply.OK));
+        .immediate("ping", CommandUtils.prompt(ConnectionCommands::ping))
+        .immediate("echo", CommandUtils.prompt((session, argv) -> Reply.bulk(argv[1])))
+        .inOrder("hello", CommandUtils.prompt(commands::hello))
+        .inOrder("auth", CommandUtils.prompt(ConnectionCommands::auth))
+        .immediate("select", CommandUtils.prompt(ConnectionCommands::select))
+        .inOrder("quit", CommandUtils.prompt(ConnectionCommands::quit))
+        .inOrder("reset", CommandUtils.prompt(ConnectionCommands::reset))
+        .immediate("readonly", CommandUtils.prompt((session, argv) -> readOnly(session, true)))
+        .immediate("readwrite", CommandUtils.prompt((session, argv) -> readOnly(session, false)))
+        .immediate("asking", CommandUtils.prompt((session, argv) -> Reply.OK));
   }
 
   private static Reply ping(Session session, byte[][] argv) {
     if (session.client().type() == ClientType.PUBSUB
         && session.client().protocol() == Protocol.RESP2
-        && argv.length <= 2) { // looks like a message, since the client expects nothing else
+        && argv.length
+            <= 2) { // formatted as a message, since a RESP2 subscriber expects nothing else
       return Reply.array(
           Reply.bulk("pong"), argv.length == 2 ? Reply.bulk(argv[1]) : Reply.EMPTY_BULK);
     }
     return switch (argv.length) {
       case 1 -> Reply.PONG;
       case 2 -> Reply.bulk(argv[1]);
-      default -> Errors.wrongArity("ping");
+      default -> RedisErrors.wrongArity("ping");
     };
   }
 
   private static Reply select(Session session, byte[][] argv) {
-    Long index = Words.integer(argv[1]);
+    Long index = CommandUtils.integer(argv[1]);
     if (index == null) {
-      return Errors.NOT_AN_INTEGER;
+      return RedisErrors.NOT_AN_INTEGER;
     }
     return index == 0 ? Reply.OK : Reply.error("ERR SELECT is not allowed in cluster mode");
   }
 
   private static Reply quit(Session session, byte[][] argv) {
-    session.leave();
+    session.closeAfterReply();
     return Reply.OK;
   }
 
@@ -146,10 +147,10 @@ final class ConnectionCommands {
 
   private static Reply auth(Session session, byte[][] argv) {
     if (argv.length > 3) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
     if (argv.length == 2) {
-      if (session.front().book().logins().isWithoutPassword(session.front())) {
+      if (session.context().registry().authenticator().isWithoutPassword(session.context())) {
         return NO_PASSWORD;
       }
       return authenticate(session, Ascii.bytes("default"), argv[1]);
@@ -158,7 +159,7 @@ final class ConnectionCommands {
   }
 
   private static Reply authenticate(Session session, byte[] user, byte[] password) {
-    return session.front().book().logins().logIn(session, user, password)
+    return session.context().registry().authenticator().authenticate(session, user, password)
         ? Reply.OK
         : WRONG_PASSWORD;
   }
@@ -166,7 +167,7 @@ final class ConnectionCommands {
   private Reply hello(Session session, byte[][] argv) {
     Protocol protocol = session.client().protocol();
     if (argv.length > 1) {
-      Long version = Words.integer(argv[1]);
+      Long version = CommandUtils.integer(argv[1]);
       if (version == null) {
         return Reply.error("ERR Protocol version is not an integer or out of range");
       }
@@ -179,7 +180,7 @@ final class ConnectionCommands {
     byte[] user = null;
     byte[] password = null;
     for (int i = 2; i < argv.length; i++) {
-      String option = Words.upper(argv[i]);
+      String option = CommandUtils.upper(argv[i]);
       if (option.equals("AUTH") && i + 2 < argv.length) {
         user = argv[++i];
         password = argv[++i];
@@ -194,9 +195,9 @@ final class ConnectionCommands {
       }
     }
     if (user != null && password != null) {
-      Reply verdict = authenticate(session, user, password);
-      if (verdict instanceof Reply.Error) {
-        return verdict;
+      Reply authReply = authenticate(session, user, password);
+      if (authReply instanceof Reply.Error) {
+        return authReply;
       }
     }
     if (!session.isAuthenticated()) {
@@ -206,7 +207,7 @@ final class ConnectionCommands {
       session.client().name(name);
     }
     session.client().protocol(protocol);
-    boolean leads = !session.front().router().table().led().isEmpty();
+    boolean leads = !session.context().router().table().led().isEmpty();
     return new Reply.Map(
         List.of(
             Reply.bulk("server"), Reply.bulk("redis"),
@@ -215,7 +216,7 @@ final class ConnectionCommands {
             Reply.bulk("id"), Reply.integer(session.id()),
             Reply.bulk("mode"), Reply.bulk("cluster"),
             Reply.bulk("role"),
-                Reply.bulk(leads || facts.replicas().isEmpty() ? "master" : "replica"),
+                Reply.bulk(leads || nodeInfo.replicas().isEmpty() ? "master" : "replica"),
             Reply.bulk("modules"), Reply.EMPTY_ARRAY));
   }
 }

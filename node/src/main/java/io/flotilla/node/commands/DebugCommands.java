@@ -1,18 +1,18 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.ADMIN;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.resp.Protocol;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Doubles;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
@@ -21,14 +21,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * DEBUG, as far as it can neither lose data nor hold up another client: what test suites ask for.
+ * The DEBUG subcommands that test suites need, limited to those that cannot lose data or stall
+ * other clients.
  */
 final class DebugCommands {
   private static final Logger log = LoggerFactory.getLogger(DebugCommands.class);
 
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.node("DEBUG subcommand [argument ...]")
+          CommandSpec.node("DEBUG subcommand [argument ...]")
               .summary("A command for debugging.")
               .complexity("Depends on subcommand.")
               .flags(ADMIN, NOSCRIPT, LOADING, STALE));
@@ -38,24 +39,25 @@ final class DebugCommands {
 
   private static final Reply NOT_ALLOWED =
       Reply.error(
-          "ERR DEBUG command not allowed. Set client.debug-command to \"local\" or \"yes\" in the node's file, and restart the node.");
+          "ERR DEBUG command not allowed. Set client.debug-command to \"local\" or"
+              + " \"yes\" in the node's configuration file, and restart the node.");
 
   private static final Reply HELP =
       Reply.array(
           """
           DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:
           ERROR <text>
-              Answers with this error.
+              Replies with this error.
           LOG <text>
               Writes the text to the node's log.
           PROTOCOL <type>
-              Answers with a sample of this type of reply.
+              Replies with a sample value of this RESP type.
           SET-ACTIVE-EXPIRE <0|1>
               With 0, the shards that this node leads keep expired keys in memory.
           SLEEP <seconds>
-              Answers after this time. Other connections go on.
+              Replies after this delay. Other connections are not blocked.
           PAUSE-CRON, QUICKLIST-PACKED-THRESHOLD, REPLYBUFFER
-              Accepted without effect: they tune what Flotilla does not have.
+              Accepted without effect: Flotilla has no such mechanisms.
           HELP
               Print this help.
           """
@@ -63,49 +65,49 @@ final class DebugCommands {
               .<Reply>map(Reply.Simple::new)
               .toList());
 
-  private final NodeFacts facts;
+  private final NodeInfo nodeInfo;
 
-  DebugCommands(NodeFacts facts) {
-    this.facts = facts;
+  DebugCommands(NodeInfo nodeInfo) {
+    this.nodeInfo = nodeInfo;
   }
 
   void bind(Bindings bindings) {
-    bindings.inTurn("debug", (NodeCommand.Slow) this::debug);
+    bindings.inOrder("debug", (NodeCommand.Async) this::debug);
   }
 
-  private void debug(Session session, byte[][] argv, NodeCommand.Later later) {
+  private void debug(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
     if (!isAllowed(session)) {
-      later.answer(NOT_ALLOWED);
-    } else if (argv.length == 3 && Ascii.spells(argv[1], "SLEEP")) {
+      later.complete(NOT_ALLOWED);
+    } else if (argv.length == 3 && Ascii.equalsIgnoreCase(argv[1], "SLEEP")) {
       sleep(session, argv, later);
     } else {
-      later.answer(answer(session, argv));
+      later.complete(execute(session, argv));
     }
   }
 
   private static boolean isAllowed(Session session) {
     String remote = session.connection().remote();
-    return switch (session.front().settings().debugCommand()) {
+    return switch (session.context().settings().debugCommand()) {
       case NO -> false;
       case YES -> true;
       case LOCAL -> remote.startsWith("127.") || remote.startsWith("[0:0:0:0:0:0:0:1]");
     };
   }
 
-  private Reply answer(Session session, byte[][] argv) {
-    String word = Words.upper(argv[1]);
-    if (argv.length == 2 && word.equals("HELP")) {
+  private Reply execute(Session session, byte[][] argv) {
+    String subcommand = CommandUtils.upper(argv[1]);
+    if (argv.length == 2 && subcommand.equals("HELP")) {
       return HELP;
     }
-    if (argv.length == 4 && word.equals("REPLYBUFFER")) {
+    if (argv.length == 4 && subcommand.equals("REPLYBUFFER")) {
       return Reply.OK;
     }
     if (argv.length != 3) {
       return unknown(argv);
     }
-    return switch (word) {
+    return switch (subcommand) {
       case "ERROR" -> Reply.error(Ascii.text(argv[2]));
-      case "LOG" -> note(argv[2]);
+      case "LOG" -> logText(argv[2]);
       case "PROTOCOL" -> protocol(session, argv);
       case "SET-ACTIVE-EXPIRE" -> activeExpire(argv[2]);
       case "PAUSE-CRON", "QUICKLIST-PACKED-THRESHOLD" -> Reply.OK;
@@ -120,37 +122,37 @@ final class DebugCommands {
             + "'. Try DEBUG HELP.");
   }
 
-  /** Counts as work, since it is how people try SLOWLOG and LATENCY. */
-  private static void sleep(Session session, byte[][] argv, NodeCommand.Later later) {
+  /** Counts as execution time, because DEBUG SLEEP is commonly used to test SLOWLOG and LATENCY. */
+  private static void sleep(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
     double seconds = Doubles.parse(argv[2]);
     if (!(seconds >= 0 && seconds <= MAX_SLEEP_SECONDS)) {
-      later.answer(unknown(argv));
+      later.complete(unknown(argv));
       return;
     }
     long nanos = (long) (seconds * TimeUnit.SECONDS.toNanos(1));
-    later.ran(nanos);
-    session.connection().loop().schedule(() -> later.answer(Reply.OK), nanos);
+    later.addExecutionTime(nanos);
+    session.connection().loop().schedule(() -> later.complete(Reply.OK), nanos);
   }
 
-  private static Reply note(byte[] text) {
-    String brief = Ascii.text(Arrays.copyOf(text, Math.min(text.length, MAX_LOGGED_BYTES)));
-    log.info("DEBUG LOG: {}", brief.replaceAll("[^ -~]", "?"));
+  private static Reply logText(byte[] text) {
+    String truncated = Ascii.text(Arrays.copyOf(text, Math.min(text.length, MAX_LOGGED_BYTES)));
+    log.info("DEBUG LOG: {}", truncated.replaceAll("[^ -~]", "?"));
     return Reply.OK;
   }
 
   private Reply activeExpire(byte[] value) {
-    Long on = Words.integer(value);
+    Long on = CommandUtils.integer(value);
     if (on == null) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
-    facts.holdSweeps(on == 0);
+    nodeInfo.pauseSweeps(on == 0);
     return Reply.OK;
   }
 
-  /** One reply of each kind, for those who write clients. */
+  /** Returns a sample reply of the given type, for testing client libraries. */
   private static Reply protocol(Session session, byte[][] argv) {
     Reply one = Reply.integer(1);
-    return switch (Words.upper(argv[2])) {
+    return switch (CommandUtils.upper(argv[2])) {
       case "STRING" -> Reply.bulk("Hello World");
       case "INTEGER" -> Reply.integer(12345);
       case "DOUBLE" -> new Reply.Double(3.141);
@@ -173,7 +175,7 @@ final class DebugCommands {
       case "BIGNUM" -> new Reply.BigNumber("1234567999999999999999999999999999999");
       case "TRUE" -> new Reply.Bool(true);
       case "FALSE" -> new Reply.Bool(false);
-      case "VERBATIM" -> Words.text("This is a verbatim\nstring");
+      case "VERBATIM" -> CommandUtils.text("This is a verbatim\nstring");
       default ->
           Reply.error(
               "ERR Wrong protocol type name. Please use one of the following:"

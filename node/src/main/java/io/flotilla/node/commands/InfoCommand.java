@@ -3,22 +3,22 @@ package io.flotilla.node.commands;
 import static io.flotilla.node.commands.InfoText.decimal;
 import static io.flotilla.node.commands.InfoText.field;
 import static io.flotilla.node.commands.InfoText.human;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.ClientType;
-import io.flotilla.node.session.CommandBook.Bindings;
-import io.flotilla.node.session.Counters;
-import io.flotilla.node.session.Front;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.statemachine.apply.ScriptCounts;
 import io.flotilla.statemachine.command.AclCategory;
-import io.flotilla.statemachine.command.Row;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -32,19 +32,19 @@ import java.util.function.BiConsumer;
 import java.util.function.ToLongFunction;
 
 /**
- * INFO: what the node can tell of itself, in sections, by the names that Redis's tools read; and a
- * section of Flotilla's own, raft.
+ * The INFO command. Reports the node's state with the sections and field names that Redis tools
+ * expect, plus Flotilla's own raft section.
  *
- * <p>Raft's logs are told as the AOF, and snapshots as the RDB. What has no meaning here is in
- * {@link IdleFields}.
+ * <p>Raft logs are reported as the AOF, and snapshots as the RDB. Fields that do not apply are in
+ * {@link ConstantInfoFields}.
  */
 final class InfoCommand {
-  /** The Redis whose commands and words these are. */
+  /** The Redis version whose commands and replies Flotilla implements. */
   static final String REDIS_VERSION = "7.2.4";
 
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.node("INFO [section [section ...]]")
+          CommandSpec.node("INFO [section [section ...]]")
               .summary("Returns information and statistics about the server.")
               .complexity("O(1)")
               .flags(LOADING, STALE)
@@ -54,11 +54,11 @@ final class InfoCommand {
                   "request_policy:all_shards",
                   "response_policy:special"));
 
-  /** How long INFO waits for numbers from the shards' loops. */
-  static final int PATIENCE_MILLIS = 200;
+  /** How long INFO waits for statistics from the shard loops. */
+  static final int REFRESH_TIMEOUT_MILLIS = 200;
 
-  /** Told where nothing, or "default", is asked for. */
-  private static final Set<String> DEFAULT =
+  /** Sections returned when no section, or "default", is requested. */
+  private static final Set<String> DEFAULT_SECTIONS =
       new LinkedHashSet<>(
           List.of(
               "server",
@@ -74,14 +74,15 @@ final class InfoCommand {
               "keyspace",
               "raft"));
 
-  private final NodeFacts facts;
-  private final Parameters parameters;
+  private final NodeInfo nodeInfo;
+  private final ConfigParameters parameters;
   private final long startupBytes;
-  private final Map<String, BiConsumer<Front, StringBuilder>> sections = new LinkedHashMap<>();
+  private final Map<String, BiConsumer<SessionContext, StringBuilder>> sections =
+      new LinkedHashMap<>();
 
-  InfoCommand(NodeFacts facts, Parameters parameters, long startupBytes) {
+  InfoCommand(NodeInfo nodeInfo, ConfigParameters parameters, long startupBytes) {
     this.startupBytes = startupBytes;
-    this.facts = facts;
+    this.nodeInfo = nodeInfo;
     this.parameters = parameters;
     sections.put("server", this::server);
     sections.put("clients", this::clients);
@@ -90,56 +91,59 @@ final class InfoCommand {
     sections.put("stats", this::stats);
     sections.put("replication", this::replication);
     sections.put("cpu", InfoCommand::cpu);
-    sections.put("modules", (front, out) -> {});
+    sections.put("modules", (context, out) -> {});
     sections.put("commandstats", CommandStatistics::commandStats);
     sections.put("errorstats", CommandStatistics::errorStats);
     sections.put(
-        "latencystats", (front, out) -> CommandStatistics.latencyStats(front, parameters, out));
-    sections.put("cluster", (front, out) -> field(out, "cluster_enabled", 1));
+        "latencystats", (context, out) -> CommandStatistics.latencyStats(context, parameters, out));
+    sections.put("cluster", (context, out) -> field(out, "cluster_enabled", 1));
     sections.put("keyspace", this::keyspace);
     sections.put("raft", this::raft);
   }
 
   void bind(Bindings bindings) {
-    bindings.inTurn("info", ofNow(facts, this::info));
+    bindings.inOrder("info", withFreshStats(nodeInfo, this::info));
   }
 
-  /** Answers by the numbers of now, or, where a loop is too busy to say, of a moment ago. */
-  static NodeCommand.Slow ofNow(NodeFacts facts, NodeCommand.Prompt command) {
+  /**
+   * Refreshes the statistics before running the command. Uses the previous values if a shard loop
+   * is too busy to respond.
+   */
+  static NodeCommand.Async withFreshStats(NodeInfo nodeInfo, NodeCommand.Sync command) {
     return (session, argv, later) -> {
       ReportQueue reports = session.feature(ReportQueue.class, ReportQueue::new);
-      Runnable report = () -> later.answer(command.answer(session, argv));
+      Runnable report = () -> later.complete(command.execute(session, argv));
       CompletableFuture<?> unused =
-          facts
+          nodeInfo
               .refresh()
-              .completeOnTimeout(null, PATIENCE_MILLIS, TimeUnit.MILLISECONDS)
-              .whenComplete((done, problem) ->
+              .completeOnTimeout(null, REFRESH_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+              .whenComplete((done, failure) ->
                   session.connection().loop().execute(() -> reports.add(report)));
     };
   }
 
   private Reply info(Session session, byte[][] argv) {
-    Set<String> wanted = new LinkedHashSet<>();
+    Set<String> requested = new LinkedHashSet<>();
     for (int i = 1; i < argv.length; i++) {
-      String name = Words.upper(argv[i]).toLowerCase(Locale.ROOT);
+      String name = CommandUtils.upper(argv[i]).toLowerCase(Locale.ROOT);
       switch (name) {
-        case "default" -> wanted.addAll(DEFAULT);
-        case "all", "everything" -> wanted.addAll(sections.keySet());
-        default -> wanted.add(name);
+        case "default" -> requested.addAll(DEFAULT_SECTIONS);
+        case "all", "everything" -> requested.addAll(sections.keySet());
+        default -> requested.add(name);
       }
     }
     if (argv.length == 1) {
-      wanted.addAll(DEFAULT);
+      requested.addAll(DEFAULT_SECTIONS);
     }
     StringBuilder out = new StringBuilder();
     sections.forEach((name, section) -> {
-      if (wanted.contains(name)) {
+      if (requested.contains(name)) {
         out.append(out.isEmpty() ? "" : "\r\n").append("# ").append(title(name)).append("\r\n");
-        section.accept(session.front(), out);
-        out.append(IdleFields.of(name));
+        section.accept(session.context(), out);
+        out.append(ConstantInfoFields.of(name));
       }
     });
-    return Words.text(out.toString());
+    return CommandUtils.text(out.toString());
   }
 
   private static String title(String name) {
@@ -148,12 +152,12 @@ final class InfoCommand {
         : name.substring(0, 1).toUpperCase(Locale.ROOT) + name.substring(1);
   }
 
-  private void server(Front front, StringBuilder out) {
-    Node self = front.router().table().view().node(facts.self());
-    long uptime = Math.max(0, front.wallMillis() - facts.startedMillis()) / 1000;
+  private void server(SessionContext context, StringBuilder out) {
+    Node self = context.router().table().view().node(nodeInfo.self());
+    long uptime = Math.max(0, context.wallMillis() - nodeInfo.startedMillis()) / 1000;
     field(out, "redis_version", REDIS_VERSION);
-    field(out, "flotilla_version", facts.version());
-    field(out, "flotilla_commit", System.getProperty("flotilla.commit", "")); // by the launcher
+    field(out, "flotilla_version", nodeInfo.version());
+    field(out, "flotilla_commit", System.getProperty("flotilla.commit", "")); // set by the launcher
     field(out, "redis_git_sha1", "00000000");
     field(out, "redis_git_dirty", 0);
     field(out, "redis_build_id", "flotilla");
@@ -170,26 +174,26 @@ final class InfoCommand {
     field(out, "java_version", Runtime.version());
     field(out, "process_id", ProcessHandle.current().pid());
     field(out, "process_supervised", "no");
-    field(out, "run_id", facts.self().hex());
+    field(out, "run_id", nodeInfo.self().hex());
     field(out, "tcp_port", self == null ? 0 : self.client().port());
-    field(out, "server_time_usec", front.wallMillis() * 1000);
+    field(out, "server_time_usec", context.wallMillis() * 1000);
     field(out, "uptime_in_seconds", uptime);
     field(out, "uptime_in_days", uptime / 86_400);
     field(out, "hz", 10);
     field(out, "configured_hz", 10);
     field(out, "executable", "flotilla");
-    field(out, "config_file", facts.configFile());
+    field(out, "config_file", nodeInfo.configFile());
     field(out, "io_threads_active", 0);
   }
 
-  private void clients(Front front, StringBuilder out) {
-    field(out, "connected_clients", front.clients().count());
-    field(out, "cluster_connections", facts.links().size());
-    field(out, "maxclients", front.settings().maxClients());
+  private void clients(SessionContext context, StringBuilder out) {
+    field(out, "connected_clients", context.clients().count());
+    field(out, "cluster_connections", nodeInfo.links().size());
+    field(out, "maxclients", context.settings().maxClients());
     long input = 0;
     long output = 0;
     int subscribers = 0;
-    for (Session each : front.clients().all()) {
+    for (Session each : context.clients().all()) {
       input = Math.max(input, each.connection().inputBytes());
       output = Math.max(output, each.connection().outputBytes());
       subscribers += each.client().type() == ClientType.PUBSUB ? 1 : 0;
@@ -197,14 +201,15 @@ final class InfoCommand {
     field(out, "client_recent_max_input_buffer", input);
     field(out, "client_recent_max_output_buffer", output);
     field(out, "pubsub_clients", subscribers);
-    field(out, "blocked_clients", front.clients().blockedCount() + front.clients().pausedCount());
-    field(out, "tracking_clients", front.book().gauge("tracking_clients"));
+    field(
+        out, "blocked_clients", context.clients().blockedCount() + context.clients().pausedCount());
+    field(out, "tracking_clients", context.registry().gauge("tracking_clients"));
     field(out, "clients_in_timeout_table", 0);
-    field(out, "requests_in_flight_bytes", front.intake().heldBytes());
+    field(out, "requests_in_flight_bytes", context.requestMemory().heldBytes());
   }
 
-  private void memory(Front front, StringBuilder out) {
-    NodeFacts.Memory memory = facts.memory();
+  private void memory(SessionContext context, StringBuilder out) {
+    NodeInfo.Memory memory = nodeInfo.memory();
     field(out, "used_memory", memory.used());
     field(out, "used_memory_human", human(memory.used()));
     field(out, "used_memory_rss", memory.resident());
@@ -222,27 +227,27 @@ final class InfoCommand {
     field(out, "total_system_memory_human", human(ProcessUsage.SYSTEM_BYTES));
     field(out, "maxmemory", memory.max());
     field(out, "maxmemory_human", human(memory.max()));
-    field(out, "maxmemory_policy", parameters.value(front, "maxmemory-policy"));
+    field(out, "maxmemory_policy", parameters.value(context, "maxmemory-policy"));
     field(out, "live_memory", memory.live());
     field(out, "live_memory_human", human(memory.live()));
-    field(out, "writes_refused_above", memory.mark());
-    field(out, "writes_refused_above_human", human(memory.mark()));
+    field(out, "writes_refused_above", memory.rejectThreshold());
+    field(out, "writes_refused_above_human", human(memory.rejectThreshold()));
     field(out, "writes_refused", memory.full() ? 1 : 0);
     field(out, "mem_fragmentation_ratio", decimal((double) memory.resident() / memory.needed()));
     field(out, "mem_fragmentation_bytes", memory.resident() - memory.needed());
-    field(out, "mem_clients_normal", front.clientBytes());
+    field(out, "mem_clients_normal", context.clientBytes());
     field(out, "mem_allocator", "jvm");
     field(out, "used_memory_startup", startupBytes);
     field(out, "used_memory_dataset_perc", decimal(100.0 * dataset / memory.needed()) + "%");
-    allocator(Heap.now(), memory.resident(), out);
-    scripts(facts.scripts(), out);
+    allocator(HeapStats.now(), memory.resident(), out);
+    scripts(nodeInfo.scripts(), out);
   }
 
-  private static void allocator(Heap heap, long resident, StringBuilder out) {
+  private static void allocator(HeapStats heap, long resident, StringBuilder out) {
     field(out, "allocator_allocated", heap.used());
     field(out, "allocator_active", heap.committed());
     field(out, "allocator_resident", heap.committed());
-    field(out, "allocator_frag_ratio", decimal(heap.slackRatio()));
+    field(out, "allocator_frag_ratio", decimal(heap.fragmentationRatio()));
     field(out, "allocator_frag_bytes", heap.committed() - heap.used());
     field(out, "allocator_rss_ratio", "1.00");
     field(out, "allocator_rss_bytes", 0);
@@ -260,30 +265,30 @@ final class InfoCommand {
     field(out, "used_memory_scripts_human", human(lua.scriptBytes() + lua.libraryBytes()));
   }
 
-  private void persistence(Front front, StringBuilder out) {
-    field(out, "loading", facts.isLoading() ? 1 : 0);
-    if (facts.isLoading()) {
+  private void persistence(SessionContext context, StringBuilder out) {
+    field(out, "loading", nodeInfo.isLoading() ? 1 : 0);
+    if (nodeInfo.isLoading()) {
       field(out, "loading_eta_seconds", 1);
     }
     field(
-        out, "rdb_changes_since_last_save", sumOfReplicas(NodeFacts.Replica::changesSinceSnapshot));
-    NodeFacts.Storage storage = facts.storage();
+        out, "rdb_changes_since_last_save", sumOfReplicas(NodeInfo.Replica::changesSinceSnapshot));
+    NodeInfo.Storage storage = nodeInfo.storage();
     field(out, "rdb_bgsave_in_progress", storage.writing() ? 1 : 0);
-    field(out, "rdb_last_save_time", front.wallMillis() / 1000);
+    field(out, "rdb_last_save_time", context.wallMillis() / 1000);
     field(out, "rdb_last_bgsave_status", storage.lastFailed() ? "err" : "ok");
     field(out, "rdb_last_bgsave_time_sec", Math.floorDiv(storage.lastMillis(), 1000));
     field(out, "rdb_saves", storage.snapshots());
     field(out, "aof_enabled", 1);
-    field(out, "aof_last_write_status", "ok"); // one that fails ends the process
+    field(out, "aof_last_write_status", "ok"); // a failed log write stops the process
     field(out, "aof_current_size", storage.snapshotBytes() + storage.logBytes());
     field(out, "aof_base_size", storage.snapshotBytes());
   }
 
-  private void stats(Front front, StringBuilder out) {
-    Counters counters = front.counters();
+  private void stats(SessionContext context, StringBuilder out) {
+    SessionCounters counters = context.counters();
     field(out, "total_connections_received", counters.connections.sum());
-    field(out, "total_commands_processed", front.book().calls());
-    field(out, "instantaneous_ops_per_sec", front.commandsPerSecond());
+    field(out, "total_commands_processed", context.registry().calls());
+    field(out, "instantaneous_ops_per_sec", context.commandsPerSecond());
     field(out, "total_net_input_bytes", counters.bytesIn.sum());
     field(out, "total_net_output_bytes", counters.bytesOut.sum());
     field(out, "instantaneous_input_kbps", decimal(counters.bytesInPerSecond() / 1024.0));
@@ -293,11 +298,11 @@ final class InfoCommand {
     field(
         out, "client_output_buffer_limit_disconnections", counters.outputLimitDisconnections.sum());
     field(out, "total_error_replies", counters.errorReplies.sum());
-    field(out, "expired_keys", sumOfReplicas(NodeFacts.Replica::expiredKeys));
-    field(out, "evicted_keys", sumOfReplicas(NodeFacts.Replica::evictedKeys));
+    field(out, "expired_keys", sumOfReplicas(NodeInfo.Replica::expiredKeys));
+    field(out, "evicted_keys", sumOfReplicas(NodeInfo.Replica::evictedKeys));
     field(out, "evicted_clients", counters.evictedClients.sum());
-    field(out, "keyspace_hits", sumOfAll(NodeFacts.Replica::keyspaceHits));
-    field(out, "keyspace_misses", sumOfAll(NodeFacts.Replica::keyspaceMisses));
+    field(out, "keyspace_hits", sumOfAll(NodeInfo.Replica::keyspaceHits));
+    field(out, "keyspace_misses", sumOfAll(NodeInfo.Replica::keyspaceMisses));
     for (String each :
         List.of(
             "pubsub_channels",
@@ -310,16 +315,16 @@ final class InfoCommand {
             "acl_access_denied_cmd",
             "acl_access_denied_key",
             "acl_access_denied_channel")) {
-      field(out, each, front.book().gauge(each));
+      field(out, each, context.registry().gauge(each));
     }
   }
 
-  private void replication(Front front, StringBuilder out) {
-    new Replication(facts, front.router().table())
-        .info(front.wallMillis(), (name, value) -> field(out, name, value));
+  private void replication(SessionContext context, StringBuilder out) {
+    new ReplicationInfo(nodeInfo, context.router().table())
+        .info(context.wallMillis(), (name, value) -> field(out, name, value));
   }
 
-  private static void cpu(Front front, StringBuilder out) {
+  private static void cpu(SessionContext context, StringBuilder out) {
     ProcessUsage usage = ProcessUsage.now();
     field(out, "used_cpu_sys", String.format(Locale.ROOT, "%.6f", usage.systemSeconds()));
     field(out, "used_cpu_user", String.format(Locale.ROOT, "%.6f", usage.userSeconds()));
@@ -327,21 +332,23 @@ final class InfoCommand {
     field(out, "used_cpu_user_children", "0.000000");
   }
 
-  /** Over the shards that this node leads; of a node that leads none, over those that it holds. */
-  private long sumOfReplicas(ToLongFunction<NodeFacts.Replica> number) {
-    List<NodeFacts.Replica> replicas = facts.replicas();
-    boolean leads = replicas.stream().anyMatch(NodeFacts.Replica::leading);
-    return replicas.stream().filter(replica -> !leads || replica.leading()).mapToLong(number).sum();
+  /** Sums over the shards that this node leads or, if it leads none, over all of its replicas. */
+  private long sumOfReplicas(ToLongFunction<NodeInfo.Replica> metric) {
+    List<NodeInfo.Replica> replicas = nodeInfo.replicas();
+    boolean leads = replicas.stream().anyMatch(NodeInfo.Replica::leading);
+    return replicas.stream().filter(replica -> !leads || replica.leading()).mapToLong(metric).sum();
   }
 
-  /** Over all replicas of this node: of what each did for clients, whether or not it leads. */
-  private long sumOfAll(ToLongFunction<NodeFacts.Replica> number) {
-    return facts.replicas().stream().mapToLong(number).sum();
+  /**
+   * Sums over all replicas of this node, for work that both leaders and followers do for clients.
+   */
+  private long sumOfAll(ToLongFunction<NodeInfo.Replica> metric) {
+    return nodeInfo.replicas().stream().mapToLong(metric).sum();
   }
 
-  private void keyspace(Front front, StringBuilder out) {
-    long keys = sumOfReplicas(NodeFacts.Replica::keys);
-    long expires = sumOfReplicas(NodeFacts.Replica::keysWithDeadline);
+  private void keyspace(SessionContext context, StringBuilder out) {
+    long keys = sumOfReplicas(NodeInfo.Replica::keys);
+    long expires = sumOfReplicas(NodeInfo.Replica::keysWithTtl);
     if (keys > 0) {
       field(
           out,
@@ -351,24 +358,24 @@ final class InfoCommand {
               + ",expires="
               + expires
               + ",avg_ttl="
-              + meanTtlMillis(front.wallMillis(), expires));
+              + meanTtlMillis(context.wallMillis(), expires));
     }
   }
 
   private long meanTtlMillis(long nowMillis, long expires) {
     return sumOfReplicas(replica -> {
-      double share = replica.keysWithDeadline() / (double) Math.max(1, expires);
-      return (long) (share * Math.max(0, replica.meanDeadlineMillis() - nowMillis));
+      double weight = replica.keysWithTtl() / (double) Math.max(1, expires);
+      return (long) (weight * Math.max(0, replica.meanExpiresAtMillis() - nowMillis));
     });
   }
 
-  private void raft(Front front, StringBuilder out) {
-    RouteTable routes = front.router().table();
+  private void raft(SessionContext context, StringBuilder out) {
+    RouteTable routes = context.router().table();
     field(out, "cluster_id", routes.view().clusterId());
-    field(out, "node_id", facts.self().hex());
+    field(out, "node_id", nodeInfo.self().hex());
     field(out, "metadata_version", routes.view().version());
     field(out, "metadata_epoch", routes.view().epoch());
-    for (NodeFacts.Replica replica : facts.replicas()) {
+    for (NodeInfo.Replica replica : nodeInfo.replicas()) {
       Shard shard = routes.view().shard(replica.shard());
       NodeId leader = shard == null ? null : routes.leader(shard);
       field(
@@ -387,7 +394,7 @@ final class InfoCommand {
               + ",keys="
               + replica.keys()
               + ",machine_time="
-              + replica.machineTimeMillis());
+              + replica.clockMillis());
     }
   }
 }

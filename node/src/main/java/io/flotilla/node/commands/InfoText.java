@@ -2,7 +2,7 @@ package io.flotilla.node.commands;
 
 import java.util.Locale;
 
-/** How INFO writes its lines and numbers. */
+/** Formats INFO fields and numbers. */
 final class InfoText {
   private InfoText() {}
 

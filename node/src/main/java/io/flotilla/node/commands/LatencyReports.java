@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 
-/** Latency events for people: the texts of LATENCY DOCTOR and LATENCY GRAPH. */
+/** Formats the human-readable reports of LATENCY DOCTOR and LATENCY GRAPH. */
 final class LatencyReports {
   private static final int COLUMNS = 80;
   private static final int BAR_ROWS = 4;
@@ -27,7 +27,7 @@ final class LatencyReports {
       out.append(
           "%s: %s %s, %s ms on average, %s ms at worst, the last %s ago.\n  %s\n"
               .formatted(
-                  each.event().word(),
+                  each.event().eventName(),
                   millis.getCount(),
                   millis.getCount() == 1 ? "spike" : "spikes",
                   Math.round(millis.getAverage()),
@@ -38,7 +38,7 @@ final class LatencyReports {
     return out.toString();
   }
 
-  /** A bar for each of the latest samples, and below it its age, written downwards as in Redis. */
+  /** Draws a bar for each recent sample, with its age written vertically below it as in Redis. */
   static String graph(History history, long nowSeconds) {
     List<Sample> all = history.samples();
     List<Sample> shown = all.subList(Math.max(0, all.size() - COLUMNS), all.size());
@@ -47,7 +47,7 @@ final class LatencyReports {
         new StringBuilder(
             "%s - high %s ms, low %s ms (all time high %s ms)\n%s\n"
                 .formatted(
-                    history.event().word(),
+                    history.event().eventName(),
                     millis.getMax(),
                     millis.getMin(),
                     history.worstMillis(),

@@ -1,76 +1,85 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * MEMORY, but for MEMORY USAGE, which is the shards': what the JVM knows of its own memory. There
- * is no allocator to ask, and nothing to purge that its collector would not take by itself.
+ * The MEMORY subcommands, which report JVM memory statistics. MEMORY USAGE runs on the shards
+ * instead. There is no allocator to query, and nothing to purge that the garbage collector would
+ * not reclaim anyway.
  */
 final class MemoryCommands {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          row("MEMORY DOCTOR", "Outputs a memory problems report.")
+          spec("MEMORY DOCTOR", "Outputs a memory problems report.")
               .tips(
                   "nondeterministic_output",
                   "request_policy:all_shards",
                   "response_policy:special"),
-          row("MEMORY HELP", "Returns helpful text about the different subcommands.")
+          spec("MEMORY HELP", "Returns helpful text about the different subcommands.")
               .flags(LOADING, STALE),
-          row("MEMORY MALLOC-STATS", "Returns the allocator statistics: a JVM has none.")
+          spec(
+                  "MEMORY MALLOC-STATS",
+                  "Returns the allocator statistics, which a JVM does not provide.")
               .tips(
                   "nondeterministic_output",
                   "request_policy:all_shards",
                   "response_policy:special"),
-          row("MEMORY PURGE", "Asks the allocator to release memory: the collector does.")
+          spec("MEMORY PURGE", "Does nothing: the garbage collector releases memory.")
               .tips("request_policy:all_shards", "response_policy:all_succeeded"),
-          row("MEMORY STATS", "Returns details about memory usage.")
+          spec("MEMORY STATS", "Returns details about memory usage.")
               .tips(
                   "nondeterministic_output",
                   "request_policy:all_shards",
                   "response_policy:special"));
 
-  private final NodeFacts facts;
+  private final NodeInfo nodeInfo;
   private final long startupBytes;
 
-  MemoryCommands(NodeFacts facts, long startupBytes) {
+  MemoryCommands(NodeInfo nodeInfo, long startupBytes) {
     this.startupBytes = startupBytes;
-    this.facts = facts;
+    this.nodeInfo = nodeInfo;
   }
 
-  private static Row row(String reference, String summary) {
-    return Row.node(reference).since("4.0.0").summary(summary).complexity("O(1)");
+  private static CommandSpec spec(String syntax, String summary) {
+    return CommandSpec.node(syntax).since("4.0.0").summary(summary).complexity("O(1)");
   }
 
   void bind(Bindings bindings) {
     bindings
-        .inTurn("memory|doctor", Words.prompt(this::doctor))
-        .atOnce(
+        .inOrder("memory|doctor", CommandUtils.prompt(this::doctor))
+        .immediate(
             "memory|malloc-stats",
-            Words.prompt(
-                (session, argv) -> Words.text("Stats not supported for the current allocator")))
-        .atOnce("memory|purge", Words.prompt((session, argv) -> Reply.OK))
-        .inTurn("memory|stats", InfoCommand.ofNow(facts, this::stats));
+            CommandUtils.prompt((session, argv) ->
+                CommandUtils.text("Stats not supported for the current allocator")))
+        .immediate("memory|purge", CommandUtils.prompt((session, argv) -> Reply.OK))
+        .inOrder("memory|stats", InfoCommand.withFreshStats(nodeInfo, this::stats));
   }
 
   private Reply doctor(Session session, byte[][] argv) {
-    return Words.text(
+    return CommandUtils.text(
         MemoryDoctor.report(
-            facts.memory(), Heap.now(), session.front().clientBytes(), ProcessUsage.SYSTEM_BYTES));
+            nodeInfo.memory(),
+            HeapStats.now(),
+            session.context().clientBytes(),
+            ProcessUsage.SYSTEM_BYTES));
   }
 
-  /** Redis's names. Keys are those of all replicas here, led or not, since all take memory. */
+  /**
+   * Uses Redis's field names. Counts the keys of all local replicas, including followers, since all
+   * use memory.
+   */
   private Reply stats(Session session, byte[][] argv) {
-    NodeFacts.Memory memory = facts.memory();
-    Heap heap = Heap.now();
-    long keys = facts.replicas().stream().mapToLong(NodeFacts.Replica::keys).sum();
+    NodeInfo.Memory memory = nodeInfo.memory();
+    HeapStats heap = HeapStats.now();
+    long keys = nodeInfo.replicas().stream().mapToLong(NodeInfo.Replica::keys).sum();
     long dataset = memory.used();
     List<Reply> pairs = new ArrayList<>();
     add(pairs, "peak.allocated", memory.peak());
@@ -78,10 +87,10 @@ final class MemoryCommands {
     add(pairs, "startup.allocated", startupBytes);
     add(pairs, "replication.backlog", 0);
     add(pairs, "clients.slaves", 0);
-    add(pairs, "clients.normal", session.front().clientBytes());
+    add(pairs, "clients.normal", session.context().clientBytes());
     add(pairs, "aof.buffer", 0);
-    add(pairs, "lua.caches", facts.scripts().scriptBytes());
-    add(pairs, "functions.caches", facts.scripts().libraryBytes());
+    add(pairs, "lua.caches", nodeInfo.scripts().scriptBytes());
+    add(pairs, "functions.caches", nodeInfo.scripts().libraryBytes());
     add(pairs, "overhead.total", memory.needed() - dataset);
     add(pairs, "keys.count", keys);
     add(pairs, "keys.bytes-per-key", keys == 0 ? 0 : dataset / keys);

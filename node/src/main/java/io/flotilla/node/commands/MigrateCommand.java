@@ -1,6 +1,6 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.WRITE;
+import static io.flotilla.statemachine.command.CommandFlag.WRITE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.DELETE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.INCOMPLETE;
@@ -8,22 +8,22 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
-import io.flotilla.statemachine.command.Row;
 import java.util.EnumSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The row of MIGRATE, and where its keys stand. {@link SlotMoveCommands} answers it. */
+/** The command spec and key finder of MIGRATE. {@link SlotMoveCommands} implements the command. */
 final class MigrateCommand {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.node(
+          CommandSpec.node(
                   "MIGRATE host port <key | \"\"> destination-db timeout [COPY] [REPLACE]"
                       + " [AUTH password | AUTH2 username password] [KEYS key [key ...]]")
-              .summary("Waits for the keys' slot to arrive where it is moving.")
+              .summary("Waits until the migration of the keys' slot completes.")
               .since("2.6.0")
               .complexity("O(1)")
               .flags(WRITE)
@@ -39,29 +39,32 @@ final class MigrateCommand {
 
   private MigrateCommand() {}
 
-  /** One key in its place, or, where that is empty, all that stand behind KEYS. */
-  private static boolean findKeys(byte[][] argv, KeySpec.PlaceList places) {
+  /** Finds the single key argument or, if it is empty, all keys after KEYS. */
+  private static boolean findKeys(byte[][] argv, KeySpec.IndexList positions) {
     if (argv[3].length > 0) {
-      places.add(3);
+      positions.add(3);
       return true;
     }
-    for (int key = behindKeys(argv); key < argv.length; key++) {
-      places.add(key);
+    for (int key = indexAfterKeys(argv); key < argv.length; key++) {
+      positions.add(key);
     }
     return true;
   }
 
-  private static int behindKeys(byte[][] argv) {
-    int place = 6;
-    while (place < argv.length && !Ascii.spells(argv[place], "KEYS")) {
-      place += Ascii.spells(argv[place], "AUTH") ? 2 : Ascii.spells(argv[place], "AUTH2") ? 3 : 1;
+  private static int indexAfterKeys(byte[][] argv) {
+    int index = 6;
+    while (index < argv.length && !Ascii.equalsIgnoreCase(argv[index], "KEYS")) {
+      index +=
+          Ascii.equalsIgnoreCase(argv[index], "AUTH")
+              ? 2
+              : Ascii.equalsIgnoreCase(argv[index], "AUTH2") ? 3 : 1;
     }
-    return place + 1;
+    return index + 1;
   }
 
-  /** The first key; null if there is none. */
+  /** Returns the first key, or null if there is none. */
   static byte @Nullable [] firstKey(byte[][] argv) {
-    int first = argv[3].length > 0 ? 3 : behindKeys(argv);
+    int first = argv[3].length > 0 ? 3 : indexAfterKeys(argv);
     return first < argv.length ? argv[first] : null;
   }
 }

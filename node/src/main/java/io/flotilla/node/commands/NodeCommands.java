@@ -1,92 +1,97 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.acl.AccessRules;
+import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
-import io.flotilla.node.session.CommandBook;
+import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.statemachine.command.AclCategory;
+import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Family;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** All that the node answers itself: the rows for the table, and what is bound to them. */
+/** Assembles the commands that the node handles itself: their specs and their handlers. */
 public final class NodeCommands {
-  /** The commands of the features that have packages of their own. */
-  private static final List<List<Family>> FEATURES =
-      List.of(ScriptCommands.FAMILIES, PubSubCommands.FAMILIES, AccessRules.FAMILIES);
+  /** Command groups of the features that have their own packages. */
+  private static final List<List<CommandGroup>> FEATURES =
+      List.of(
+          ScriptCommands.COMMAND_GROUPS, PubSubCommands.COMMAND_GROUPS, AclEnforcer.COMMAND_GROUPS);
 
   private NodeCommands() {}
 
-  /** The families of the node. */
-  public static List<Family> families() {
+  /** Returns the node's command groups. */
+  public static List<CommandGroup> commandGroups() {
     return List.of(
-        Family.of(
+        CommandGroup.of(
             "connection",
             AclCategory.CONNECTION,
-            List.of(ConnectionCommands.ROWS, ClientCommands.ROWS)),
-        Family.of("connection", List.of(ClientCommands.CONTAINER)),
-        Family.of("server", AclCategory.CONNECTION, List.of(CommandCommands.ROWS)),
-        Family.of(
+            List.of(ConnectionCommands.SPECS, ClientCommands.SPECS)),
+        CommandGroup.of("connection", List.of(ClientCommands.CONTAINER)),
+        CommandGroup.of("server", AclCategory.CONNECTION, List.of(CommandCommands.SPECS)),
+        CommandGroup.of(
             "server",
             List.of(
-                ServerCommands.ROWS,
-                LatencyCommands.ROWS,
-                DebugCommands.ROWS,
-                InfoCommand.ROWS,
-                ConfigCommands.ROWS,
-                MemoryCommands.ROWS)),
-        Family.of("generic", AclCategory.CONNECTION, List.of(WaitCommands.ROWS)),
-        Family.of("generic", AclCategory.KEYSPACE, List.of(MigrateCommand.ROWS)),
-        Family.of("cluster", AclCategory.CONNECTION, List.of(ConnectionCommands.CLUSTER_ROWS)),
-        Family.of("cluster", List.of(ClusterCommands.ROWS, SlotMoveCommands.ROWS)));
+                ServerCommands.SPECS,
+                LatencyCommands.SPECS,
+                DebugCommands.SPECS,
+                InfoCommand.SPECS,
+                ConfigCommands.SPECS,
+                MemoryCommands.SPECS)),
+        CommandGroup.of("generic", AclCategory.CONNECTION, List.of(WaitCommands.SPECS)),
+        CommandGroup.of("generic", AclCategory.KEYSPACE, List.of(MigrateCommand.SPECS)),
+        CommandGroup.of(
+            "cluster", AclCategory.CONNECTION, List.of(ConnectionCommands.CLUSTER_SPECS)),
+        CommandGroup.of("cluster", List.of(ClusterCommands.SPECS, SlotMoveCommands.SPECS)));
   }
 
-  /** The whole table: these families, those of the features and those of the data. */
-  public static CommandTable table(List<Family> dataFamilies) {
-    List<Family> all = new ArrayList<>(dataFamilies);
-    all.addAll(families());
+  /** Builds the full command table from the node's, the features' and the data command groups. */
+  public static CommandTable table(List<CommandGroup> dataGroups) {
+    List<CommandGroup> all = new ArrayList<>(dataGroups);
+    all.addAll(commandGroups());
     FEATURES.forEach(all::addAll);
     return new CommandTable(all);
   }
 
   /**
-   * The book of the table, every command of the node bound to what it does.
+   * Builds the registry that binds each node command in the table to its handler.
    *
-   * @param features those that have packages of their own; their gates stand in this order
+   * @param features the features that have their own packages; their gates run in this order
    */
-  public static CommandBook book(
-      CommandTable table, NodeFacts facts, Parameters parameters, List<NodeFeature> features) {
-    CommandBook.Bindings bindings = new CommandBook.Bindings();
-    ConnectionCommands.bind(bindings, facts);
+  public static CommandRegistry registry(
+      CommandTable table,
+      NodeInfo nodeInfo,
+      ConfigParameters parameters,
+      List<NodeFeature> features) {
+    CommandRegistry.Bindings bindings = new CommandRegistry.Bindings();
+    ConnectionCommands.bind(bindings, nodeInfo);
     ClientCommands.bind(bindings);
     ClientList.bind(bindings);
     new CommandCommands(table).bind(bindings);
-    long startupBytes = Heap.now().used(); // no shard is open yet
-    new InfoCommand(facts, parameters, startupBytes).bind(bindings);
-    new ConfigCommands(facts, parameters).bind(bindings);
-    new ServerCommands(facts).bind(bindings);
+    long startupBytes = HeapStats.now().used(); // no shard is open yet
+    new InfoCommand(nodeInfo, parameters, startupBytes).bind(bindings);
+    new ConfigCommands(nodeInfo, parameters).bind(bindings);
+    new ServerCommands(nodeInfo).bind(bindings);
     LatencyCommands.bind(bindings);
-    new DebugCommands(facts).bind(bindings);
-    new MemoryCommands(facts, startupBytes).bind(bindings);
+    new DebugCommands(nodeInfo).bind(bindings);
+    new MemoryCommands(nodeInfo, startupBytes).bind(bindings);
     WaitCommands.bind(bindings);
-    new ClusterCommands(facts).bind(bindings);
-    Help.bind(bindings, table);
+    new ClusterCommands(nodeInfo).bind(bindings);
+    ContainerHelp.bind(bindings, table);
     features.forEach(feature -> feature.bind(bindings));
-    return new CommandBook(table, bindings);
+    return new CommandRegistry(table, bindings);
   }
 
   /**
-   * Knows the full names that access rules may speak of: Redis's, also those that make no sense
-   * here.
+   * Returns a test for the full command names that ACL rules may use: all of Redis's, including
+   * unsupported ones.
    */
   public static Predicate<String> names(CommandTable table) {
-    Set<String> ours =
+    Set<String> supported =
         table.all().stream().map(each -> each.fullName()).collect(Collectors.toSet());
-    return name -> ours.contains(name) || Unsupported.has(name);
+    return name -> supported.contains(name) || UnsupportedCommands.has(name);
   }
 }

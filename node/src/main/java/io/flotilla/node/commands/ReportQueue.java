@@ -6,10 +6,10 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 
 /**
- * Builds one connection's INFO and MEMORY STATS replies, one in each pass of its event loop. Each
- * takes milliseconds, and a transaction can make a thousand of them due at once.
+ * Builds one connection's INFO and MEMORY STATS replies, one per pass of its event loop. Each takes
+ * milliseconds, and a transaction can make a thousand of them due at once.
  *
- * <p>Threads: the connection's loop.
+ * <p>Confined to the connection's event loop.
  */
 final class ReportQueue implements SessionFeature {
   private final Session session;

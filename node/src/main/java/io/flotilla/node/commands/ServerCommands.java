@@ -1,100 +1,101 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.ADMIN;
-import static io.flotilla.statemachine.command.Flag.ALLOW_BUSY;
-import static io.flotilla.statemachine.command.Flag.FAST;
-import static io.flotilla.statemachine.command.Flag.LOADING;
-import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
-import static io.flotilla.statemachine.command.Flag.NO_MULTI;
-import static io.flotilla.statemachine.command.Flag.READONLY;
-import static io.flotilla.statemachine.command.Flag.STALE;
+import static io.flotilla.statemachine.command.CommandFlag.ADMIN;
+import static io.flotilla.statemachine.command.CommandFlag.ALLOW_BUSY;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.NO_MULTI;
+import static io.flotilla.statemachine.command.CommandFlag.READONLY;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
-import io.flotilla.node.session.SlowLog;
+import io.flotilla.node.session.stats.SlowLog;
 import io.flotilla.statemachine.command.AclCategory;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The server itself: its time and role, what took long, and what only operators ask for. */
+/** Server commands: time, role, slow log and other operator commands. */
 final class ServerCommands {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.node("TIME")
+          CommandSpec.node("TIME")
               .since("2.6.0")
               .summary("Returns the server time.")
               .complexity("O(1)")
               .flags(LOADING, STALE, FAST)
               .tips("nondeterministic_output"),
-          Row.node("ROLE")
+          CommandSpec.node("ROLE")
               .since("2.8.12")
               .summary("Returns the replication role.")
               .complexity("O(1)")
               .flags(NOSCRIPT, LOADING, STALE, FAST)
               .categories(AclCategory.ADMIN, AclCategory.DANGEROUS),
-          Row.node("LASTSAVE")
+          CommandSpec.node("LASTSAVE")
               .summary(
-                  "Returns the Unix timestamp of the last successful save to disk: now, as every write is saved.")
+                  "Returns the Unix timestamp of the last successful save to disk: the current"
+                      + " time, since every write is persisted.")
               .complexity("O(1)")
               .flags(LOADING, STALE, FAST)
               .categories(AclCategory.ADMIN, AclCategory.DANGEROUS)
               .tips("nondeterministic_output"),
-          Row.node("LOLWUT [VERSION version]")
+          CommandSpec.node("LOLWUT [VERSION version]")
               .since("5.0.0")
               .summary("Displays a flotilla and the version.")
               .complexity("O(1)")
               .flags(READONLY, FAST)
               .categories(AclCategory.READ),
-          Row.node("MONITOR")
+          CommandSpec.node("MONITOR")
               .summary("Listens for all requests received by the server in real-time.")
-              .complexity("O(1) for each of them")
+              .complexity("O(1) per request")
               .flags(ADMIN, NOSCRIPT, LOADING, STALE),
-          Row.node("SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]")
+          CommandSpec.node("SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]")
               .summary("Stops the node.")
               .complexity("O(1)")
               .flags(ADMIN, NOSCRIPT, LOADING, STALE, NO_MULTI, ALLOW_BUSY),
-          Row.container("MODULE")
+          CommandSpec.container("MODULE")
               .since("4.0.0")
               .summary("A container for module commands.")
               .complexity("Depends on subcommand."),
-          Row.node("MODULE LIST")
+          CommandSpec.node("MODULE LIST")
               .since("4.0.0")
               .summary("Returns the loaded modules: none.")
               .complexity("O(1)")
               .flags(ADMIN, NOSCRIPT)
               .tips("nondeterministic_output_order"),
-          Row.node("MODULE HELP")
+          CommandSpec.node("MODULE HELP")
               .since("5.0.0")
               .summary("Returns helpful text about the different subcommands.")
               .complexity("O(1)")
               .flags(LOADING, STALE),
-          Row.container("SLOWLOG")
+          CommandSpec.container("SLOWLOG")
               .since("2.2.12")
               .summary("A container for slow log commands.")
               .complexity("Depends on subcommand."),
-          Row.node("SLOWLOG GET [count]")
+          CommandSpec.node("SLOWLOG GET [count]")
               .since("2.2.12")
               .summary("Returns the slow log's entries.")
               .complexity("O(N) where N is the number of entries returned")
               .flags(ADMIN, LOADING, STALE)
               .tips("request_policy:all_nodes", "nondeterministic_output"),
-          Row.node("SLOWLOG LEN")
+          CommandSpec.node("SLOWLOG LEN")
               .since("2.2.12")
               .summary("Returns the number of entries in the slow log.")
               .complexity("O(1)")
               .flags(ADMIN, LOADING, STALE)
               .tips(
                   "request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"),
-          Row.node("SLOWLOG RESET")
+          CommandSpec.node("SLOWLOG RESET")
               .since("2.2.12")
               .summary("Clears all entries from the slow log.")
               .complexity("O(N) where N is the number of entries in the slowlog")
               .flags(ADMIN, LOADING, STALE)
               .tips("request_policy:all_nodes", "response_policy:all_succeeded"),
-          Row.node("SLOWLOG HELP")
+          CommandSpec.node("SLOWLOG HELP")
               .since("6.2.0")
               .summary("Returns helpful text about the different subcommands.")
               .complexity("O(1)")
@@ -102,43 +103,45 @@ final class ServerCommands {
 
   private static final int DEFAULT_SLOWLOG_COUNT = 10;
 
-  private final NodeFacts facts;
+  private final NodeInfo nodeInfo;
 
-  ServerCommands(NodeFacts facts) {
-    this.facts = facts;
+  ServerCommands(NodeInfo nodeInfo) {
+    this.nodeInfo = nodeInfo;
   }
 
   void bind(Bindings bindings) {
     bindings
-        .atOnce("time", Words.prompt(ServerCommands::time))
-        .inTurn("role", Words.prompt(this::role))
-        .atOnce(
+        .immediate("time", CommandUtils.prompt(ServerCommands::time))
+        .inOrder("role", CommandUtils.prompt(this::role))
+        .immediate(
             "lastsave",
-            Words.prompt((session, argv) -> Reply.integer(session.front().wallMillis() / 1000)))
-        .atOnce("lolwut", Words.prompt((session, argv) -> lolwut()))
-        .inTurn("monitor", Words.prompt(ServerCommands::monitor))
-        .inTurn("shutdown", Words.prompt(this::shutdown))
-        .inTurn("slowlog|get", Words.prompt(ServerCommands::slowLog))
-        .inTurn(
+            CommandUtils.prompt(
+                (session, argv) -> Reply.integer(session.context().wallMillis() / 1000)))
+        .immediate("lolwut", CommandUtils.prompt((session, argv) -> lolwut()))
+        .inOrder("monitor", CommandUtils.prompt(ServerCommands::monitor))
+        .inOrder("shutdown", CommandUtils.prompt(this::shutdown))
+        .inOrder("slowlog|get", CommandUtils.prompt(ServerCommands::slowLog))
+        .inOrder(
             "slowlog|len",
-            Words.prompt((session, argv) -> Reply.integer(session.front().slowLog().length())))
-        .inTurn(
+            CommandUtils.prompt(
+                (session, argv) -> Reply.integer(session.context().slowLog().length())))
+        .inOrder(
             "slowlog|reset",
-            Words.prompt((session, argv) -> {
-              session.front().slowLog().reset();
+            CommandUtils.prompt((session, argv) -> {
+              session.context().slowLog().reset();
               return Reply.OK;
             }))
-        .atOnce("module|list", Words.prompt((session, argv) -> Reply.EMPTY_ARRAY));
+        .immediate("module|list", CommandUtils.prompt((session, argv) -> Reply.EMPTY_ARRAY));
   }
 
   private static Reply time(Session session, byte[][] argv) {
-    long millis = session.front().wallMillis();
+    long millis = session.context().wallMillis();
     return Reply.array(
         Reply.bulk(Long.toString(millis / 1000)), Reply.bulk(Long.toString(millis % 1000 * 1000)));
   }
 
   private Reply role(Session session, byte[][] argv) {
-    return new Replication(facts, session.front().router().table()).role();
+    return new ReplicationInfo(nodeInfo, session.context().router().table()).role();
   }
 
   private Reply lolwut() {
@@ -150,12 +153,12 @@ final class ServerCommands {
             \\_______/  \\_______/  \\_______/
         ~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~
         """;
-    return Words.text(
+    return CommandUtils.text(
         boats
             + "\nRedis ver. "
             + InfoCommand.REDIS_VERSION
             + ", Flotilla ver. "
-            + facts.version()
+            + nodeInfo.version()
             + "\n");
   }
 
@@ -167,38 +170,38 @@ final class ServerCommands {
   private Reply shutdown(Session session, byte[][] argv) {
     boolean now = false;
     for (int i = 1; i < argv.length; i++) {
-      switch (Words.upper(argv[i])) {
+      switch (CommandUtils.upper(argv[i])) {
         case "NOSAVE",
             "SAVE",
-            "FORCE" -> {} // every acknowledged write is on disk, whatever is said
+            "FORCE" -> {} // no effect: every acknowledged write is already on disk
         case "NOW" -> now = true;
         case "ABORT" -> {
           return Reply.error("ERR No shutdown in progress.");
         }
         default -> {
-          return Errors.SYNTAX;
+          return RedisErrors.SYNTAX;
         }
       }
     }
-    facts.shutDown(session.connection().remote(), !now);
-    session.leave();
+    nodeInfo.shutDown(session.connection().remote(), !now);
+    session.closeAfterReply();
     return Reply.OK;
   }
 
   private static Reply slowLog(Session session, byte[][] argv) {
     int count = DEFAULT_SLOWLOG_COUNT;
     if (argv.length > 3) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
     if (argv.length == 3) {
-      Long asked = Words.integer(argv[2]);
-      if (asked == null || asked < -1) {
+      Long requested = CommandUtils.integer(argv[2]);
+      if (requested == null || requested < -1) {
         return Reply.error("ERR count should be greater than or equal to -1");
       }
-      count = asked == -1 ? Integer.MAX_VALUE : (int) Math.min(asked, Integer.MAX_VALUE);
+      count = requested == -1 ? Integer.MAX_VALUE : (int) Math.min(requested, Integer.MAX_VALUE);
     }
     List<Reply> entries = new ArrayList<>();
-    for (SlowLog.Entry entry : session.front().slowLog().latest(count)) {
+    for (SlowLog.Entry entry : session.context().slowLog().latest(count)) {
       entries.add(
           Reply.array(
               Reply.integer(entry.id()),

@@ -3,12 +3,12 @@ package io.flotilla.node.commands;
 import io.flotilla.node.metadata.MetadataUnavailableException;
 
 /**
- * Why a change of the cluster's settings did not complete.
+ * The reason a change of cluster-wide settings did not complete.
  *
- * @param mayTakeEffect false only if the settings certainly stay as they were
+ * @param mayTakeEffect false only if the settings are certainly unchanged
  */
-public record SettingsFailure(String why, boolean mayTakeEffect) {
-  /** The failure of a proposal that got no verdict. */
+public record SettingsFailure(String reason, boolean mayTakeEffect) {
+  /** Creates the failure for a proposal that returned no result. */
   public static SettingsFailure of(Throwable e) {
     return new SettingsFailure(
         String.valueOf(e.getMessage()),

@@ -1,13 +1,13 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.errands.ClusterErrand;
-import io.flotilla.node.errands.MetadataEdits;
-import io.flotilla.node.errands.MultiStepChange;
-import io.flotilla.node.errands.Patience;
+import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.node.migration.SlotOperations;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.proto.metadata.MetadataState;
@@ -18,8 +18,8 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.command.Flag;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
@@ -35,34 +35,35 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Redis's and Valkey's words for moving slots, as ways to begin, await and show a move of ours.
+ * Maps the slot migration commands of Redis and Valkey to starting, awaiting and listing Flotilla's
+ * slot moves.
  *
- * <p>{@code redis-cli --cluster reshard} says SETSLOT IMPORTING, SETSLOT MIGRATING, MIGRATE until
- * no key is left, and SETSLOT NODE. Here MIGRATING begins the whole move and the rest waits for it,
- * so a tool that dies half-way leaves nothing open. A node stands for the shard with the fewest
- * slots among those that it leads.
+ * <p>{@code redis-cli --cluster reshard} sends SETSLOT IMPORTING, SETSLOT MIGRATING, MIGRATE until
+ * no key is left, and SETSLOT NODE. Here MIGRATING starts the whole move and the other commands
+ * wait for it, so a tool that crashes midway leaves no slot open. A node ID selects the shard with
+ * the fewest slots among those that the node leads.
  */
 public final class SlotMoveCommands implements NodeFeature {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          row(
+          spec(
                   "CLUSTER SETSLOT slot <IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE>",
                   "3.0.0",
-                  "Begins, awaits or cancels the move of a hash slot to a node.")
+                  "Starts, waits for or cancels the move of a hash slot to a node.")
               .arity(-4),
-          row(
+          spec(
                   "CLUSTER MIGRATESLOTS <SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id>",
                   "9.0.0",
-                  "Begins to move hash slots to other nodes.")
+                  "Starts moving hash slots to other nodes.")
               .arity(-4),
-          row(
+          spec(
               "CLUSTER GETSLOTMIGRATIONS",
               "9.0.0",
-              "Lists the moves of hash slots that run or have ended lately."),
-          row("CLUSTER CANCELSLOTMIGRATIONS", "9.0.0", "Cancels all moves of hash slots."));
+              "Lists running and recently finished slot moves."),
+          spec("CLUSTER CANCELSLOTMIGRATIONS", "9.0.0", "Cancels all slot moves."));
 
-  /** For one slot, however large. */
-  private static final Duration PATIENCE = Duration.ofMinutes(10);
+  /** Timeout for moving one slot, regardless of its size. */
+  private static final Duration MOVE_TIMEOUT = Duration.ofMinutes(10);
 
   private static final String BAD_ACTION =
       "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP";
@@ -73,26 +74,26 @@ public final class SlotMoveCommands implements NodeFeature {
     this.operations = operations;
   }
 
-  private static Row row(String reference, String since, String summary) {
-    return Row.node(reference)
+  private static CommandSpec spec(String syntax, String since, String summary) {
+    return CommandSpec.node(syntax)
         .since(since)
         .summary(summary)
         .complexity("O(N) where N is the number of slots")
-        .flags(Flag.ADMIN, Flag.STALE, Flag.NO_ASYNC_LOADING);
+        .flags(CommandFlag.ADMIN, CommandFlag.STALE, CommandFlag.NO_ASYNC_LOADING);
   }
 
   @Override
   public void bind(Bindings bindings) {
     bindings
-        .run("cluster|setslot", errand(this::setSlot))
-        .run("cluster|migrateslots", errand(this::migrateSlots))
-        .run("cluster|getslotmigrations", errand(arguments -> list()))
-        .run("cluster|cancelslotmigrations", errand(arguments -> cancelAll()))
-        .run("migrate", errand(this::migrate));
+        .run("cluster|setslot", clusterWide(this::setSlot))
+        .run("cluster|migrateslots", clusterWide(this::migrateSlots))
+        .run("cluster|getslotmigrations", clusterWide(arguments -> list()))
+        .run("cluster|cancelslotmigrations", clusterWide(arguments -> cancelAll()))
+        .run("migrate", clusterWide(this::migrate));
   }
 
-  private static ClusterErrand errand(Function<Arguments, Reply> work) {
-    return new ClusterErrand(
+  private static ClusterWideCommand clusterWide(Function<Arguments, Reply> work) {
+    return new ClusterWideCommand(
         Target.NODE, argv -> withClientErrors(() -> work.apply(new Arguments(argv))));
   }
 
@@ -102,34 +103,34 @@ public final class SlotMoveCommands implements NodeFeature {
     } catch (MoveException e) {
       throw new CommandException("ERR " + e.getMessage());
     } catch (MetadataUnavailableException e) {
-      throw MetadataEdits.errorOf(e);
+      throw MetadataEditor.errorOf(e);
     }
   }
 
   private Reply setSlot(Arguments arguments) {
     int slot = slot(arguments, 2);
-    boolean ofNode =
+    boolean hasNodeId =
         arguments.count() == 5 || (arguments.count() == 7 && arguments.is(5, "TIMEOUT"));
     if (arguments.count() == 4 && arguments.is(3, "STABLE")) {
-      // One slot's word does not stop an operator's move of many.
+      // A command for a single slot must not cancel an operator's multi-slot move.
       moveOf(operations.newest(), slot)
           .filter(move -> SlotOperations.slotsOf(move).size() == 1)
           .ifPresent(move -> operations.cancel(move.getNumber()));
-    } else if (ofNode && arguments.is(3, "IMPORTING")) {
+    } else if (hasNodeId && arguments.is(3, "IMPORTING")) {
       checkKnown(arguments.text(4));
-    } else if (ofNode && arguments.is(3, "MIGRATING")) {
-      send(slot, arguments.text(4));
-    } else if (ofNode && arguments.is(3, "NODE")) {
-      send(slot, arguments.text(4)).ifPresent(this::awaitDone);
+    } else if (hasNodeId && arguments.is(3, "MIGRATING")) {
+      startMove(slot, arguments.text(4));
+    } else if (hasNodeId && arguments.is(3, "NODE")) {
+      startMove(slot, arguments.text(4)).ifPresent(this::awaitDone);
     } else {
       return Reply.error(BAD_ACTION);
     }
     return Reply.OK;
   }
 
-  private static int slot(Arguments arguments, int place) {
+  private static int slot(Arguments arguments, int index) {
     Reply.Error bad = new Reply.Error("ERR Invalid or out of range slot");
-    long slot = arguments.integer(place, bad);
+    long slot = arguments.integer(index, bad);
     if (slot < 0 || slot >= HashSlot.COUNT) {
       throw new CommandException(bad);
     }
@@ -148,8 +149,11 @@ public final class SlotMoveCommands implements NodeFeature {
         .findAny();
   }
 
-  /** Begins the move of a slot unless it is on its way there; nothing if it is there. */
-  private Optional<Operation> send(int slot, String node) {
+  /**
+   * Starts moving a slot unless it is already moving to that node. Returns empty if the node
+   * already owns it.
+   */
+  private Optional<Operation> startMove(int slot, String node) {
     checkKnown(node);
     MetadataState state = operations.newest();
     Optional<Operation> moving = moveOf(state, slot);
@@ -180,10 +184,10 @@ public final class SlotMoveCommands implements NodeFeature {
 
   private void awaitDone(Operation move) {
     Supplier<Operation> now = () -> SlotOperations.get(operations.known(), move.getNumber());
-    if (!new Patience(PATIENCE)
-        .until(() -> now.get().getState() != Operation.State.STATE_RUNNING)) {
+    if (!new RetryBudget(MOVE_TIMEOUT)
+        .retryUntil(() -> now.get().getState() != Operation.State.STATE_RUNNING)) {
       throw new CommandException(
-          "TIMEOUT outcome unknown: the slot is still on its way; see 'flotilla operations'");
+          "TIMEOUT outcome unknown: the slot is still migrating; see 'flotilla operations'");
     }
     if (now.get().getState() != Operation.State.STATE_DONE) {
       throw new CommandException("ERR the move has stopped; see 'flotilla operations'");
@@ -201,16 +205,18 @@ public final class SlotMoveCommands implements NodeFeature {
             .filter(each -> SlotOperations.slotsOf(each).has(HashSlot.of(key)))
             .findFirst();
     if (last.isEmpty()
-        || !isAt(state, destination(state, last.get()), arguments.text(1), arguments.text(2))) {
+        || !hasReplicaAt(
+            state, destination(state, last.get()), arguments.text(1), arguments.text(2))) {
       return Reply.error(
-          "ERR MIGRATE makes no sense on Flotilla: a key that is between two servers is acknowledged by neither; move its slot"
-              + " with CLUSTER SETSLOT, or copy it with DUMP and RESTORE, then remove it");
+          "ERR MIGRATE is not supported on Flotilla: neither server could guarantee a key"
+              + " in transit; move its slot with CLUSTER SETSLOT, or copy it with DUMP and"
+              + " RESTORE, then remove it");
     }
     awaitDone(last.get());
     return Reply.OK;
   }
 
-  private static boolean isAt(MetadataState state, Shard shard, String host, String port) {
+  private static boolean hasReplicaAt(MetadataState state, Shard shard, String host, String port) {
     return state.getNodesList().stream()
         .filter(node -> shard.getReplicasList().contains(node.getId()))
         .map(Node::getClient)
@@ -218,42 +224,42 @@ public final class SlotMoveCommands implements NodeFeature {
             address.getHost().equals(host) && Integer.toString(address.getPort()).equals(port));
   }
 
-  /** All of it is read and checked before the first move begins. */
+  /** Parses and validates all arguments before starting the first move. */
   private Reply migrateSlots(Arguments arguments) {
     Map<SlotSet, String> nodes = new LinkedHashMap<>();
     BitSet named = new BitSet();
-    for (int place = 2; place < arguments.count(); place += 2) {
-      if (!arguments.is(place++, "SLOTSRANGE")) {
+    for (int index = 2; index < arguments.count(); index += 2) {
+      if (!arguments.is(index++, "SLOTSRANGE")) {
         throw arguments.syntaxError();
       }
       BitSet slots = new BitSet();
-      for (; place + 1 < arguments.count() && !arguments.is(place, "NODE"); place += 2) {
-        int first = slot(arguments, place);
-        int last = slot(arguments, place + 1);
+      for (; index + 1 < arguments.count() && !arguments.is(index, "NODE"); index += 2) {
+        int first = slot(arguments, index);
+        int last = slot(arguments, index + 1);
         if (first > last) {
           return Reply.error(
               "ERR start slot number " + first + " is greater than end slot number " + last);
         }
         slots.set(first, last + 1);
       }
-      if (slots.isEmpty() || place + 1 >= arguments.count()) {
+      if (slots.isEmpty() || index + 1 >= arguments.count()) {
         throw arguments.syntaxError();
       }
       if (named.intersects(slots)) {
         return Reply.error("ERR Slot ranges in migrations overlap");
       }
       named.or(slots);
-      checkKnown(arguments.text(place + 1));
-      nodes.put(SlotSet.of(slots.stream()), arguments.text(place + 1));
+      checkKnown(arguments.text(index + 1));
+      nodes.put(SlotSet.of(slots.stream()), arguments.text(index + 1));
     }
     MetadataState state = operations.newest();
     nodes.values().forEach(node -> shardFor(state, node));
     SlotOperations.running(state)
         .map(move -> SlotOperations.slotsOf(move).where(named::get))
-        .filter(both -> !both.isEmpty())
+        .filter(overlap -> !overlap.isEmpty())
         .findAny()
-        .ifPresent(both -> {
-          throw new CommandException("ERR slot " + both.first() + " is moving already");
+        .ifPresent(overlap -> {
+          throw new CommandException("ERR slot " + overlap.first() + " is already moving");
         });
     MultiStepChange moves = new MultiStepChange();
     nodes.forEach((slots, node) ->
@@ -267,11 +273,11 @@ public final class SlotMoveCommands implements NodeFeature {
     return Reply.array(
         state.getOperationsList().reversed().stream()
             .filter(Operation::hasMoveSlots)
-            .map(move -> described(state, move))
+            .map(move -> describe(state, move))
             .toList());
   }
 
-  private static Reply described(MetadataState state, Operation move) {
+  private static Reply describe(MetadataState state, Operation move) {
     Map<String, Reply> fields = new LinkedHashMap<>();
     fields.put("name", Reply.bulk(Long.toString(move.getNumber())));
     fields.put("operation", Reply.bulk("EXPORT"));

@@ -1,14 +1,14 @@
 package io.flotilla.node.commands;
 
-import static io.flotilla.statemachine.command.Flag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.NodeCommand.Later;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
-import io.flotilla.statemachine.command.Errors;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -17,40 +17,41 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * WAIT and WAITAOF: on how many replicas a connection's writes are.
+ * WAIT and WAITAOF, which report how many replicas have a connection's writes.
  *
- * <p>In Redis a client asks because an acknowledged write may be on no replica. Here an
- * acknowledged write is on the disks of a majority, so WAITAOF answers at least that many less one
- * at once. WAIT counts the replicas that have applied the writes, where they can be read. Who asks
- * for more waits until it is true or the time is over, as in Redis.
+ * <p>In Redis, clients need them because an acknowledged write may not be on any replica. Here an
+ * acknowledged write is on the disks of a quorum, so WAITAOF can immediately report at least the
+ * quorum size minus one. WAIT counts the replicas that have applied the writes and can therefore
+ * serve them. A client that requests more blocks until the count is reached or the timeout expires,
+ * as in Redis.
  *
- * <p>They are taken in turn, when all earlier commands of the connection have their replies, and
- * what comes behind them waits. Inside a transaction nothing waits: the answer is what is so by
- * then.
+ * <p>Both commands run only after all earlier commands of the connection have completed, and later
+ * commands wait for them. Inside a transaction they do not block and return the current count.
  */
 final class WaitCommands {
-  static final List<Row> ROWS =
+  static final List<CommandSpec> SPECS =
       List.of(
-          Row.node("WAIT numreplicas timeout")
-              .summary("Blocks until so many replicas show the connection's writes.")
+          CommandSpec.node("WAIT numreplicas timeout")
+              .summary(
+                  "Blocks until the given number of replicas have applied the connection's writes.")
               .since("3.0.0")
               .complexity("O(1)")
               .tips("request_policy:all_shards", "response_policy:agg_min"),
-          Row.node("WAITAOF numlocal numreplicas timeout")
+          CommandSpec.node("WAITAOF numlocal numreplicas timeout")
               .summary(
-                  "Blocks until the connection's writes are on so many disks; acknowledged writes are on a majority's.")
+                  "Blocks until the connection's writes are on the given number of disks;"
+                      + " acknowledged writes are already on a quorum.")
               .since("7.2.0")
               .complexity("O(1)")
               .flags(NOSCRIPT)
               .tips("request_policy:all_shards", "response_policy:agg_min"));
 
   /**
-   * How often a waiting connection looks: twice within the time that a replica's disk takes, at the
-   * first look, then ever more rarely.
+   * Initial polling interval: about half of a replica's disk latency. The interval then backs off.
    */
-  private static final long FIRST_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final long MIN_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-  private static final long LAST_LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+  private static final long MAX_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private static final Reply WAIT_ON_REPLICA =
       Reply.error(
@@ -68,115 +69,115 @@ final class WaitCommands {
   private WaitCommands() {}
 
   static void bind(Bindings bindings) {
-    bindings.inTurn("wait", (NodeCommand.Slow) WaitCommands::awaitReplicas);
-    bindings.inTurn("waitaof", (NodeCommand.Slow) WaitCommands::awaitDisks);
+    bindings.inOrder("wait", (NodeCommand.Async) WaitCommands::awaitReplicas);
+    bindings.inOrder("waitaof", (NodeCommand.Async) WaitCommands::awaitDisks);
   }
 
-  private static void awaitReplicas(Session session, byte[][] argv, Later later) {
-    Long wanted = Words.integer(argv[1]);
-    Reply problem =
+  private static void awaitReplicas(Session session, byte[][] argv, ReplyCallback later) {
+    Long required = CommandUtils.integer(argv[1]);
+    Reply error =
         isReplica(session)
             ? WAIT_ON_REPLICA
-            : wanted == null ? Errors.NOT_AN_INTEGER : timeoutProblem(argv[2]);
-    if (problem != null || wanted == null) {
-      later.answer(problem == null ? Errors.NOT_AN_INTEGER : problem);
+            : required == null ? RedisErrors.NOT_AN_INTEGER : timeoutError(argv[2]);
+    if (error != null || required == null) {
+      later.complete(error == null ? RedisErrors.NOT_AN_INTEGER : error);
       return;
     }
-    // Programs of the first level do not tell what they have applied, and a transaction cannot wait
-    // to be told.
-    ClusterView view = session.front().router().table().view();
-    boolean untold =
+    // Nodes at the first feature level do not report their applied index, and a transaction cannot
+    // wait for that report.
+    ClusterView view = session.context().router().table().view();
+    boolean appliedUnknown =
         session.isInTransaction() || view.nodes().keySet().stream().anyMatch(view::runsFirstLevel);
-    IntSupplier count = untold ? session::replicasHolding : session::replicasShowing;
-    begin(session, count, wanted, argv[2], later, Reply::integer);
+    IntSupplier count = appliedUnknown ? session::replicasPersisted : session::replicasApplied;
+    awaitCount(session, count, required, argv[2], later, Reply::integer);
   }
 
-  private static void awaitDisks(Session session, byte[][] argv, Later later) {
-    Long local = Words.integer(argv[1]);
-    Long wanted = Words.integer(argv[2]);
-    Reply problem = timeoutProblem(argv[3]);
-    if (local == null || wanted == null) {
-      problem = Errors.NOT_AN_INTEGER;
+  private static void awaitDisks(Session session, byte[][] argv, ReplyCallback later) {
+    Long local = CommandUtils.integer(argv[1]);
+    Long required = CommandUtils.integer(argv[2]);
+    Reply error = timeoutError(argv[3]);
+    if (local == null || required == null) {
+      error = RedisErrors.NOT_AN_INTEGER;
     } else if (local < 0 || local > 1) {
-      problem = Reply.error("ERR value is out of range, value must between 0 and 1");
-    } else if (wanted < 0) {
-      problem = Errors.MUST_BE_POSITIVE;
-    } else if (problem == null && isReplica(session)) {
-      problem = WAITAOF_ON_REPLICA;
+      error = Reply.error("ERR value is out of range, value must between 0 and 1");
+    } else if (required < 0) {
+      error = RedisErrors.MUST_BE_POSITIVE;
+    } else if (error == null && isReplica(session)) {
+      error = WAITAOF_ON_REPLICA;
     }
-    if (problem != null || wanted == null) {
-      later.answer(problem == null ? Errors.NOT_AN_INTEGER : problem);
+    if (error != null || required == null) {
+      later.complete(error == null ? RedisErrors.NOT_AN_INTEGER : error);
       return;
     }
-    begin(
+    awaitCount(
         session,
-        session::replicasHolding,
-        wanted,
+        session::replicasPersisted,
+        required,
         argv[3],
         later,
         replicas -> Reply.array(Reply.ONE, Reply.integer(replicas)));
   }
 
   private static boolean isReplica(Session session) {
-    return session.front().router().table().led().isEmpty();
+    return session.context().router().table().led().isEmpty();
   }
 
-  private static @Nullable Reply timeoutProblem(byte[] argument) {
-    Long millis = Words.integer(argument);
+  private static @Nullable Reply timeoutError(byte[] argument) {
+    Long millis = CommandUtils.integer(argument);
     return millis == null
         ? BAD_TIMEOUT
         : millis < 0 ? Reply.error("ERR timeout is negative") : null;
   }
 
-  private static void begin(
+  private static void awaitCount(
       Session session,
       IntSupplier count,
-      long wanted,
+      long required,
       byte[] timeout,
-      Later later,
+      ReplyCallback later,
       IntFunction<Reply> reply) {
     int now = count.getAsInt();
-    if (now >= wanted || session.isInTransaction()) {
-      later.answer(reply.apply(now));
+    if (now >= required || session.isInTransaction()) {
+      later.complete(reply.apply(now));
       return;
     }
-    Long millis = Words.integer(timeout);
-    long deadline = // 0: for ever
+    Long millis = CommandUtils.integer(timeout);
+    long deadline = // 0 means no timeout
         millis == null || millis == 0
             ? Long.MAX_VALUE
-            : session.front().nanoTime()
+            : session.context().nanoTime()
                 + Math.min(TimeUnit.MILLISECONDS.toNanos(millis), Long.MAX_VALUE / 2);
     session.block(true);
-    lookLater(session, count, wanted, deadline, FIRST_LOOK_NANOS, later, reply);
+    schedulePoll(session, count, required, deadline, MIN_POLL_NANOS, later, reply);
   }
 
-  private static void lookLater(
+  private static void schedulePoll(
       Session session,
       IntSupplier count,
-      long wanted,
+      long required,
       long deadline,
-      long pause,
-      Later later,
+      long delayNanos,
+      ReplyCallback later,
       IntFunction<Reply> reply) {
     session
         .connection()
         .loop()
         .schedule(
             () -> {
-              if (session.isGone()) {
+              if (session.isClosed()) {
                 return;
               }
               int now = count.getAsInt();
-              boolean over =
-                  deadline != Long.MAX_VALUE && session.front().nanoTime() - deadline >= 0;
-              if (now >= wanted || over) {
+              boolean timedOut =
+                  deadline != Long.MAX_VALUE && session.context().nanoTime() - deadline >= 0;
+              if (now >= required || timedOut) {
                 session.block(false);
-                later.answer(reply.apply(now));
+                later.complete(reply.apply(now));
               } else {
-                long next = Math.min(2 * pause, LAST_LOOK_NANOS);
-                lookLater(session, count, wanted, deadline, next, later, reply);
+                long next = Math.min(2 * delayNanos, MAX_POLL_NANOS);
+                schedulePoll(session, count, required, deadline, next, later, reply);
               }
             },
-            pause);
+            delayNanos);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Commands that the node answers itself: connection, server and cluster, a file for those that
- * share a thought; rows on top, functions below, and {@link io.flotilla.node.commands.NodeCommands}
- * to put them together.
+ * Connection, server and cluster commands that the node handles itself. Each file holds related
+ * commands, with their specs at the top and their handlers below; {@link
+ * io.flotilla.node.commands.NodeCommands} assembles them.
  */
 @NullMarked
 package io.flotilla.node.commands;

@@ -1,9 +1,9 @@
 package io.flotilla.node.config;
 
-/** Whether a client must show a certificate: Redis's tls-auth-clients. */
+/** Whether clients must present a certificate; equivalent to Redis's tls-auth-clients. */
 public enum ClientCertificates {
   NO,
-  /** One that is shown must be valid. */
+  /** A certificate is not required, but must be valid if presented. */
   OPTIONAL,
   YES
 }

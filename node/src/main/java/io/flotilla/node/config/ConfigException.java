@@ -2,7 +2,9 @@ package io.flotilla.node.config;
 
 import java.util.List;
 
-/** A configuration that a node does not start on: all that is wrong with it, one sentence each. */
+/**
+ * Signals an invalid configuration that prevents startup. Lists every problem, one sentence each.
+ */
 public final class ConfigException extends Exception {
   private static final long serialVersionUID = 1L;
 
@@ -15,12 +17,12 @@ public final class ConfigException extends Exception {
     this.problems = List.copyOf(problems);
   }
 
-  /** The file in which it is. */
+  /** Returns the file that contains the problems. */
   public String source() {
     return source;
   }
 
-  /** What is wrong. */
+  /** Returns the problems. */
   public List<String> problems() {
     return problems;
   }

@@ -3,42 +3,47 @@ package io.flotilla.node.config;
 import java.util.Objects;
 
 /**
- * The reference page of all settings, made from {@link Keys}; a test keeps docs/reference/config.md
- * equal to it.
+ * Generates the settings reference from {@link ConfigKeys}. A test checks that
+ * docs/reference/config.md matches it.
  */
 public final class ConfigReference {
   private ConfigReference() {}
 
-  /** The page in Markdown. */
+  /** Returns the page as Markdown. */
   public static String markdown() {
     StringBuilder page = new StringBuilder();
-    page.append("# Settings of a node\n\n");
-    page.append("Made from the code (`io.flotilla.node.config.Keys`); a test keeps it true.\n\n");
+    page.append("# Node configuration\n\n");
+    page.append(
+        "Generated from `io.flotilla.node.config.ConfigKeys`; a test keeps it up to date.\n\n");
     page.append(
         """
-        The file is YAML; `listen.client` is `client:` under `listen:`. Units are in the names.
-        An unknown key, a value out of range or two values that contradict each other refuse to start.
-        An environment variable can stand for a key, and wins over the file: `FLOTILLA_SET_LISTEN_CLIENT` for `listen.client`, with
-        `_` for dots and hyphens, and commas between the elements of a list. An unknown one refuses to start too.
-        What the whole cluster shares is not in the file: see `flotilla config`.
+        The configuration file is YAML: `listen.client` means `client:` nested under `listen:`. Units are part of the key names.
+        The node does not start if a key is unknown, a value is out of range or two values conflict.
+        Environment variables override the file: `FLOTILLA_SET_LISTEN_CLIENT` sets `listen.client`. Replace dots and hyphens with
+        `_`, and separate list elements with commas. An unknown `FLOTILLA_SET_` variable also prevents startup.
+        Cluster-wide settings are not in this file: see `flotilla config`.
         """);
     String section = "";
-    for (Key<?> key : Keys.all()) {
+    for (ConfigKey<?> key : ConfigKeys.all()) {
       String first = key.name().substring(0, key.name().indexOf('.'));
       if (!first.equals(section)) {
         section = first;
         page.append("\n## ").append(section).append("\n\n");
-        page.append("| key | value | default | meaning | why so |\n|---|---|---|---|---|\n");
+        page.append("| Key | Values | Default | Description | Notes |\n|---|---|---|---|---|\n");
       }
       page.append("| `").append(key.name()).append("` | ").append(key.type()).append(" | ");
-      if (key.fallback() == null) {
+      if (key.defaultValue() == null) {
         page.append("required");
-      } else if (Objects.requireNonNull(key.fallback()).isEmpty()) {
-        page.append("nothing");
+      } else if (Objects.requireNonNull(key.defaultValue()).isEmpty()) {
+        page.append("empty");
       } else {
-        page.append('`').append(key.fallback()).append('`');
+        page.append('`').append(key.defaultValue()).append('`');
       }
-      page.append(" | ").append(key.meaning()).append(" | ").append(key.reason()).append(" |\n");
+      page.append(" | ")
+          .append(key.description())
+          .append(" | ")
+          .append(key.rationale())
+          .append(" |\n");
     }
     return page.toString();
   }

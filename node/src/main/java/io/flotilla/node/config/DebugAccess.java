@@ -1,9 +1,9 @@
 package io.flotilla.node.config;
 
-/** Who may send DEBUG: Redis's enable-debug-command. */
+/** Which clients may run DEBUG; equivalent to Redis's enable-debug-command. */
 public enum DebugAccess {
   NO,
-  /** Clients of the node's own machine. */
+  /** Only clients on the node's own host. */
   LOCAL,
   YES
 }

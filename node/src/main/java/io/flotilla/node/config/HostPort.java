@@ -9,12 +9,12 @@ import java.util.regex.Pattern;
 public record HostPort(String host, int port) {
   private static final Pattern LOOPBACK = Pattern.compile("127(\\.[0-9]{1,3}){1,3}");
 
-  /** Reads one; the message of the exception is for people. */
-  public static HostPort parse(String typed) {
-    String text = typed.strip();
+  /** Parses {@code host:port}. The exception message is suitable for users. */
+  public static HostPort parse(String input) {
+    String text = input.strip();
     if (text.contains("://") || text.indexOf(',') >= 0) {
       throw new IllegalArgumentException(
-          "\"" + text + "\": write one host:port, without anything before or behind it");
+          "\"" + text + "\": expected a single host:port, without a scheme or list");
     }
     int colon = text.lastIndexOf(':');
     if (colon <= 0 || colon == text.length() - 1) {
@@ -25,7 +25,7 @@ public record HostPort(String host, int port) {
       host = host.substring(1, host.length() - 1);
     } else if (host.indexOf(':') >= 0) {
       throw new IllegalArgumentException(
-          "\"" + text + "\": write an IPv6 address in brackets, [::1]:7000");
+          "\"" + text + "\": IPv6 addresses must be in brackets, as in [::1]:7000");
     }
     int port;
     try {
@@ -34,40 +34,40 @@ public record HostPort(String host, int port) {
       throw new IllegalArgumentException("\"" + text + "\": the port is not a number", e);
     }
     if (host.isEmpty() || port < 1 || port > 65535) {
-      throw new IllegalArgumentException("\"" + text + "\": ports go from 1 to 65535");
+      throw new IllegalArgumentException("\"" + text + "\": the port must be between 1 and 65535");
     }
     return new HostPort(asciiName(host), port);
   }
 
-  /** The name by which a host is looked up; names with umlauts have another than people write. */
+  /**
+   * Returns the ASCII form used for DNS lookups; internationalized names are converted to Punycode.
+   */
   private static String asciiName(String host) {
     if (!host.matches("[^\\s/@?#%\\[\\]]+")) {
-      throw new IllegalArgumentException("\"" + host + "\" is no name of a host");
+      throw new IllegalArgumentException("\"" + host + "\" is not a valid host name");
     }
     try {
       return host.chars().allMatch(c -> c < 0x80) ? host : IDN.toASCII(host);
     } catch (IllegalArgumentException e) {
-      throw new IllegalArgumentException("\"" + host + "\" is no name of a host", e);
+      throw new IllegalArgumentException("\"" + host + "\" is not a valid host name", e);
     }
   }
 
-  /**
-   * Whether it means all addresses of the machine, so that nobody can connect to it by this name.
-   */
+  /** Whether this is a wildcard address, which can be bound but not connected to. */
   public boolean isWildcard() {
     return host.equals("0.0.0.0") || host.equals("::") || host.equals("*");
   }
 
-  /** Whether only this machine can reach it. */
+  /** Whether this is a loopback address. */
   public boolean isLoopback() {
     if (host.indexOf(':') < 0) {
       return host.equalsIgnoreCase("localhost") || LOOPBACK.matcher(host).matches();
     }
-    InetAddress address = bindAddress().getAddress(); // of digits, so nobody is asked
+    InetAddress address = bindAddress().getAddress(); // a literal address, so no DNS lookup
     return address != null && address.isLoopbackAddress();
   }
 
-  /** To bind to. */
+  /** Returns the socket address to bind to. */
   public InetSocketAddress bindAddress() {
     return host.equals("*") ? new InetSocketAddress(port) : new InetSocketAddress(host, port);
   }

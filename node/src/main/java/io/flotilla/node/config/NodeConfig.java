@@ -26,46 +26,47 @@ import org.snakeyaml.engine.v2.resolver.ScalarResolver;
 import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 
 /**
- * A node's settings, read once at its start and never changed.
+ * A node's immutable settings, read once at startup.
  *
- * <p>The file is YAML of two levels. It is read as text only (no YAML numbers, dates or yes/no), so
- * a value means what its key says and nothing else. All problems are told at once. What the cluster
- * shares is not here: the metadata group keeps it.
+ * <p>The file is two-level YAML. All scalars are read as strings (no YAML numbers, dates or
+ * yes/no), so only the key determines a value's type. All problems are reported together.
+ * Cluster-wide settings are stored in the metadata group, not here.
  *
- * <p>Where a file is not at hand, as in containers, environment variables do: {@code
- * FLOTILLA_SET_LISTEN_CLIENT} is {@code listen.client}. They are as strict as the file, and win
- * over it. The prefix is theirs alone, so that a misspelt one is seen.
+ * <p>Environment variables can replace the file, for example in containers: {@code
+ * FLOTILLA_SET_LISTEN_CLIENT} sets {@code listen.client}. They are validated like the file and
+ * override it. The prefix is reserved for settings, so that a misspelled variable is detected.
  */
 public final class NodeConfig {
   private static final String VARIABLE_PREFIX = "FLOTILLA_SET_";
 
-  /** What a key without a value has, or one with YAML's null: the same as if it were not there. */
-  private static final Object NOTHING = new Object();
+  /** Represents a missing value or YAML null; treated as if the key were absent. */
+  private static final Object NULL_VALUE = new Object();
 
   private final String source;
-  private final Set<Key<?>> given;
-  private final Map<Key<?>, Object> values;
+  private final Set<ConfigKey<?>> explicitKeys;
+  private final Map<ConfigKey<?>, Object> values;
 
-  private NodeConfig(String source, Map<Key<?>, Object> values, Set<Key<?>> given) {
-    this.given = given;
+  private NodeConfig(
+      String source, Map<ConfigKey<?>, Object> values, Set<ConfigKey<?>> explicitKeys) {
+    this.explicitKeys = explicitKeys;
     this.source = source;
     this.values = values;
   }
 
-  /** What the settings were read from, for people. */
+  /** Describes where the settings were read from, for messages. */
   public String source() {
     return source;
   }
 
-  /** Reads a file, and nothing else. */
+  /** Reads a file, ignoring the environment. */
   public static NodeConfig read(Path file) throws ConfigException {
     return read(file, Map.of());
   }
 
   /**
-   * Reads a file, where there is one, and the environment's variables, which win.
+   * Reads the file, if any, and applies overrides from environment variables.
    *
-   * @param environment all of it; what is not about settings is not looked at
+   * @param environment the whole environment; unrelated variables are ignored
    */
   public static NodeConfig read(@Nullable Path file, Map<String, String> environment)
       throws ConfigException {
@@ -73,10 +74,10 @@ public final class NodeConfig {
       return parse("the environment", "", environment);
     }
     try {
-      String source = file + (isIn(environment) ? " with the environment" : "");
+      String source = file + (hasSettings(environment) ? " with the environment" : "");
       return parse(source, TextFile.read(file), environment);
     } catch (NoSuchFileException e) {
-      throw new ConfigException(file.toString(), List.of("there is no such file"));
+      throw new ConfigException(file.toString(), List.of("file not found"));
     } catch (CharacterCodingException e) {
       throw new ConfigException(file.toString(), List.of(String.valueOf(e.getMessage())));
     } catch (IOException e) {
@@ -84,12 +85,12 @@ public final class NodeConfig {
     }
   }
 
-  /** Whether an environment has any settings. */
-  public static boolean isIn(Map<String, String> environment) {
+  /** Whether the environment contains any settings. */
+  public static boolean hasSettings(Map<String, String> environment) {
     return environment.keySet().stream().anyMatch(name -> name.startsWith(VARIABLE_PREFIX));
   }
 
-  /** Reads the text of a file; the source is named in messages. */
+  /** Parses the content of a file; {@code source} identifies it in error messages. */
   public static NodeConfig parse(String source, String text) throws ConfigException {
     return parse(source, text, Map.of());
   }
@@ -101,26 +102,26 @@ public final class NodeConfig {
       LoadSettings settings =
           LoadSettings.builder()
               .setLabel(source)
-              .setSchema(new TextsAndNulls())
-              .setTagConstructors(Map.of(Tag.NULL, nothing -> NOTHING))
+              .setSchema(new StringAndNullSchema())
+              .setTagConstructors(Map.of(Tag.NULL, nullNode -> NULL_VALUE))
               .build();
       root = new Load(settings).loadFromString(text);
     } catch (YamlEngineException e) {
-      throw new ConfigException(source, List.of("is not YAML: " + e.getMessage()));
+      throw new ConfigException(source, List.of("is not valid YAML: " + e.getMessage()));
     }
     List<String> problems = new ArrayList<>();
     Map<String, List<String>> found = new LinkedHashMap<>();
     if (root instanceof Map<?, ?> map) {
       flatten("", map, found, problems);
-    } else if (!NOTHING.equals(root)) { // as of a file of comments
+    } else if (!NULL_VALUE.equals(root)) { // null for a file that has only comments
       problems.add("is not a map of settings");
     }
     addVariables(environment, found, problems);
     return of(source, found, problems);
   }
 
-  /** Every scalar is a text, but for nulls as templates print them. */
-  private static final class TextsAndNulls extends FailsafeSchema {
+  /** Resolves every scalar to a string, except the null forms that templates produce. */
+  private static final class StringAndNullSchema extends FailsafeSchema {
     private static final Set<String> NULLS = Set.of("", "~", "null", "Null", "NULL");
 
     @Override
@@ -129,35 +130,32 @@ public final class NodeConfig {
     }
   }
 
-  /** The environment variable that stands for a key. */
-  static String variable(Key<?> key) {
+  /** Returns the name of a key's environment variable. */
+  static String variable(ConfigKey<?> key) {
     return VARIABLE_PREFIX
         + key.name().replace('.', '_').replace('-', '_').toUpperCase(Locale.ROOT);
   }
 
   private static void addVariables(
       Map<String, String> environment, Map<String, List<String>> found, List<String> problems) {
-    Map<String, Key<?>> known = new HashMap<>();
-    Keys.all().forEach(k -> known.put(variable(k), k));
+    Map<String, ConfigKey<?>> known = new HashMap<>();
+    ConfigKeys.all().forEach(k -> known.put(variable(k), k));
     new TreeMap<>(environment)
         .forEach((name, value) -> {
           if (!name.startsWith(VARIABLE_PREFIX)) {
             return;
           }
-          Key<?> key = known.get(name);
+          ConfigKey<?> key = known.get(name);
           if (key == null) {
             problems.add(
-                "unknown variable "
-                    + name
-                    + "; the nearest known one is "
-                    + nearest(name, known.keySet()));
+                "unknown variable " + name + "; closest match: " + nearest(name, known.keySet()));
           } else if (key.isList()) {
             found.put(
                 key.name(),
                 value.isBlank() ? List.of() : List.of(value.strip().split("\\s*,\\s*")));
           } else {
             found.put(
-                key.name(), List.of(value.strip())); // a file saved on Windows ends lines in CR
+                key.name(), List.of(value.strip())); // files saved on Windows end lines with CR
           }
         });
   }
@@ -172,10 +170,10 @@ public final class NodeConfig {
           if (list.stream().allMatch(String.class::isInstance)) {
             found.put(name, list.stream().map(String.class::cast).toList());
           } else {
-            problems.add(name + ": a list holds plain texts only");
+            problems.add(name + ": list elements must be plain strings");
           }
         }
-        case Object nothing when nothing.equals(NOTHING) -> found.put(name, List.of());
+        case Object nullNode when nullNode.equals(NULL_VALUE) -> found.put(name, List.of());
         case Object scalar -> found.put(name, List.of(scalar.toString()));
       }
     }
@@ -184,26 +182,25 @@ public final class NodeConfig {
   private static NodeConfig of(
       String source, Map<String, List<String>> found, List<String> problems)
       throws ConfigException {
-    Map<String, Key<?>> known = new HashMap<>();
-    Keys.all().forEach(k -> known.put(k.name(), k));
+    Map<String, ConfigKey<?>> known = new HashMap<>();
+    ConfigKeys.all().forEach(k -> known.put(k.name(), k));
     for (String name : found.keySet()) {
       if (!known.containsKey(name)) {
-        problems.add(
-            "unknown key " + name + "; the nearest known one is " + nearest(name, known.keySet()));
+        problems.add("unknown key " + name + "; closest match: " + nearest(name, known.keySet()));
       }
     }
-    Map<Key<?>, Object> values = new HashMap<>();
-    for (Key<?> key : Keys.all()) {
-      List<String> said = found.get(key.name());
-      List<String> texts = said == null || said.isEmpty() ? null : said;
-      if (texts == null && key.fallback() == null) {
+    Map<ConfigKey<?>, Object> values = new HashMap<>();
+    for (ConfigKey<?> key : ConfigKeys.all()) {
+      List<String> configured = found.get(key.name());
+      List<String> texts = configured == null || configured.isEmpty() ? null : configured;
+      if (texts == null && key.defaultValue() == null) {
         problems.add(key + " is missing and has no default");
       } else if (texts != null && texts.size() != 1 && !key.isList()) {
-        problems.add(key + " is one value, not a list");
+        problems.add(key + " must be a single value, not a list");
       } else {
         try {
           values.put(
-              key, Objects.requireNonNull(texts == null ? key.parseFallback() : key.parse(texts)));
+              key, Objects.requireNonNull(texts == null ? key.parseDefault() : key.parse(texts)));
         } catch (IllegalArgumentException e) {
           problems.add(key + ": " + e.getMessage());
         }
@@ -213,11 +210,11 @@ public final class NodeConfig {
         new NodeConfig(
             source,
             values,
-            Keys.all().stream()
+            ConfigKeys.all().stream()
                 .filter(key -> !found.getOrDefault(key.name(), List.of()).isEmpty())
                 .collect(Collectors.toSet()));
     if (problems.isEmpty()) {
-      config.contradictions(problems);
+      config.validate(problems);
     }
     if (!problems.isEmpty()) {
       throw new ConfigException(source, problems);
@@ -225,193 +222,210 @@ public final class NodeConfig {
     return config;
   }
 
-  /** Whether somebody has set it, be it to its default. */
-  public boolean isGiven(Key<?> key) {
-    return given.contains(key);
+  /** Whether the key was set explicitly, even if to its default value. */
+  public boolean isSet(ConfigKey<?> key) {
+    return explicitKeys.contains(key);
   }
 
-  /** The value of a setting. */
-  @SuppressWarnings("unchecked") // put by key.parse, which gives a T
-  public <T> T of(Key<T> key) {
+  /** Returns the value of a setting. */
+  @SuppressWarnings("unchecked") // stored from key.parse, which returns a T
+  public <T> T of(ConfigKey<T> key) {
     return (T) Objects.requireNonNull(values.get(key));
   }
 
-  /** The value of a setting as its file would have it. */
-  public String text(Key<?> key) {
+  /** Returns the value of a setting as it would be written in the file. */
+  public String text(ConfigKey<?> key) {
     return switch (of(key)) {
       case List<?> list -> String.join(", ", list.stream().map(String::valueOf).toList());
-      case Enum<?> word -> word.name().toLowerCase(Locale.ROOT);
+      case Enum<?> constant -> constant.name().toLowerCase(Locale.ROOT);
       case Object value -> value.toString();
     };
   }
 
-  /** What others are told to connect to, given what is listened on. */
-  public HostPort advertised(Key<HostPort> listen, Key<List<HostPort>> advertise) {
-    List<HostPort> said = of(advertise);
-    return said.isEmpty() ? of(listen) : said.getFirst();
+  /** Returns the advertised address, or the listen address if none is set. */
+  public HostPort advertised(ConfigKey<HostPort> listen, ConfigKey<List<HostPort>> advertise) {
+    List<HostPort> configured = of(advertise);
+    return configured.isEmpty() ? of(listen) : configured.getFirst();
   }
 
-  private void contradictions(List<String> problems) {
-    if (of(Keys.NODE_NAME).isBlank()) {
-      problems.add(Keys.NODE_NAME + " is blank");
+  private void validate(List<String> problems) {
+    if (of(ConfigKeys.NODE_NAME).isBlank()) {
+      problems.add(ConfigKeys.NODE_NAME + " is blank");
     }
-    endpoint(Keys.LISTEN_CLIENT, Keys.ADVERTISE_CLIENT, problems);
-    endpoint(Keys.LISTEN_RAFT, Keys.ADVERTISE_RAFT, problems);
-    endpoint(Keys.LISTEN_PEER, Keys.ADVERTISE_PEER, problems);
-    endpoint(Keys.LISTEN_ADMIN, Keys.ADVERTISE_ADMIN, problems);
-    endpoint(Keys.LISTEN_HTTP, Keys.ADVERTISE_HTTP, problems);
+    validateEndpoint(ConfigKeys.LISTEN_CLIENT, ConfigKeys.ADVERTISE_CLIENT, problems);
+    validateEndpoint(ConfigKeys.LISTEN_RAFT, ConfigKeys.ADVERTISE_RAFT, problems);
+    validateEndpoint(ConfigKeys.LISTEN_PEER, ConfigKeys.ADVERTISE_PEER, problems);
+    validateEndpoint(ConfigKeys.LISTEN_ADMIN, ConfigKeys.ADVERTISE_ADMIN, problems);
+    validateEndpoint(ConfigKeys.LISTEN_HTTP, ConfigKeys.ADVERTISE_HTTP, problems);
 
-    List<Key<HostPort>> listeners =
+    List<ConfigKey<HostPort>> listeners =
         List.of(
-            Keys.LISTEN_CLIENT,
-            Keys.LISTEN_RAFT,
-            Keys.LISTEN_PEER,
-            Keys.LISTEN_ADMIN,
-            Keys.LISTEN_HTTP);
-    Map<Integer, Key<HostPort>> ports = new HashMap<>();
-    for (Key<HostPort> key : listeners) {
-      Key<HostPort> other = ports.putIfAbsent(of(key).port(), key);
+            ConfigKeys.LISTEN_CLIENT,
+            ConfigKeys.LISTEN_RAFT,
+            ConfigKeys.LISTEN_PEER,
+            ConfigKeys.LISTEN_ADMIN,
+            ConfigKeys.LISTEN_HTTP);
+    Map<Integer, ConfigKey<HostPort>> ports = new HashMap<>();
+    for (ConfigKey<HostPort> key : listeners) {
+      ConfigKey<HostPort> other = ports.putIfAbsent(of(key).port(), key);
       if (other != null) {
         problems.add(other + " and " + key + " have the same port " + of(key).port());
       }
     }
-    if (of(Keys.DISK_REFUSE_WRITES_PERCENT) > of(Keys.DISK_GIVE_UP_LEADERSHIP_PERCENT)) {
+    if (of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT)
+        > of(ConfigKeys.DISK_GIVE_UP_LEADERSHIP_PERCENT)) {
       problems.add(
           contradiction(
-              Keys.DISK_REFUSE_WRITES_PERCENT, "is above", Keys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
+              ConfigKeys.DISK_REFUSE_WRITES_PERCENT,
+              "must not exceed",
+              ConfigKeys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
     }
-    if (of(Keys.RAFT_ELECTION_MIN_MILLIS) >= of(Keys.RAFT_ELECTION_MAX_MILLIS)) {
+    if (of(ConfigKeys.RAFT_ELECTION_MIN_MILLIS) >= of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS)) {
       problems.add(
           contradiction(
-              Keys.RAFT_ELECTION_MIN_MILLIS, "is not below", Keys.RAFT_ELECTION_MAX_MILLIS));
+              ConfigKeys.RAFT_ELECTION_MIN_MILLIS,
+              "must be less than",
+              ConfigKeys.RAFT_ELECTION_MAX_MILLIS));
     }
-    if (of(Keys.WRITE_DEADLINE_MILLIS) < of(Keys.RAFT_ELECTION_MAX_MILLIS)) {
-      problems.add(
-          contradiction(Keys.WRITE_DEADLINE_MILLIS, "is below", Keys.RAFT_ELECTION_MAX_MILLIS)
-              + ": every failover would be an unknown outcome");
-    }
-    if (!of(Keys.LISTEN_ADMIN).isLoopback() && of(Keys.ADMIN_TOKEN_FILE).isEmpty()) {
+    if (of(ConfigKeys.WRITE_DEADLINE_MILLIS) < of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS)) {
       problems.add(
           contradiction(
-                  Keys.LISTEN_ADMIN,
-                  "is not loopback, but nothing stands in",
-                  Keys.ADMIN_TOKEN_FILE)
-              + ": anybody could stop the node");
+                  ConfigKeys.WRITE_DEADLINE_MILLIS,
+                  "must be at least",
+                  ConfigKeys.RAFT_ELECTION_MAX_MILLIS)
+              + ": otherwise every failover causes unknown outcomes");
     }
-    if (of(Keys.ADMIN_TOKEN_FILE).isEmpty()) {
-      if (of(Keys.PEERS_AUTHENTICATION) == PeerAuthentication.REQUIRED) {
-        problems.add(Keys.PEERS_AUTHENTICATION + " required needs " + Keys.ADMIN_TOKEN_FILE);
+    if (!of(ConfigKeys.LISTEN_ADMIN).isLoopback() && of(ConfigKeys.ADMIN_TOKEN_FILE).isEmpty()) {
+      problems.add(
+          ConfigKeys.ADMIN_TOKEN_FILE
+              + " is required when "
+              + ConfigKeys.LISTEN_ADMIN
+              + " "
+              + of(ConfigKeys.LISTEN_ADMIN)
+              + " is not loopback: otherwise anyone could stop the node");
+    }
+    if (of(ConfigKeys.ADMIN_TOKEN_FILE).isEmpty()) {
+      if (of(ConfigKeys.PEERS_AUTHENTICATION) == PeerAuthentication.REQUIRED) {
+        problems.add(
+            ConfigKeys.PEERS_AUTHENTICATION
+                + " is set to required, which needs "
+                + ConfigKeys.ADMIN_TOKEN_FILE);
       }
-      if (!of(Keys.ADMIN_SECOND_TOKEN_FILE).isEmpty()) {
-        problems.add(Keys.ADMIN_SECOND_TOKEN_FILE + " needs " + Keys.ADMIN_TOKEN_FILE);
+      if (!of(ConfigKeys.ADMIN_SECOND_TOKEN_FILE).isEmpty()) {
+        problems.add(ConfigKeys.ADMIN_SECOND_TOKEN_FILE + " needs " + ConfigKeys.ADMIN_TOKEN_FILE);
       }
     }
     members(problems);
-    tls(problems);
+    validateTls(problems);
   }
 
-  private void tls(List<String> problems) {
-    boolean nodes = of(Keys.TLS_NODES) != TlsMode.OFF;
-    boolean clients = of(Keys.TLS_CLIENTS) != TlsMode.OFF;
-    for (Key<String> file : List.of(Keys.TLS_CERTIFICATE_FILE, Keys.TLS_KEY_FILE)) {
-      if ((nodes || clients || of(Keys.TLS_HTTP)) && of(file).isEmpty()) {
-        problems.add("TLS is switched on, but nothing stands in " + file);
+  private void validateTls(List<String> problems) {
+    boolean nodes = of(ConfigKeys.TLS_NODES) != TlsMode.OFF;
+    boolean clients = of(ConfigKeys.TLS_CLIENTS) != TlsMode.OFF;
+    for (ConfigKey<String> file :
+        List.of(ConfigKeys.TLS_CERTIFICATE_FILE, ConfigKeys.TLS_KEY_FILE)) {
+      if ((nodes || clients || of(ConfigKeys.TLS_HTTP)) && of(file).isEmpty()) {
+        problems.add(file + " is required when TLS is enabled");
       }
     }
-    if (nodes && of(Keys.TLS_CA_FILE).isEmpty()) {
-      problems.add(Keys.TLS_NODES + " needs " + Keys.TLS_CA_FILE);
+    if (nodes && of(ConfigKeys.TLS_CA_FILE).isEmpty()) {
+      problems.add(ConfigKeys.TLS_NODES + " needs " + ConfigKeys.TLS_CA_FILE);
     }
-    if (nodes && of(Keys.RAFT_TRANSPORT) == RaftTransport.GRPC) {
+    if (nodes && of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.GRPC) {
       problems.add(
-          Keys.TLS_NODES + " needs " + Keys.RAFT_TRANSPORT + " links: grpc is not encrypted");
+          ConfigKeys.TLS_NODES
+              + " needs "
+              + ConfigKeys.RAFT_TRANSPORT
+              + " links: grpc is not encrypted");
     }
-    if (of(Keys.TLS_AUTH_CLIENTS) != ClientCertificates.NO
-        && (!clients || of(Keys.TLS_CLIENT_CA_FILE).isEmpty())) {
+    if (of(ConfigKeys.TLS_AUTH_CLIENTS) != ClientCertificates.NO
+        && (!clients || of(ConfigKeys.TLS_CLIENT_CA_FILE).isEmpty())) {
       problems.add(
-          Keys.TLS_AUTH_CLIENTS + " needs " + Keys.TLS_CLIENTS + " and " + Keys.TLS_CLIENT_CA_FILE);
+          ConfigKeys.TLS_AUTH_CLIENTS
+              + " needs "
+              + ConfigKeys.TLS_CLIENTS
+              + " and "
+              + ConfigKeys.TLS_CLIENT_CA_FILE);
     }
   }
 
   private void members(List<String> problems) {
-    List<Member> members = of(Keys.CLUSTER_MEMBERS);
+    List<InitialMember> members = of(ConfigKeys.CLUSTER_MEMBERS);
     if (members.isEmpty()) {
       return;
     }
     Set<String> names = new HashSet<>();
     Set<HostPort> admins = new HashSet<>();
-    for (Member member : members) {
+    for (InitialMember member : members) {
       if (!names.add(member.name()) || !admins.add(member.admin())) {
-        problems.add(Keys.CLUSTER_MEMBERS + " names " + member + " twice");
+        problems.add(ConfigKeys.CLUSTER_MEMBERS + " lists " + member + " twice");
       }
     }
-    String self = of(Keys.NODE_NAME);
-    HostPort admin = advertised(Keys.LISTEN_ADMIN, Keys.ADVERTISE_ADMIN);
+    String self = of(ConfigKeys.NODE_NAME);
+    HostPort admin = advertised(ConfigKeys.LISTEN_ADMIN, ConfigKeys.ADVERTISE_ADMIN);
     if (!names.contains(self)) {
-      boolean lookAlike = names.stream().map(NodeConfig::composed).anyMatch(composed(self)::equals);
+      boolean lookAlike = names.stream().map(NodeConfig::toNfc).anyMatch(toNfc(self)::equals);
       problems.add(
-          Keys.NODE_NAME
+          ConfigKeys.NODE_NAME
               + " "
               + self
               + " is not in "
-              + Keys.CLUSTER_MEMBERS
+              + ConfigKeys.CLUSTER_MEMBERS
               + " "
               + members
               + (lookAlike
-                  ? ": one looks the same, but its accents are encoded otherwise; copy it"
+                  ? ": a member name looks the same, but encodes its accents differently; copy that name"
                   : ""));
-    } else if (!members.contains(new Member(self, admin))) {
+    } else if (!members.contains(new InitialMember(self, admin))) {
       problems.add(
-          Keys.CLUSTER_MEMBERS
-              + " gives "
+          ConfigKeys.CLUSTER_MEMBERS
+              + " lists "
               + self
-              + " another admin endpoint than "
-              + (of(Keys.ADVERTISE_ADMIN).isEmpty() ? Keys.LISTEN_ADMIN : Keys.ADVERTISE_ADMIN)
+              + " with an admin endpoint that differs from "
+              + (of(ConfigKeys.ADVERTISE_ADMIN).isEmpty()
+                  ? ConfigKeys.LISTEN_ADMIN
+                  : ConfigKeys.ADVERTISE_ADMIN)
               + " "
               + admin);
     }
-    if (of(Keys.CLUSTER_REPLICAS) > members.size()) {
+    if (of(ConfigKeys.CLUSTER_REPLICAS) > members.size()) {
       problems.add(
-          Keys.CLUSTER_REPLICAS
+          ConfigKeys.CLUSTER_REPLICAS
               + " "
-              + of(Keys.CLUSTER_REPLICAS)
-              + " is above the number of "
-              + Keys.CLUSTER_MEMBERS
+              + of(ConfigKeys.CLUSTER_REPLICAS)
+              + " exceeds the number of "
+              + ConfigKeys.CLUSTER_MEMBERS
               + ", "
               + members.size());
     }
     boolean remote = members.stream().anyMatch(m -> !m.admin().isLoopback());
-    if (remote && of(Keys.LISTEN_ADMIN).isLoopback()) {
+    if (remote && of(ConfigKeys.LISTEN_ADMIN).isLoopback()) {
       problems.add(
-          Keys.LISTEN_ADMIN
+          ConfigKeys.LISTEN_ADMIN
               + " "
-              + of(Keys.LISTEN_ADMIN)
+              + of(ConfigKeys.LISTEN_ADMIN)
               + " is loopback, but "
-              + Keys.CLUSTER_MEMBERS
-              + " are on other machines and form the cluster over it");
+              + ConfigKeys.CLUSTER_MEMBERS
+              + " includes other hosts, which must reach it to form the cluster");
     }
   }
 
-  private static String composed(String name) {
+  private static String toNfc(String name) {
     return Normalizer.normalize(name, Normalizer.Form.NFC);
   }
 
-  private void endpoint(
-      Key<HostPort> listen, Key<List<HostPort>> advertise, List<String> problems) {
-    List<HostPort> said = of(advertise);
-    if (said.isEmpty() && of(listen).isWildcard()) {
+  private void validateEndpoint(
+      ConfigKey<HostPort> listen, ConfigKey<List<HostPort>> advertise, List<String> problems) {
+    List<HostPort> configured = of(advertise);
+    if (configured.isEmpty() && of(listen).isWildcard()) {
       problems.add(
-          listen
-              + " "
-              + of(listen)
-              + " is all addresses, and "
-              + advertise
-              + " does not say which one to connect to");
-    } else if (!said.isEmpty() && said.getFirst().isWildcard()) {
-      problems.add(advertise + " " + said.getFirst() + " is no address to connect to");
+          listen + " " + of(listen) + " is a wildcard address, so " + advertise + " must be set");
+    } else if (!configured.isEmpty() && configured.getFirst().isWildcard()) {
+      problems.add(advertise + " " + configured.getFirst() + " must not be a wildcard address");
     }
   }
 
-  private String contradiction(Key<?> a, String relation, Key<?> b) {
+  private String contradiction(ConfigKey<?> a, String relation, ConfigKey<?> b) {
     return a + " " + of(a) + " " + relation + " " + b + " " + of(b);
   }
 
@@ -428,7 +442,7 @@ public final class NodeConfig {
     return best;
   }
 
-  /** Levenshtein's distance. */
+  /** Returns the Levenshtein distance. */
   private static int distance(String a, String b) {
     int[] row = new int[b.length() + 1];
     for (int j = 0; j <= b.length(); j++) {
@@ -447,18 +461,18 @@ public final class NodeConfig {
     return row[b.length()];
   }
 
-  /** The text of a file that a setting names; empty if the setting names none. */
-  public String fileText(Key<String> key) throws ConfigException {
+  /** Returns the content of the file that a setting names, or an empty string if it names none. */
+  public String fileText(ConfigKey<String> key) throws ConfigException {
     String file = of(key);
     try {
-      return file.isEmpty() ? "" : TextFile.read(PathText.parse(file));
+      return file.isEmpty() ? "" : TextFile.read(ConfigPaths.parse(file));
     } catch (IllegalArgumentException | IOException e) {
       throw new ConfigException(file, List.of(key + " names a file that cannot be read: " + e));
     }
   }
 
-  /** The first line of a file that a setting names; null if the setting names none. */
-  public @Nullable String secret(Key<String> key) throws ConfigException {
+  /** Returns the first line of the file that a setting names, or null if it names none. */
+  public @Nullable String secret(ConfigKey<String> key) throws ConfigException {
     String file = of(key);
     if (file.isEmpty()) {
       return null;
@@ -467,14 +481,15 @@ public final class NodeConfig {
     if (line.isEmpty()) {
       throw new ConfigException(file, List.of(key + " names a file whose first line is empty"));
     }
-    boolean token = key.equals(Keys.ADMIN_TOKEN_FILE) || key.equals(Keys.ADMIN_SECOND_TOKEN_FILE);
+    boolean token =
+        key.equals(ConfigKeys.ADMIN_TOKEN_FILE) || key.equals(ConfigKeys.ADMIN_SECOND_TOKEN_FILE);
     if (token && !line.chars().allMatch(c -> c >= ' ' && c < 0x7f)) {
       throw new ConfigException(
           file,
           List.of(
               key
-                  + " names a file whose first line has more than letters, digits and signs of ASCII,"
-                  + " which no caller could say"));
+                  + " names a file whose first line is not printable ASCII, so callers could not"
+                  + " send it as a token"));
     }
     return line;
   }

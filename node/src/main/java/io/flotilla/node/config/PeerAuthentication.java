@@ -1,14 +1,16 @@
 package io.flotilla.node.config;
 
 /**
- * Whether other nodes must prove that they know the cluster's secret. A node that has it always
- * offers its own proof.
+ * Whether other nodes must prove knowledge of the cluster secret. A node that has the secret always
+ * sends its own proof.
  */
 public enum PeerAuthentication {
-  /** They must, where there is a secret, once no node can run a program that knows of none. */
+  /**
+   * Required if a secret is configured, once no node can run a version without peer authentication.
+   */
   AUTO,
-  /** They need not. */
+  /** Proof is optional. */
   ACCEPTED,
-  /** They must. */
+  /** Proof is always required. */
   REQUIRED
 }

@@ -1,6 +1,6 @@
 package io.flotilla.node.config;
 
-/** What carries Raft's messages between nodes. */
+/** The transport for Raft messages between nodes. */
 public enum RaftTransport {
   /** Flotilla's own links: one connection per pair of nodes. */
   LINKS,

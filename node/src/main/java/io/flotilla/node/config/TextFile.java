@@ -10,30 +10,30 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * A text file as people save it: UTF-8 with or without a mark at its beginning, or the UTF-16 with
- * a mark that Windows' shell writes.
+ * Reads text files as editors save them: UTF-8 with or without a byte order mark (BOM), or UTF-16
+ * with a BOM as written by the Windows shell.
  */
 public final class TextFile {
-  private static final char MARK = '\ufeff';
+  private static final char BOM = '\ufeff';
 
   private TextFile() {}
 
   /**
-   * The whole text, without a mark.
+   * Returns the file's text without the BOM.
    *
-   * @throws CharacterCodingException if it is in neither; the message names the line
+   * @throws CharacterCodingException if the file is in neither encoding; the message names the line
    */
   static String read(Path file) throws IOException {
     return text(Files.readAllBytes(file));
   }
 
-  /** The same of a file's bytes. */
+  /** Decodes a file's bytes in the same way. */
   public static String text(byte[] bytes) throws CharacterCodingException {
-    boolean marked =
+    boolean hasUtf16Bom =
         bytes.length >= 2
             && ((bytes[0] == (byte) 0xfe && bytes[1] == (byte) 0xff)
                 || (bytes[0] == (byte) 0xff && bytes[1] == (byte) 0xfe));
-    if (marked) {
+    if (hasUtf16Bom) {
       return new String(bytes, StandardCharsets.UTF_16);
     }
     CharsetDecoder decoder = StandardCharsets.UTF_8.newDecoder();
@@ -45,10 +45,10 @@ public final class TextFile {
       throw new NotUtf8Exception(1 + out.chars().filter(c -> c == '\n').count());
     }
     String text = out.toString();
-    return !text.isEmpty() && text.charAt(0) == MARK ? text.substring(1) : text;
+    return !text.isEmpty() && text.charAt(0) == BOM ? text.substring(1) : text;
   }
 
-  /** What was read is another encoding's. */
+  /** Signals that the file has another encoding. */
   private static final class NotUtf8Exception extends CharacterCodingException {
     private static final long serialVersionUID = 1L;
 
@@ -60,7 +60,7 @@ public final class TextFile {
 
     @Override
     public String getMessage() {
-      return "line " + line + " is not in UTF-8: save the file as UTF-8";
+      return "line " + line + " is not valid UTF-8: save the file as UTF-8";
     }
   }
 }

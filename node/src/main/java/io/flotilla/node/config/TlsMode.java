@@ -1,12 +1,12 @@
 package io.flotilla.node.config;
 
-/** How far a node has come from plain TCP to TLS. Nodes whose modes are neighbours can speak. */
+/** The stages of migrating from plaintext to TLS. Nodes in adjacent modes can communicate. */
 public enum TlsMode {
-  /** Plain only. */
+  /** Plaintext only. */
   OFF,
-  /** Takes both; its own connections are plain. */
+  /** Accepts both; outgoing connections use plaintext. */
   ACCEPTED,
-  /** Takes both; its own connections are encrypted. */
+  /** Accepts both; outgoing connections use TLS. */
   USED,
   /** TLS only. */
   REQUIRED

@@ -1,6 +1,4 @@
-/**
- * Typed settings and every limit of a node, each with its reason; an unknown key refuses to start.
- */
+/** A node's typed settings and limits, each with its rationale. An unknown key prevents startup. */
 @NullMarked
 package io.flotilla.node.config;
 

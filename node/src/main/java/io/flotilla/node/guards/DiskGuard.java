@@ -8,66 +8,66 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches how full the disk of the data directory is (ARCHITECTURE §11): above the first mark
- * writes are refused, above the second leaderships are given up.
+ * Monitors the usage of the data directory's disk (docs/architecture.md#resource-limits). Above the
+ * first threshold writes are rejected; above the second, leaderships are transferred.
  *
- * <p>A mark is left again only some percent below it, so that a disk at the mark does not flap. One
- * thread looks, any may ask.
+ * <p>Usage must fall a few percent below a threshold to clear it, which prevents flapping. One
+ * thread polls; any thread may read the state.
  */
 public final class DiskGuard {
   private static final Logger log = LoggerFactory.getLogger(DiskGuard.class);
 
-  /** How far below a mark the disk must fall before the mark counts as left. */
+  /** How far below a threshold the usage must fall to clear it. */
   private static final int HYSTERESIS_PERCENT = 2;
 
   private final Path directory;
-  private final int refusePercent;
+  private final int rejectPercent;
   private final int criticalPercent;
   private volatile boolean full;
   private volatile boolean critical;
   private volatile long totalBytes;
   private volatile long freeBytes;
 
-  public DiskGuard(Path directory, int refusePercent, int criticalPercent) {
+  public DiskGuard(Path directory, int rejectPercent, int criticalPercent) {
     this.directory = directory;
-    this.refusePercent = refusePercent;
+    this.rejectPercent = rejectPercent;
     this.criticalPercent = criticalPercent;
   }
 
-  /** Looks at the disk now. */
-  public void look() throws IOException {
+  /** Measures the current disk usage. */
+  public void poll() throws IOException {
     FileStore store = Files.getFileStore(directory);
-    seen(store.getTotalSpace(), store.getUsableSpace());
+    update(store.getTotalSpace(), store.getUsableSpace());
   }
 
-  void seen(long total, long free) {
+  void update(long total, long free) {
     totalBytes = total;
     freeBytes = free;
     if (total <= 0) {
       return;
     }
     double used = 100.0 * (total - free) / total;
-    boolean nowFull = used >= refusePercent || (full && used >= refusePercent - HYSTERESIS_PERCENT);
+    boolean nowFull = used >= rejectPercent || (full && used >= rejectPercent - HYSTERESIS_PERCENT);
     boolean nowCritical =
         used >= criticalPercent || (critical && used >= criticalPercent - HYSTERESIS_PERCENT);
     if (nowFull != full || nowCritical != critical) {
       log.warn(
-          "the disk of {} is {} % used: writes are {}, leaderships are {}",
+          "disk usage state changed: directory={} used={}% writes={} leaderships={}",
           directory,
           Math.round(used),
-          nowFull ? "refused" : "taken",
-          nowCritical ? "given up" : "kept");
+          nowFull ? "rejected" : "accepted",
+          nowCritical ? "released" : "kept");
     }
     full = nowFull;
     critical = nowCritical;
   }
 
-  /** Whether writes are to be refused. */
+  /** Whether writes must be rejected. */
   public boolean isFull() {
     return full;
   }
 
-  /** Whether leaderships are to be given up. */
+  /** Whether leaderships must be transferred away. */
   public boolean isCritical() {
     return critical;
   }

@@ -1,11 +1,11 @@
 package io.flotilla.node.guards;
 
-import io.flotilla.node.proposal.EntryBudgets;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.MemoryReport;
-import io.flotilla.node.proposal.ShardSize;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.hooks.EntryBudgets;
+import io.flotilla.node.shard.hooks.MemoryReport;
+import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.metadata.NodeId;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -15,24 +15,27 @@ import org.jspecify.annotations.Nullable;
  * Derives a shard's entry budget from the heap of its replica with the least free memory.
  *
  * <pre>
- *   100 %  the heap
- *    95 %  the space below is shared out for the growth and the replies of single commands
- *    85 %  entries add no data; writes that were admitted and scripts that began may get this far
- *    80 %  the mark: writes are refused before the log
+ *   100 %  maximum heap
+ *    95 %  the space below is divided among the growth and the replies of single commands
+ *    85 %  entries add no data; admitted writes and running scripts may get this far
+ *    80 %  the threshold: writes are rejected before they reach the log
  * </pre>
  *
  * <p>These levels apply to the counted data plus a reserve for the node and its logs. Counting
  * misses some memory: G1 rounds large arrays up to whole regions, and clients and scripts are not
- * counted. So the budget also ends at the node's measured ceiling.
+ * counted. The budget is therefore also capped by the node's measured ceiling.
  *
  * <p>A shard has the same size on all replicas. The leader therefore uses its own, current counts
- * for the shards that it holds, and another node's report only for the rest. Any thread.
+ * for the shards that it holds, and another node's report only for the rest. Thread-safe.
  */
 final class HeapBudgets implements EntryBudgets {
-  /** A stored byte can take over two in the heap, and an entry passes its budget by an eighth. */
+  /**
+   * A stored byte can use more than two bytes of heap, and an entry may exceed its budget by an
+   * eighth.
+   */
   private static final int GROWTH_DIVISOR = 3;
 
-  /** Replies take as much, and must fit beside the growth. */
+  /** Replies have the same overhead and must fit in addition to the growth. */
   private static final int REPLY_DIVISOR = 4;
 
   /** Enough for ordinary scripts and replies, however full the heap is. */
@@ -42,13 +45,14 @@ final class HeapBudgets implements EntryBudgets {
   private static final int MIN_REPLY_FRACTION = 32;
 
   /**
-   * What one node has left.
+   * The remaining capacity of one node.
    *
-   * @param admissionBytes until writes are refused before the log; negative beyond that
+   * @param admissionBytes bytes left until writes are rejected before the log; negative beyond that
+   *     point
    */
-  private record Room(long admissionBytes, long freeBytes, long growthBytes, long replyBytes) {
-    Room min(Room other) {
-      return new Room(
+  private record Headroom(long admissionBytes, long freeBytes, long growthBytes, long replyBytes) {
+    Headroom min(Headroom other) {
+      return new Headroom(
           Math.min(admissionBytes, other.admissionBytes),
           Math.min(freeBytes, other.freeBytes),
           Math.min(growthBytes, other.growthBytes),
@@ -57,7 +61,7 @@ final class HeapBudgets implements EntryBudgets {
   }
 
   private final NodeId self;
-  private final DataLimit limit;
+  private final MaxmemoryLimit limit;
   private final MemoryReports reports;
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final Predicate<GroupId> leads;
@@ -66,7 +70,7 @@ final class HeapBudgets implements EntryBudgets {
 
   HeapBudgets(
       NodeId self,
-      DataLimit limit,
+      MaxmemoryLimit limit,
       MemoryReports reports,
       Function<GroupId, @Nullable ShardSize> sizes,
       Predicate<GroupId> leads) {
@@ -81,12 +85,15 @@ final class HeapBudgets implements EntryBudgets {
   @Override
   public EntryBudget forBatch(GroupId shard) {
     long unmeasured = unmeasuredBytes();
-    Room least = withOtherReplicas(roomOf(self, unmeasured), shard, unmeasured);
-    if (least.admissionBytes() < 0) {
+    Headroom tightest = withOtherReplicas(headroomOf(self, unmeasured), shard, unmeasured);
+    if (tightest.admissionBytes() < 0) {
       wasFull = true;
     }
     return new EntryBudget(
-        least.freeBytes(), least.growthBytes(), least.replyBytes(), EntryBudget.USUAL_STEPS);
+        tightest.freeBytes(),
+        tightest.growthBytes(),
+        tightest.replyBytes(),
+        EntryBudget.DEFAULT_STEPS);
   }
 
   @Override
@@ -95,33 +102,33 @@ final class HeapBudgets implements EntryBudgets {
   }
 
   /**
-   * Whether this node, or a replica of a shard that it leads, is above its mark. Called for every
-   * write: true may come one batch late, but false comes as soon as data is deleted.
+   * Whether this node, or a replica of a shard that it leads, is above its threshold. Called for
+   * every write: it may turn true one batch late, but turns false as soon as data is deleted.
    */
   boolean isFull() {
     return wasFull && admissionBytes() < 0;
   }
 
-  /** How much data the fullest of those nodes can take before writes are refused. */
+  /** Returns how much data the fullest of those nodes can accept before writes are rejected. */
   long admissionBytes() {
-    Room least = roomOf(self, 0);
+    Headroom tightest = headroomOf(self, 0);
     for (GroupId shard : limit.shardsOn(self)) {
       if (leads.test(shard)) {
-        least = withOtherReplicas(least, shard, 0);
+        tightest = withOtherReplicas(tightest, shard, 0);
       }
     }
-    return least.admissionBytes();
+    return tightest.admissionBytes();
   }
 
   /** Recomputes the values that are cached for reads and writes. */
   void refresh() {
-    readBytes = Math.max(roomOf(self, 0).replyBytes(), countedReadBytes());
+    readBytes = Math.max(headroomOf(self, 0).replyBytes(), countedReadBytes());
     wasFull = admissionBytes() < 0;
   }
 
   /**
-   * What a read may take if all data has its largest overhead. The measured heap includes replies
-   * that were sent long ago, and those must not turn later reads into errors.
+   * Returns the memory that a read may use, assuming maximum overhead for all data. The measured
+   * heap includes replies that were sent long ago, and those must not turn later reads into errors.
    */
   private long countedReadBytes() {
     int shards = Math.max(1, limit.shardsOn(self).size());
@@ -133,17 +140,17 @@ final class HeapBudgets implements EntryBudgets {
     return free / shards / REPLY_DIVISOR;
   }
 
-  private Room withOtherReplicas(Room room, GroupId shard, long unmeasuredBytes) {
-    Room least = room;
+  private Headroom withOtherReplicas(Headroom headroom, GroupId shard, long unmeasuredBytes) {
+    Headroom tightest = headroom;
     for (NodeId node : limit.replicasOf(shard)) {
       if (!node.equals(self)) {
-        least = least.min(roomOf(node, unmeasuredBytes));
+        tightest = tightest.min(headroomOf(node, unmeasuredBytes));
       }
     }
-    return least;
+    return tightest;
   }
 
-  /** The most heap that this much new data takes beyond its counted size. */
+  /** Returns the maximum heap that this much new data uses beyond its counted size. */
   static long maxOverheadBytes(long grownBytes) {
     return Math.max(0, grownBytes + grownBytes / 4);
   }
@@ -153,7 +160,7 @@ final class HeapBudgets implements EntryBudgets {
     return maxOverheadBytes(limit.usedBytes() - reports.of(self).countedBytes());
   }
 
-  private Room roomOf(NodeId node, long unmeasuredBytes) {
+  private Headroom headroomOf(NodeId node, long unmeasuredBytes) {
     MemoryReport report = reports.of(node);
     List<GroupId> held = limit.shardsOn(node);
     long used = 0;
@@ -164,16 +171,16 @@ final class HeapBudgets implements EntryBudgets {
               ? size.bytes()
               : report.shardBytes().getOrDefault(shard, 0L);
     }
-    long belowMark = limit.admissibleBytes(report.markBytes(), held.size()) - used;
-    long aboveMark = report.heapBytes() - report.markBytes();
+    long belowThreshold = limit.admissibleBytes(report.thresholdBytes(), held.size()) - used;
+    long aboveThreshold = report.heapBytes() - report.thresholdBytes();
     long measured = report.ceilingBytes() - report.uncountedBytes() - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time
-    long share = Math.min(belowMark + aboveMark / 4 * 3, measured) / shards;
+    long perShard = Math.min(belowThreshold + aboveThreshold / 4 * 3, measured) / shards;
     long minReply = Math.max(MIN_ITEM_BYTES, report.heapBytes() / MIN_REPLY_FRACTION / shards);
-    return new Room(
-        report.refusesWrites() ? -1 : belowMark,
-        Math.min(belowMark + aboveMark / 4, measured),
-        Math.max(MIN_ITEM_BYTES, share / GROWTH_DIVISOR),
-        Math.max(minReply, share / REPLY_DIVISOR));
+    return new Headroom(
+        report.rejectsWrites() ? -1 : belowThreshold,
+        Math.min(belowThreshold + aboveThreshold / 4, measured),
+        Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
+        Math.max(minReply, perShard / REPLY_DIVISOR));
   }
 }

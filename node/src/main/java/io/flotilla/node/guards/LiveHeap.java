@@ -20,59 +20,62 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells after each collection how many bytes of this JVM's heap it has left: the nearest to what is
- * live that a JVM tells without stopping.
+ * Reports the heap usage after each garbage collection, the closest estimate of the live heap that
+ * a JVM provides without pausing.
  *
- * <p>What a collection leaves is summed over the heap's pools. A young collection empties Eden and
- * tells of the old objects what is used, dead ones among them; one that marks the old ones
- * concurrently says nothing of Eden, which has filled since with what is mostly garbage: of pools
- * that a collector does not collect, only those of long-lived objects count again, which are those
- * that the JVM can watch by a threshold. {@code MemoryPoolMXBean.getCollectionUsage} would be
- * simpler, but G1 leaves it as it is for the old objects at ordinary young collections.
+ * <p>Usage is summed over the heap's pools. A young collection empties Eden and reports the old
+ * generation's usage, including dead objects. A concurrent marking cycle does not collect Eden,
+ * which by then is mostly garbage. So, of the pools that a collector does not collect, only the
+ * long-lived ones are updated; those are the pools that support a usage threshold. {@code
+ * MemoryPoolMXBean.getCollectionUsage} would be simpler, but G1 does not update it for the old
+ * generation on ordinary young collections.
  *
- * <p>Told on the JVM's thread for notifications, which must not be held up.
+ * <p>The listener runs on the JVM's notification thread and must not block.
  */
 public final class LiveHeap implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(LiveHeap.class);
 
-  /** Of collectors that work beside the program: a pause of theirs has freed nothing yet. */
+  /** GC action for a pause within a concurrent cycle, which has not freed anything yet. */
   private static final String PAUSE_WITHIN_CYCLE = "end of GC pause";
 
-  private final LongConsumer left;
+  private final LongConsumer onCollected;
   private final List<MemoryPoolMXBean> pools =
       ManagementFactory.getMemoryPoolMXBeans().stream()
           .filter(pool -> pool.getType() == MemoryType.HEAP)
           .toList();
-  private final Map<String, Long> leftByPool = new ConcurrentHashMap<>();
-  private final List<Runnable> ends = new ArrayList<>();
+  private final Map<String, Long> usedByPool = new ConcurrentHashMap<>();
+  private final List<Runnable> unregisterActions = new ArrayList<>();
 
-  /** Begins to tell. */
-  public LiveHeap(LongConsumer left) {
-    this.left = left;
+  /** Starts reporting. */
+  public LiveHeap(LongConsumer onCollected) {
+    this.onCollected = onCollected;
     for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
       if (collector instanceof NotificationEmitter emitter) {
         List<String> collected = List.of(collector.getMemoryPoolNames());
-        NotificationListener listener = (told, unused) -> heard(told, collected);
+        NotificationListener listener =
+            (notification, unused) -> onNotification(notification, collected);
         emitter.addNotificationListener(listener, null, null);
-        ends.add(() -> end(emitter, listener));
+        unregisterActions.add(() -> unregister(emitter, listener));
       }
     }
   }
 
-  private static void end(NotificationEmitter emitter, NotificationListener listener) {
+  private static void unregister(NotificationEmitter emitter, NotificationListener listener) {
     try {
       emitter.removeNotificationListener(listener);
     } catch (ListenerNotFoundException e) {
-      log.debug("it was not listened to any more", e);
+      log.debug("GC listener was already removed", e);
     }
   }
 
-  private void heard(Notification told, List<String> collected) {
-    if (!told.getType().equals(GarbageCollectionNotificationInfo.GARBAGE_COLLECTION_NOTIFICATION)) {
+  private void onNotification(Notification notification, List<String> collected) {
+    if (!notification
+        .getType()
+        .equals(GarbageCollectionNotificationInfo.GARBAGE_COLLECTION_NOTIFICATION)) {
       return;
     }
     GarbageCollectionNotificationInfo info =
-        GarbageCollectionNotificationInfo.from((CompositeData) told.getUserData());
+        GarbageCollectionNotificationInfo.from((CompositeData) notification.getUserData());
     if (info.getGcAction().equals(PAUSE_WITHIN_CYCLE)) {
       return;
     }
@@ -82,16 +85,16 @@ public final class LiveHeap implements AutoCloseable {
       MemoryUsage usage = after.get(pool.getName());
       if (usage != null
           && (collected.contains(pool.getName()) || pool.isUsageThresholdSupported())) {
-        leftByPool.put(pool.getName(), usage.getUsed());
+        usedByPool.put(pool.getName(), usage.getUsed());
       }
-      sum += leftByPool.getOrDefault(pool.getName(), 0L);
+      sum += usedByPool.getOrDefault(pool.getName(), 0L);
     }
-    left.accept(sum);
+    onCollected.accept(sum);
   }
 
   @Override
   public void close() {
-    ends.forEach(Runnable::run);
-    ends.clear();
+    unregisterActions.forEach(Runnable::run);
+    unregisterActions.clear();
   }
 }

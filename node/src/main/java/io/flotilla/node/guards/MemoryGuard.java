@@ -7,195 +7,207 @@ import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Refuses writes when garbage collections leave too much of the heap in use. This is the second
+ * Rejects writes when garbage collections leave too much of the heap in use. This is the second
  * line of defense: counted bytes ({@link HeapBudgets}) stop writes first, unless much of the heap
  * is memory that they miss.
  *
  * <pre>
- *   100 %  the heap: the JVM ends the process
- *    92 %  the ceiling: entries add no data, even that of admitted writes
- *    85 %  refused at once
- *    80 %  the mark (memory.refuse-writes-percent): refused if a forced collection does not help
- *    76 %  accepted again
+ *   100 %  maximum heap: the JVM exits
+ *    92 %  the ceiling: entries add no data, even for admitted writes
+ *    85 %  writes are rejected immediately
+ *    80 %  the threshold (memory.refuse-writes-percent): rejected if a forced GC does not help
+ *    76 %  writes are accepted again
  * </pre>
  *
- * <p>The measure is what collections leave ({@link LiveHeap}). That has dead objects in it: old
- * ones are only found dead by a collection that looks at all of them, which G1 begins when it
- * likes, and not at all while nobody allocates, as when all writes are refused. So the guard asks
- * for such a collection, before it refuses and, while it does, again and again: else it would never
- * learn that keys were deleted. What it has left is told a moment later, on another thread, and is
- * waited for; where collections come by themselves, which give back too, it is asked more rarely.
+ * <p>The input is the heap usage after each collection ({@link LiveHeap}). It includes dead
+ * old-generation objects, which only a whole-heap collection finds. G1 starts one at its own
+ * discretion, and never while nothing allocates, as when all writes are rejected. The guard
+ * therefore forces a full collection before it rejects writes, and repeats it while rejecting;
+ * otherwise it would never notice that keys were deleted. The result arrives slightly later on
+ * another thread, and the guard waits for it. While the JVM runs collections of its own, which also
+ * free memory, the guard forces them less often.
  *
- * <p>Marks are left again only some percent below, so that a heap at the mark does not flap. Time
- * is an argument but for its source; any thread.
+ * <p>Usage must fall a few percent below the threshold to clear it, which prevents flapping. The
+ * clock is injected. Thread-safe.
  */
 final class MemoryGuard {
-  /** How far above the mark, in percent of the heap, there is no time left to ask. */
-  private static final int HASTE_PERCENT = 5;
+  /**
+   * Margin above the threshold, in percent of the heap, at which writes are rejected without
+   * waiting for a forced collection.
+   */
+  private static final int URGENT_MARGIN_PERCENT = 5;
 
   /**
-   * The least mark of a cache whose keys are known to fit. Its heap is always full of evicted ones,
-   * which G1 lets pile up to its own reserve of a tenth: below that there is no reason to stop the
-   * node for a collection, or to refuse.
+   * Minimum threshold for a cache whose keys are known to fit. Its heap is always full of evicted
+   * keys, which G1 lets accumulate up to its own 10% reserve; below that there is no reason to
+   * force a collection or reject writes.
    */
   private static final int CACHE_PERCENT = 90;
 
-  /** Where the ceiling lies between the mark and the whole heap, in percent. */
+  /** Position of the ceiling between the threshold and the maximum heap, in percent. */
   private static final int CEILING_PERCENT = 60;
 
-  /** How far below the mark, in percent of it, writes are taken again. */
+  /** How far below the threshold, in percent of it, writes are accepted again. */
   private static final int HYSTERESIS_PERCENT = 5;
 
-  /** How long after an asked collection it is judged: what it has left is told a moment later. */
-  static final Duration SETTLE = Duration.ofSeconds(1);
-
   /**
-   * The shortest time between two collections that are asked for. The node stands still for each;
-   * one that marks beside it gives back no region that has anything live in it, so it helps little.
+   * Delay before a forced collection is evaluated, because its result is reported slightly later.
    */
-  static final Duration ASK_EVERY = Duration.ofSeconds(10);
-
-  /** The same while others come by themselves, which give back what the last has found. */
-  static final Duration ASK_EVERY_OF_BUSY = Duration.ofSeconds(30);
-
-  /** … and at least so many times as long as the last one took: on a large heap that is seconds. */
-  static final int ASK_EVERY_SO_MANY_TIMES_ITS_LENGTH = 100;
+  static final Duration SETTLE_DELAY = Duration.ofSeconds(1);
 
   /**
-   * The shortest interval, also as a multiple of the last pause, while writes are refused although
-   * the last forced collection freed enough. The heap is then probably full of garbage.
+   * Minimum interval between forced collections. Each one pauses the node; a concurrent cycle would
+   * help little, because it frees no region that contains live objects.
+   */
+  static final Duration MIN_GC_INTERVAL = Duration.ofSeconds(10);
+
+  /**
+   * The same interval while the JVM runs its own collections, which free what the last one found
+   * dead.
+   */
+  static final Duration BUSY_GC_INTERVAL = Duration.ofSeconds(30);
+
+  /**
+   * The interval is also at least this multiple of the last pause, which lasts seconds on a large
+   * heap.
+   */
+  static final int PAUSE_MULTIPLE = 100;
+
+  /**
+   * Minimum interval, also as a multiple of the last pause, while writes are rejected although the
+   * last forced collection freed enough. The heap is then probably full of garbage.
    */
   private static final Duration UNCONFIRMED_INTERVAL = Duration.ofSeconds(1);
 
   private static final int UNCONFIRMED_PAUSE_MULTIPLE = 20;
 
   private final long heapBytes;
-  private final int refusePercent;
+  private final int rejectPercent;
   private final BooleanSupplier isBoundedCache;
   private final Consumer<LongConsumer> collector;
   private final LongSupplier nanoTime;
   private volatile long liveBytes;
-  private volatile boolean refusing;
+  private volatile boolean rejecting;
   private boolean collecting;
-  private boolean helpless;
-  private boolean others;
+  private boolean gcDidNotHelp;
+  private boolean sawUnforcedGc;
   private long collectedNanos;
-  private long tookNanos;
+  private long lastPauseNanos;
 
   /**
-   * A guard that takes writes.
+   * Creates a guard that initially accepts writes.
    *
-   * @param heapBytes what the heap grows to
-   * @param isBoundedCache see {@link DataLimit#isBoundedCache}
-   * @param collector requests a full collection, and afterwards passes on its length in nanoseconds
+   * @param heapBytes the maximum heap size
+   * @param isBoundedCache see {@link MaxmemoryLimit#isBoundedCache}
+   * @param collector requests a full collection and then reports its duration in nanoseconds
    */
   MemoryGuard(
       long heapBytes,
-      int refusePercent,
+      int rejectPercent,
       BooleanSupplier isBoundedCache,
       Consumer<LongConsumer> collector,
       LongSupplier nanoTime) {
     this.heapBytes = heapBytes;
-    this.refusePercent = refusePercent;
+    this.rejectPercent = rejectPercent;
     this.isBoundedCache = isBoundedCache;
     this.collector = collector;
     this.nanoTime = nanoTime;
-    this.collectedNanos = nanoTime.getAsLong() - ASK_EVERY_OF_BUSY.toNanos();
+    this.collectedNanos = nanoTime.getAsLong() - BUSY_GC_INTERVAL.toNanos();
   }
 
-  /** A collection has left so much. */
-  synchronized void left(long bytes) {
+  /** Records the heap usage after a collection. */
+  synchronized void onCollection(long bytes) {
     liveBytes = bytes;
-    others |= !collecting && sinceCollected() >= SETTLE.toNanos();
-    look();
+    sawUnforcedGc |= !collecting && sinceCollected() >= SETTLE_DELAY.toNanos();
+    evaluate();
   }
 
-  /** Data was deleted, so that at most this much is live now. */
-  synchronized void shrank(long bytes) {
+  /** Records that data was deleted, so that at most this much is live now. */
+  synchronized void onDataDeleted(long bytes) {
     liveBytes = Math.min(liveBytes, bytes);
   }
 
-  /** Whether a collection that was requested is still of use. */
+  /** Whether a requested collection is still needed. */
   boolean needsCollection() {
-    return refusing || liveBytes >= markBytes();
+    return rejecting || liveBytes >= thresholdBytes();
   }
 
-  /** Judges what is known, now; at least every second. */
-  synchronized void look() {
-    long mark = markBytes();
-    boolean over = liveBytes >= mark;
-    helpless &= over;
-    if (refusing ? liveBytes < leaveBytes(mark) : over && (isHasty() || isConfirmed())) {
-      refusing = !refusing;
+  /** Reevaluates the state. Must be called at least once a second. */
+  synchronized void evaluate() {
+    long threshold = thresholdBytes();
+    boolean over = liveBytes >= threshold;
+    gcDidNotHelp &= over;
+    if (rejecting ? liveBytes < resumeBytes(threshold) : over && (isUrgent() || isConfirmed())) {
+      rejecting = !rejecting;
     }
-    if ((over || refusing) && mayAsk()) {
+    if ((over || rejecting) && mayForceGc()) {
       collecting = true;
       collector.accept(this::collected);
     }
   }
 
-  private boolean isHasty() {
-    return liveBytes >= percentOfHeap(Math.min(100, markPercent() + HASTE_PERCENT));
+  private boolean isUrgent() {
+    return liveBytes >= percentOfHeap(Math.min(100, thresholdPercent() + URGENT_MARGIN_PERCENT));
   }
 
   private boolean isConfirmed() {
-    return helpless && sinceCollected() >= SETTLE.toNanos();
+    return gcDidNotHelp && sinceCollected() >= SETTLE_DELAY.toNanos();
   }
 
-  private boolean mayAsk() {
-    return !collecting && !(helpless && !refusing) && sinceCollected() >= minIntervalNanos();
+  private boolean mayForceGc() {
+    return !collecting && !(gcDidNotHelp && !rejecting) && sinceCollected() >= minIntervalNanos();
   }
 
   private long minIntervalNanos() {
-    if (refusing && !helpless && liveBytes >= markBytes()) {
-      return Math.max(UNCONFIRMED_INTERVAL.toNanos(), UNCONFIRMED_PAUSE_MULTIPLE * tookNanos);
+    if (rejecting && !gcDidNotHelp && liveBytes >= thresholdBytes()) {
+      return Math.max(UNCONFIRMED_INTERVAL.toNanos(), UNCONFIRMED_PAUSE_MULTIPLE * lastPauseNanos);
     }
-    Duration least = refusing && others ? ASK_EVERY_OF_BUSY : ASK_EVERY;
-    return Math.max(least.toNanos(), ASK_EVERY_SO_MANY_TIMES_ITS_LENGTH * tookNanos);
+    Duration interval = rejecting && sawUnforcedGc ? BUSY_GC_INTERVAL : MIN_GC_INTERVAL;
+    return Math.max(interval.toNanos(), PAUSE_MULTIPLE * lastPauseNanos);
   }
 
   private synchronized void collected(long pauseNanos) {
     collecting = false;
-    helpless = liveBytes >= markBytes(); // It may yet be told to have left less.
-    others = false;
+    gcDidNotHelp = liveBytes >= thresholdBytes(); // A lower value may still be reported.
+    sawUnforcedGc = false;
     collectedNanos = nanoTime.getAsLong();
-    tookNanos = pauseNanos;
+    lastPauseNanos = pauseNanos;
   }
 
   private long sinceCollected() {
     return nanoTime.getAsLong() - collectedNanos;
   }
 
-  /** Whether writes are to be refused. */
+  /** Whether writes must be rejected. */
   boolean isFull() {
-    return refusing;
+    return rejecting;
   }
 
-  /** What the last collection has left. */
+  /** Returns the heap usage after the last collection. */
   long liveBytes() {
     return liveBytes;
   }
 
-  /** Above this writes are refused. */
-  long markBytes() {
-    return percentOfHeap(markPercent());
+  /** Returns the usage above which writes are rejected. */
+  long thresholdBytes() {
+    return percentOfHeap(thresholdPercent());
   }
 
-  /** Above this, entries may add no data. */
+  /** Returns the usage above which entries may add no data. */
   long ceilingBytes() {
-    long mark = markBytes();
-    return mark + (heapBytes - mark) / 100 * CEILING_PERCENT;
+    long threshold = thresholdBytes();
+    return threshold + (heapBytes - threshold) / 100 * CEILING_PERCENT;
   }
 
-  private int markPercent() {
-    return isBoundedCache.getAsBoolean() ? Math.max(refusePercent, CACHE_PERCENT) : refusePercent;
+  private int thresholdPercent() {
+    return isBoundedCache.getAsBoolean() ? Math.max(rejectPercent, CACHE_PERCENT) : rejectPercent;
   }
 
   private long percentOfHeap(int percent) {
     return heapBytes / 100 * percent;
   }
 
-  private static long leaveBytes(long mark) {
-    return mark - mark / 100 * HYSTERESIS_PERCENT;
+  private static long resumeBytes(long threshold) {
+    return threshold - threshold / 100 * HYSTERESIS_PERCENT;
   }
 }

@@ -1,24 +1,26 @@
 package io.flotilla.node.guards;
 
-import io.flotilla.node.proposal.MemoryReport;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.shard.hooks.MemoryReport;
+import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The latest {@link MemoryReport} of each node, this one included.
+ * The latest {@link MemoryReport} of each node, including this one.
  *
- * <p>A silent node keeps its capacity, because it must apply the log when it returns. The rest of
- * its report expires, or a node that failed while full would block writes for good. A node that has
- * never reported is assumed to have this node's capacity. Any thread.
+ * <p>An unresponsive node's capacity is retained, because it must apply the log when it returns.
+ * The rest of its report expires; otherwise a node that failed while full would block writes
+ * permanently. A node that has never reported is assumed to have this node's capacity. Thread-safe.
  */
 final class MemoryReports {
-  /** Reports come every second. */
+  /** Reports are sent every second. */
   static final Duration EXPIRY = Duration.ofSeconds(5);
 
-  /** A node is silent during its full collection, which takes this long on a very large heap. */
+  /**
+   * A node sends nothing during its full collection, which can take this long on a very large heap.
+   */
   static final Duration CLAIM_EXPIRY = Duration.ofSeconds(30);
 
   private record Received(MemoryReport report, long nanos) {}
@@ -48,7 +50,7 @@ final class MemoryReports {
     return received == null ? own.capacityOnly() : received.report();
   }
 
-  /** The other nodes that claim the turn for a full collection. */
+  /** Returns the other nodes that have a claim for a full collection. */
   List<NodeId> claimants() {
     return peers.entrySet().stream()
         .filter(peer -> peer.getValue().report().claimsCollection())
@@ -56,7 +58,7 @@ final class MemoryReports {
         .toList();
   }
 
-  /** Reduces the reports of silent nodes to their capacity. */
+  /** Reduces the reports of unresponsive nodes to their capacity. */
   void expire(long nowNanos) {
     peers.replaceAll((node, last) -> {
       Duration expiry = last.report().claimsCollection() ? CLAIM_EXPIRY : EXPIRY;

@@ -1,11 +1,11 @@
 package io.flotilla.node.guards;
 
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.proposal.EntryBudgets;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.MemoryReport;
-import io.flotilla.node.proposal.ShardSize;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.shard.hooks.EntryBudgets;
+import io.flotilla.node.shard.hooks.MemoryReport;
+import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -20,27 +20,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's memory guards, wired together: the counted data ({@link DataLimit}), the measured heap
- * ({@link MemoryGuard}), and the budgets that follow from both on all nodes ({@link HeapBudgets}).
+ * Combines a node's memory guards: the counted data ({@link MaxmemoryLimit}), the measured heap
+ * ({@link MemoryGuard}), and the budgets derived from both across all nodes ({@link HeapBudgets}).
  *
- * <p>Any thread, except that one thread calls {@link #tick}.
+ * <p>Thread-safe, except that only one thread may call {@link #tick}.
  */
 public final class NodeMemory {
   private static final Logger log = LoggerFactory.getLogger(NodeMemory.class);
 
   private static final Duration REPORT_EVERY = Duration.ofSeconds(1);
 
-  /** A change by this fraction of the heap is reported at once. */
+  /** A change by this fraction of the heap is reported immediately. */
   private static final int NOTABLE_FRACTION = 50;
 
-  /** A node that hovers at its mark logs that no more often. */
+  /** Minimum interval between log lines from a node that hovers around its threshold. */
   private static final Duration LOG_EVERY = Duration.ofSeconds(10);
 
   /**
-   * The heap that is guarded.
+   * The guarded heap.
    *
-   * @param usedBytes how much of it is in use now, garbage included
-   * @param collector starts a full collection, and afterwards passes on its length in nanoseconds
+   * @param usedBytes its current usage, including garbage
+   * @param collector starts a full collection and then reports its duration in nanoseconds
    */
   public record Heap(long maxBytes, LongSupplier usedBytes, Consumer<LongConsumer> collector) {
     /** The heap of this JVM. */
@@ -50,37 +50,38 @@ public final class NodeMemory {
           runtime.maxMemory(), () -> runtime.totalMemory() - runtime.freeMemory(), Heap::collect);
     }
 
-    private static void collect(LongConsumer atEnd) {
+    private static void collect(LongConsumer onDone) {
       Thread unused =
           Thread.ofPlatform()
               .daemon()
               .name("flotilla-memory")
               .start(() -> {
                 log.info("forcing a full garbage collection to measure the live heap");
-                long beganNanos = System.nanoTime();
+                long startNanos = System.nanoTime();
                 System.gc();
-                atEnd.accept(System.nanoTime() - beganNanos);
+                onDone.accept(System.nanoTime() - startNanos);
               });
     }
   }
 
   private final NodeId self;
   private final Heap heap;
-  private final long markBytes;
+  private final long thresholdBytes;
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final LongSupplier nanoTime;
   private final MemoryReports reports;
-  private final DataLimit limit;
-  private final CollectionTurns turns;
+  private final MaxmemoryLimit limit;
+  private final FullGcSchedule gcSchedule;
   private final MemoryGuard guard;
   private final HeapBudgets budgets;
   private volatile Consumer<MemoryReport> peers = report -> {};
 
-  // Guarded by this. What the last collection left beyond the data, and the least data since then.
+  // Guarded by this. The heap usage beyond the counted data at the last collection, and the minimum
+  // counted data since then.
   private long overheadBytes;
-  private long leastCountedBytes;
+  private long minCountedBytes;
 
-  // Touched by tick only.
+  // Accessed only by tick.
   private MemoryReport sent;
   private long sentNanos;
   private boolean loggedFull;
@@ -89,14 +90,14 @@ public final class NodeMemory {
   /**
    * Starts with an empty heap and no peers.
    *
-   * @param logBytes how much of each replica's log may be in the heap
-   * @param sizes of this node's replicas; null for a shard of which none is open
+   * @param logBytes the maximum heap usage of each replica's log
+   * @param sizes the sizes of the local replicas; null for a shard with no open replica
    * @param leads whether this node leads a shard
    */
   public NodeMemory(
       NodeId self,
       Heap heap,
-      int markPercent,
+      int thresholdPercent,
       long logBytes,
       Supplier<ClusterView> views,
       Function<GroupId, @Nullable ShardSize> sizes,
@@ -104,19 +105,26 @@ public final class NodeMemory {
       LongSupplier nanoTime) {
     this.self = self;
     this.heap = heap;
-    this.markBytes = heap.maxBytes() / 100 * markPercent;
+    this.thresholdBytes = heap.maxBytes() / 100 * thresholdPercent;
     this.sizes = sizes;
     this.nanoTime = nanoTime;
-    sent = new MemoryReport(heap.maxBytes(), markBytes, markBytes, 0, false, false, Map.of());
+    sent =
+        new MemoryReport(
+            heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, false, Map.of());
     sentNanos = nanoTime.getAsLong() - REPORT_EVERY.toNanos();
     loggedNanos = nanoTime.getAsLong() - LOG_EVERY.toNanos();
     MemoryReports known = new MemoryReports(self, sent);
     reports = known;
-    limit = new DataLimit(self, views, sizes, node -> known.of(node).markBytes(), logBytes);
-    turns = new CollectionTurns(self, this::collectIfNeeded);
+    limit =
+        new MaxmemoryLimit(self, views, sizes, node -> known.of(node).thresholdBytes(), logBytes);
+    gcSchedule = new FullGcSchedule(self, this::collectIfNeeded);
     guard =
         new MemoryGuard(
-            heap.maxBytes(), markPercent, limit::isBoundedCache, turns::request, nanoTime);
+            heap.maxBytes(),
+            thresholdPercent,
+            limit::isBoundedCache,
+            gcSchedule::request,
+            nanoTime);
     budgets = new HeapBudgets(self, limit, reports, sizes, leads);
     budgets.refresh();
   }
@@ -126,34 +134,35 @@ public final class NodeMemory {
     peers = broadcast;
   }
 
-  /** Takes in another node's report. */
+  /** Records another node's report. */
   public void received(NodeId from, MemoryReport report) {
     reports.received(from, report, nanoTime.getAsLong());
   }
 
-  /** A garbage collection has left this much of the heap in use. */
+  /** Records the heap usage after a garbage collection. */
   public synchronized void collected(long liveBytes) {
-    // The news comes late: data that was added since the last tick may not be in the measurement.
-    leastCountedBytes = Math.min(limit.usedBytes(), reports.of(self).countedBytes());
+    // The notification is delayed, so the measurement may not include data added since the last
+    // tick.
+    minCountedBytes = Math.min(limit.usedBytes(), reports.of(self).countedBytes());
     overheadBytes = Math.max(0, liveBytes - limit.usedBytes());
-    guard.left(liveBytes);
+    guard.onCollection(liveBytes);
     updateOwnReport();
   }
 
-  private void collectIfNeeded(LongConsumer atEnd) {
+  private void collectIfNeeded(LongConsumer onDone) {
     if (guard.needsCollection()) {
-      heap.collector().accept(atEnd);
+      heap.collector().accept(onDone);
     } else {
-      atEnd.accept(0);
+      onDone.accept(0);
     }
   }
 
-  /** Updates the guards and reports to the other nodes; many times a second. */
+  /** Updates the guards and reports to the other nodes. Called many times a second. */
   public void tick() {
     long now = nanoTime.getAsLong();
     reports.expire(now);
-    guard.look();
-    turns.tick(reports.claimants(), now);
+    guard.evaluate();
+    gcSchedule.tick(reports.claimants(), now);
     MemoryReport report = updateOwnReport();
     if (now - sentNanos >= REPORT_EVERY.toNanos() || differsNotably(report)) {
       sent = report;
@@ -176,23 +185,23 @@ public final class NodeMemory {
       shardBytes.put(shard, bytes);
       counted += bytes;
     }
-    // A collection in the middle of an entry finds data that is counted only at the entry's end.
-    long mostUncounted = Math.max(0, heap.usedBytes().getAsLong() - counted);
-    overheadBytes = Math.min(overheadBytes, mostUncounted);
-    leastCountedBytes = Math.min(leastCountedBytes, counted);
+    // A collection in the middle of an entry sees data that is counted only when the entry
+    // completes.
+    long maxUncounted = Math.max(0, heap.usedBytes().getAsLong() - counted);
+    overheadBytes = Math.min(overheadBytes, maxUncounted);
+    minCountedBytes = Math.min(minCountedBytes, counted);
     long uncountedBytes =
         Math.min(
-            overheadBytes + HeapBudgets.maxOverheadBytes(counted - leastCountedBytes),
-            mostUncounted);
-    guard.shrank(counted + uncountedBytes);
+            overheadBytes + HeapBudgets.maxOverheadBytes(counted - minCountedBytes), maxUncounted);
+    guard.onDataDeleted(counted + uncountedBytes);
     MemoryReport report =
         new MemoryReport(
             heap.maxBytes(),
-            markBytes,
+            thresholdBytes,
             guard.ceilingBytes(),
             uncountedBytes,
             guard.isFull(),
-            turns.isClaiming(),
+            gcSchedule.isClaiming(),
             shardBytes);
     reports.updateOwn(report);
     budgets.refresh();
@@ -201,7 +210,7 @@ public final class NodeMemory {
 
   private boolean differsNotably(MemoryReport report) {
     return report.claimsCollection() != sent.claimsCollection()
-        || report.refusesWrites() != sent.refusesWrites()
+        || report.rejectsWrites() != sent.rejectsWrites()
         || Math.abs(liveBytes(report) - liveBytes(sent)) > heap.maxBytes() / NOTABLE_FRACTION;
   }
 
@@ -212,42 +221,45 @@ public final class NodeMemory {
   private void logState() {
     if (!loggedFull) {
       log.info("writes are accepted again");
-    } else if (guard.isFull() || limit.heapRoomBytes() == 0) {
+    } else if (guard.isFull() || limit.freeHeapBytes() == 0) {
       log.warn(
-          "writes are refused with OOM: the heap of {} MiB (-Xmx) holds {} MiB of data, and the last"
-              + " garbage collection left {} MiB in use",
+          "rejecting writes with OOM: the heap of {} MiB (-Xmx) holds {} MiB of data, and"
+              + " the last garbage collection left {} MiB in use",
           heap.maxBytes() >> 20,
           limit.usedBytes() >> 20,
           guard.liveBytes() >> 20);
     } else {
       log.warn(
-          "writes are refused with OOM: the heap (-Xmx) of another replica of a shard that this node"
-              + " leads is full");
+          "rejecting writes with OOM: the heap (-Xmx) is full on a follower of a shard"
+              + " that this node leads");
     }
   }
 
-  /** Whether commands that may add data are refused. */
+  /** Whether commands that may add data are rejected. */
   public boolean isFull() {
     return budgets.isFull() || limit.isFull();
   }
 
-  /** How much more data fits the heaps of this node and of the replicas that follow it. */
-  public long heapRoomBytes() {
+  /** Returns how much more data fits in the heaps of this node and its followers. */
+  public long freeHeapBytes() {
     return Math.max(0, budgets.admissionBytes());
   }
 
-  /** What the last garbage collection left in use. */
+  /** Returns the heap usage after the last garbage collection. */
   public long liveBytes() {
     return guard.liveBytes();
   }
 
-  /** The live size at which this node will refuse writes, by whichever limit it reaches first. */
-  public long refusalBytes() {
+  /**
+   * Returns the live size at which this node will reject writes, by whichever limit it reaches
+   * first.
+   */
+  public long rejectThresholdBytes() {
     return Math.min(
-        guard.markBytes(), Math.max(guard.liveBytes(), limit.usedBytes()) + limit.roomBytes());
+        guard.thresholdBytes(), Math.max(guard.liveBytes(), limit.usedBytes()) + limit.freeBytes());
   }
 
-  public DataLimit dataLimit() {
+  public MaxmemoryLimit dataLimit() {
     return limit;
   }
 

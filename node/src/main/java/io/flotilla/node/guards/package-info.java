@@ -1,4 +1,4 @@
-/** What watches disk, heap and replicas, so that a node refuses work before it fails at it. */
+/** Monitors disk, heap and replicas, so that a node rejects work before it would fail. */
 @NullMarked
 package io.flotilla.node.guards;
 

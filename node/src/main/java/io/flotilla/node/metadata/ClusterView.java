@@ -1,8 +1,8 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.ShardId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -14,26 +14,26 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster as the metadata group knew it at one point of its log: nodes, shards, and the owner
- * of each slot.
+ * Snapshot of the cluster at one index of the metadata log: nodes, shards, and the owner of each
+ * slot.
  *
- * <p>Immutable, so a router reads one view from beginning to end and never sees half a change; a
- * newer view has a higher {@link #version}. A view may be old by the time it is used: that is safe,
- * because each shard's machine checks slot ownership again at apply (ARCHITECTURE §8). Who leads is
- * not decided here: {@link Shard#recordedLeader} is what was written down after the last failover,
- * for the epoch that is shown; {@link LeaderHints} knows sooner.
+ * <p>Immutable, so a router uses one view throughout and never sees a partial change; a newer view
+ * has a higher {@link #version}. A view may be stale when used, which is safe because each shard's
+ * state machine checks slot ownership again at apply (docs/architecture.md#metadata-group). The
+ * view does not determine leadership: {@link Shard#recordedLeader} is the leader recorded after the
+ * last failover, for the reported epoch; {@link LeaderHints} is more current.
  *
- * <p>The slot map is an array of shard numbers, 32 KiB, shared by all views that were published
- * between two changes of owners.
+ * <p>The slot map is a 32 KiB array of shard numbers, shared by all views published between two
+ * ownership changes.
  */
 public final class ClusterView {
   /** Redis Cluster's number of slots. */
   public static final int SLOTS = 16384;
 
   /** In the slot map: no shard owns the slot. */
-  private static final short NOBODY = -1;
+  private static final short UNASSIGNED = -1;
 
-  /** The view before the metadata group has told anything. */
+  /** The view before any metadata has been applied. */
   public static final ClusterView EMPTY = new Builder().build();
 
   private final String clusterId;
@@ -62,7 +62,7 @@ public final class ClusterView {
     this.shardsByGroup = new HashMap<>();
     this.shardsById = new HashMap<>();
     this.owners = new short[SLOTS];
-    Arrays.fill(owners, NOBODY);
+    Arrays.fill(owners, UNASSIGNED);
     for (int i = 0; i < shards.size(); i++) {
       Shard shard = shards.get(i);
       shardsByGroup.put(shard.group(), shard);
@@ -78,12 +78,12 @@ public final class ClusterView {
     return clusterId;
   }
 
-  /** The index of the metadata entry that made this view; only grows. 0 in {@link #EMPTY}. */
+  /** The index of the metadata entry that produced this view; monotonic. 0 in {@link #EMPTY}. */
   public long version() {
     return version;
   }
 
-  /** The cluster's current epoch; only grows. */
+  /** The cluster's current epoch; monotonic. */
   public long epoch() {
     return epoch;
   }
@@ -98,12 +98,12 @@ public final class ClusterView {
     return nodes;
   }
 
-  /** The node of this id, if it belongs to the cluster. */
+  /** The node with this id, if it belongs to the cluster. */
   public @Nullable Node node(NodeId id) {
     return nodes.get(id);
   }
 
-  /** Whether the node's program is known to have the first feature level only. */
+  /** Whether the node is known to support only the first feature level. */
   public boolean runsFirstLevel(NodeId id) {
     Node node = nodes.get(id);
     return node != null && node.featureLevel() <= 1;
@@ -117,15 +117,15 @@ public final class ClusterView {
   /** The shard that owns the slot; null if none does. */
   public @Nullable Shard shardOf(int slot) {
     short at = owners[slot];
-    return at == NOBODY ? null : shards.get(at);
+    return at == UNASSIGNED ? null : shards.get(at);
   }
 
-  /** The shard whose Raft group this is. */
+  /** The shard with this Raft group. */
   public @Nullable Shard shard(GroupId group) {
     return shardsByGroup.get(group);
   }
 
-  /** The shard of this id. */
+  /** The shard with this id. */
   public @Nullable Shard shard(ShardId id) {
     return shardsById.get(id);
   }
@@ -153,7 +153,7 @@ public final class ClusterView {
     return settings;
   }
 
-  /** Where something listens: a host name or address as clients should use it, and a port. */
+  /** A listening address: a host name or IP address as clients should use it, and a port. */
   public record Endpoint(String host, int port) {
     @Override
     public String toString() {
@@ -162,16 +162,16 @@ public final class ClusterView {
   }
 
   /**
-   * A node of the cluster.
+   * A cluster node.
    *
-   * @param name what people call it, unique in the cluster
+   * @param name human-readable name, unique in the cluster
    * @param client where Redis clients connect
    * @param raft where Ratis listens
    * @param peer where other nodes' frames arrive
    * @param admin the admin gRPC service
    * @param http metrics and health
-   * @param featureLevel the highest level that the node's program knows
-   * @param metadataVoter whether it votes in the metadata group; all others are its listeners
+   * @param featureLevel the highest level that the node's version supports
+   * @param metadataVoter whether it votes in the metadata group; all other nodes are listeners
    */
   public record Node(
       NodeId id,
@@ -188,16 +188,15 @@ public final class ClusterView {
   public record SlotRange(int first, int last) {}
 
   /**
-   * A shard: one Raft group and the slots that it owns.
+   * A shard: one Raft group and the slots it owns.
    *
-   * @param number small and dense, for people and for metrics
-   * @param replicas its voters, in no order of merit
-   * @param preferredLeader the replica that leads when leaders are spread evenly
-   * @param recordedLeader the leader as last written down; behind {@link LeaderHints} during a
+   * @param number small, dense number for operators and metrics
+   * @param replicas its voters, in no particular order
+   * @param preferredLeader the replica that leads when leaders are balanced
+   * @param recordedLeader the last recorded leader; lags behind {@link LeaderHints} during a
    *     failover
-   * @param epoch grows when the leader changes or slots move: the config epoch that clients are
-   *     shown
-   * @param slots what it owns, ascending, without neighbours that could be one range
+   * @param epoch the config epoch shown to clients; increases when the leader changes or slots move
+   * @param slots owned ranges, ascending, with adjacent ranges merged
    */
   public record Shard(
       ShardId id,
@@ -211,11 +210,11 @@ public final class ClusterView {
 
   /** Cluster-wide settings, by name, with the version of the last change to any of them. */
   public record Settings(long version, SortedMap<String, String> values) {
-    /** No setting at all. */
+    /** Empty settings. */
     public static final Settings NONE = new Settings(0, Collections.emptySortedMap());
   }
 
-  /** Gathers a view's parts; used by the metadata group's host and by tests. */
+  /** Builds a view; used by the metadata group's host and by tests. */
   public static final class Builder {
     private String clusterId = "";
     private long version;

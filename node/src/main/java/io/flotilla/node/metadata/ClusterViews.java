@@ -6,10 +6,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The latest {@link ClusterView} of this node, and those who want to hear of the next one.
+ * Holds this node's latest {@link ClusterView} and notifies listeners of new ones.
  *
- * <p>One thread publishes (the metadata group's loop), any thread reads: a single volatile read.
- * Listeners run on the publishing thread, in the order of their subscription, and must not block.
+ * <p>One thread publishes (the metadata group's loop); any thread may read, at the cost of a single
+ * volatile read. Listeners run on the publishing thread in subscription order and must not block.
  */
 public final class ClusterViews implements Supplier<ClusterView> {
   private volatile ClusterView current = ClusterView.EMPTY;
@@ -20,15 +20,12 @@ public final class ClusterViews implements Supplier<ClusterView> {
     return current;
   }
 
-  /**
-   * Calls the listener with every view from now on; the current one is for the caller to {@link
-   * #get}.
-   */
+  /** Calls the listener with every future view. Use {@link #get} for the current one. */
   public void subscribe(Consumer<ClusterView> listener) {
     listeners.add(listener);
   }
 
-  /** Replaces the view by a newer one; an older one is ignored. */
+  /** Replaces the view with a newer one; an older one is ignored. */
   public void publish(ClusterView next) {
     if (next.version() < current.version()) {
       return;

@@ -1,14 +1,14 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.identity.NodeIdentity;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.MetadataSnapshot;
-import io.flotilla.statemachine.metadata.NodeId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -28,27 +28,28 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node's data directory, held by one process: who the node is, which cluster it belongs to, and
- * which replicas it must hold.
+ * A node's data directory, locked by one process. Records the node's identity, its cluster, and the
+ * replicas it must hold.
  *
  * <pre>
- *   node.lock       held while a process uses the directory; its first line is the process id
+ *   node.lock       locked while a process uses the directory; its first line is the process id
  *   node.identity   see {@link IdentityFile}
- *   node.distrust   only where a majority has contradicted what is here: why, for people
+ *   node.distrust   exists only if a replica diverged from the majority; contains the reason
  *   applying/       one file per group: the entry that is being applied
  *   raft/           one directory per group
  * </pre>
  *
- * <p><b>Why a node's id is drawn, not configured.</b> A voter that forgot its vote can elect a
- * second leader and lose acknowledged writes. The id is drawn at random when the directory is first
- * used, so a directory that was lost comes back under another id, which no group counts as a
- * member: forgetting is visible to everyone, without anyone's care (ARCHITECTURE §8).
+ * <p><b>Why the node id is random, not configured.</b> A voter that forgot its vote can elect a
+ * second leader and lose acknowledged writes. The id is generated when the directory is first used,
+ * so a node that lost its directory returns with a new id that is not a member of any group. The
+ * loss is visible to all nodes without operator action (docs/architecture.md#metadata-group).
  *
- * <p><b>Why held groups are written down.</b> For the same reason a replica whose files have
- * vanished must not be made anew. A group is CREATING while its replica cannot have voted, and HELD
- * ever after; only what is CREATING may be made.
+ * <p><b>Why held groups are persisted.</b> For the same reason, a replica whose files have vanished
+ * must not be recreated. A group is CREATING while its replica cannot have voted, and HELD from
+ * then on; only a CREATING replica may be created.
  *
- * <p>Methods are synchronized: they write and fsync. Threads: any, but none that must not block.
+ * <p>Methods are synchronized and write and fsync. They may be called from any thread that is
+ * allowed to block.
  */
 public final class DataDirectory implements AutoCloseable {
   private static final String LOCK = "node.lock";
@@ -72,9 +73,9 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Takes the directory into use, and makes the node's id if it is empty.
+   * Opens and locks the directory, and generates the node id if the directory is empty.
    *
-   * @throws UnusableDirectoryException if another process uses it, or it is not this node's
+   * @throws UnusableDirectoryException if another process uses it, or it belongs to another node
    */
   public static DataDirectory open(Path directory, String nodeName) throws IOException {
     FileChannel lockFile;
@@ -87,11 +88,11 @@ public final class DataDirectory implements AutoCloseable {
               StandardOpenOption.READ,
               StandardOpenOption.WRITE);
     } catch (IOException e) {
-      throw new UnusableDirectoryException(directory, "it cannot be made or written: " + e);
+      throw new UnusableDirectoryException(directory, "it cannot be created or written: " + e);
     }
     try {
       FileLock lock = lock(directory, lockFile);
-      NodeIdentity identity = readOrMake(directory, nodeName);
+      NodeIdentity identity = readOrCreate(directory, nodeName);
       if (!identity.getName().equals(nodeName)) {
         throw new UnusableDirectoryException(
             directory,
@@ -99,9 +100,9 @@ public final class DataDirectory implements AutoCloseable {
                 + identity.getName()
                 + " ("
                 + identity.getNodeId()
-                + "), and the settings are those of node "
+                + "), but the configuration is for node "
                 + nodeName
-                + ": give each node a directory of its own");
+                + ": give each node its own directory");
       }
       return new DataDirectory(directory, lockFile, lock, identity);
     } catch (UnusableDirectoryException | RuntimeException e) {
@@ -135,25 +136,25 @@ public final class DataDirectory implements AutoCloseable {
     return lock;
   }
 
-  private static NodeIdentity readOrMake(Path directory, String nodeName) throws IOException {
+  private static NodeIdentity readOrCreate(Path directory, String nodeName) throws IOException {
     Path file = directory.resolve(IdentityFile.NAME);
     if (Files.exists(file)) {
       return IdentityFile.decode(directory, Files.readAllBytes(file));
     }
     try (Stream<Path> found = Files.list(directory)) {
-      List<String> strange =
+      List<String> unexpected =
           found
               .map(p -> String.valueOf(p.getFileName()))
               .filter(n -> !n.equals(LOCK) && !IdentityFile.isOwn(n) && !n.equals("lost+found"))
               .sorted()
               .toList();
-      if (!strange.isEmpty()) {
+      if (!unexpected.isEmpty()) {
         throw new UnusableDirectoryException(
             directory,
             "it has no "
                 + IdentityFile.NAME
-                + " but holds "
-                + String.join(", ", strange.subList(0, Math.min(5, strange.size())))
+                + " but contains "
+                + String.join(", ", unexpected.subList(0, Math.min(5, unexpected.size())))
                 + ": it is not a node's directory, or its identity was lost. Give the node an empty one");
       }
     }
@@ -165,7 +166,7 @@ public final class DataDirectory implements AutoCloseable {
     return identity;
   }
 
-  /** The node's id, drawn when the directory was first used. */
+  /** The node id, generated when the directory was first used. */
   public synchronized NodeId nodeId() {
     return new NodeId(identity.getNodeId());
   }
@@ -175,7 +176,7 @@ public final class DataDirectory implements AutoCloseable {
     return directory;
   }
 
-  /** Where Raft keeps its groups. */
+  /** The directory in which Raft stores its groups. */
   public Path raft() {
     return directory.resolve(RAFT);
   }
@@ -190,9 +191,7 @@ public final class DataDirectory implements AutoCloseable {
     return identity.hasMembership() ? identity.getMembership() : null;
   }
 
-  /**
-   * Takes over the plan by which the cluster is formed: from here on the node is a member for good.
-   */
+  /** Adopts the bootstrap plan, which makes the node a permanent member. */
   public synchronized void join(FormationPlan plan) throws IOException {
     Membership.Builder m =
         Membership.newBuilder()
@@ -205,10 +204,10 @@ public final class DataDirectory implements AutoCloseable {
     plan.getCluster().getShardsList().stream()
         .filter(s -> s.getReplicasList().contains(identity.getNodeId()))
         .forEach(s -> m.addGroups(creating(s.getGroupId())));
-    become(m.build());
+    setMembership(m.build());
   }
 
-  /** Joins a cluster that stands: the node will follow its metadata group. */
+  /** Joins an existing cluster, whose metadata group the node will replicate. */
   public synchronized void join(
       String clusterId,
       String metadataGroup,
@@ -216,7 +215,7 @@ public final class DataDirectory implements AutoCloseable {
       int featureLevel,
       boolean smallEntries)
       throws IOException {
-    become(
+    setMembership(
         Membership.newBuilder()
             .setClusterId(clusterId)
             .setMetadataGroupId(metadataGroup)
@@ -227,20 +226,20 @@ public final class DataDirectory implements AutoCloseable {
             .build());
   }
 
-  private void become(Membership membership) throws IOException {
+  private void setMembership(Membership membership) throws IOException {
     if (identity.hasMembership()) {
-      String mine = identity.getMembership().getClusterId();
-      if (mine.equals(membership.getClusterId())) {
+      String ownClusterId = identity.getMembership().getClusterId();
+      if (ownClusterId.equals(membership.getClusterId())) {
         return;
       }
-      throw new IllegalStateException("this node belongs to cluster " + mine + " already");
+      throw new IllegalStateException("this node already belongs to cluster " + ownClusterId);
     }
     write(identity.toBuilder().setMembership(membership).build());
   }
 
   /**
-   * Begins a recovery from a lost majority: the cluster has another id from now on, by which its
-   * nodes know one another, and those that are given up belong to it no more.
+   * Starts a recovery from quorum loss: records the new cluster id by which nodes recognize each
+   * other, and the abandoned nodes, which are no longer members.
    */
   public synchronized void beginRecovery(String clusterId, List<String> lostNodes)
       throws IOException {
@@ -252,7 +251,7 @@ public final class DataDirectory implements AutoCloseable {
             .build());
   }
 
-  /** The recovery is done: the node may start. */
+  /** Marks the recovery as complete so that the node can start. */
   public synchronized void endRecovery() throws IOException {
     write(
         identity.toBuilder()
@@ -260,7 +259,7 @@ public final class DataDirectory implements AutoCloseable {
             .build());
   }
 
-  /** Whether the node was given up in a recovery; conclusive. */
+  /** Whether the node was abandoned in a recovery; authoritative. */
   public synchronized boolean isLost(String nodeId) {
     return identity.getMembership().getLostNodesList().contains(nodeId);
   }
@@ -281,7 +280,7 @@ public final class DataDirectory implements AutoCloseable {
     return groups;
   }
 
-  /** A replica that was being made counts now; nothing if it is being removed meanwhile. */
+  /** Marks a newly created replica as held; does nothing if it is being removed. */
   public synchronized void markHeld(GroupId group) throws IOException {
     HeldGroup.State state = groups().get(group);
     if (state == HeldGroup.State.STATE_CREATING || state == HeldGroup.State.STATE_JOINING) {
@@ -289,10 +288,13 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Writes a group's state down, or with null forgets the group; no write if it stands so. */
+  /**
+   * Persists a group's state, or removes the group if the state is null. Skips the write if nothing
+   * changes.
+   */
   public synchronized void mark(GroupId group, HeldGroup.@Nullable State state) throws IOException {
     if (!identity.hasMembership()) {
-      throw new IllegalStateException("this node belongs to no cluster");
+      throw new IllegalStateException("this node does not belong to a cluster");
     }
     Membership.Builder m = identity.getMembership().toBuilder().clearGroups();
     boolean known = false;
@@ -315,10 +317,10 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Writes down where other nodes are, to find them again after a restart; no write if it stands
-   * so.
+   * Persists the other nodes' addresses for use after a restart. Skips the write if nothing
+   * changes.
    */
-  public synchronized void remember(List<Node> nodes) throws IOException {
+  public synchronized void saveKnownNodes(List<Node> nodes) throws IOException {
     if (identity.hasMembership() && !identity.getMembership().getKnownNodesList().equals(nodes)) {
       Membership m =
           identity.getMembership().toBuilder().clearKnownNodes().addAllKnownNodes(nodes).build();
@@ -326,8 +328,8 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Writes down the cluster's feature level, if it has risen. */
-  public synchronized void reached(int featureLevel) throws IOException {
+  /** Persists the cluster's feature level if it has increased. */
+  public synchronized void saveFeatureLevel(int featureLevel) throws IOException {
     if (identity.hasMembership() && identity.getMembership().getFeatureLevel() < featureLevel) {
       write(
           identity.toBuilder()
@@ -336,32 +338,36 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Writes down, for good, that what is here must not be served. */
-  public synchronized void distrust(String why) throws IOException {
+  /** Permanently marks this directory's data as diverged, so that it is never served. */
+  public synchronized void markDiverged(String reason) throws IOException {
     Path file = directory.resolve(DISTRUST);
     if (Files.exists(file)) {
       return;
     }
-    IdentityFile.place(
-        file, directory.resolve(DISTRUST + ".new"), (why + "\n").getBytes(StandardCharsets.UTF_8));
+    IdentityFile.writeAtomically(
+        file,
+        directory.resolve(DISTRUST + ".new"),
+        (reason + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
-  /** Why what is here must not be served; null if nobody has said so. */
-  public synchronized @Nullable String distrust() throws IOException {
+  /**
+   * Returns the reason why this data must not be served, or null if it is not marked as diverged.
+   */
+  public synchronized @Nullable String divergenceReason() throws IOException {
     Path file = directory.resolve(DISTRUST);
     return Files.exists(file) ? Files.readString(file).strip() : null;
   }
 
-  /** Writes down the metadata by whose users the node goes. */
-  public synchronized void keepUsers(MetadataState users) throws IOException {
-    IdentityFile.place(
+  /** Persists the metadata containing the ACL users that the node enforces. */
+  public synchronized void saveUsers(MetadataState users) throws IOException {
+    IdentityFile.writeAtomically(
         directory.resolve(USERS),
         directory.resolve(USERS + ".new"),
         MetadataSnapshot.encode(users));
   }
 
-  /** What was written down last; nothing where the cluster never had a user. */
-  public synchronized MetadataState keptUsers() throws IOException {
+  /** Returns the last persisted users; empty if the cluster never had any. */
+  public synchronized MetadataState loadUsers() throws IOException {
     Path file = directory.resolve(USERS);
     try {
       return Files.exists(file)
@@ -370,7 +376,7 @@ public final class DataDirectory implements AutoCloseable {
     } catch (MetadataSnapshot.Corrupt e) {
       throw new UnusableDirectoryException(
           directory,
-          "its file " + USERS + " is damaged (" + e.getMessage() + "): copy that of another node");
+          "its file " + USERS + " is corrupt (" + e.getMessage() + "): copy it from another node");
     }
   }
 
@@ -379,7 +385,7 @@ public final class DataDirectory implements AutoCloseable {
     identity = next;
   }
 
-  /** Gives the directory free for another process. */
+  /** Releases the directory lock. */
   @Override
   public synchronized void close() throws IOException {
     lock.release();

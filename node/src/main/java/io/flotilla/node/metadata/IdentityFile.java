@@ -13,11 +13,11 @@ import java.util.Objects;
 import java.util.zip.CRC32C;
 
 /**
- * The file {@code node.identity}: whose directory this is.
+ * Reads and writes {@code node.identity}, which identifies the directory's owner.
  *
- * <p>Written whole to a temporary file, fsynced, renamed over the old one, and the directory
- * fsynced, so a crash leaves the old one or the new one. Its format is told in identity.proto. What
- * does not read back exactly is refused, never guessed.
+ * <p>The file is written to a temporary file, fsynced, and renamed over the old one, and then the
+ * directory is fsynced, so a crash leaves either the old or the new version. The format is
+ * documented in identity.proto. A file that does not decode exactly is rejected.
  */
 final class IdentityFile {
   private IdentityFile() {}
@@ -44,7 +44,7 @@ final class IdentityFile {
     }
     ByteBuffer in = ByteBuffer.wrap(bytes);
     if (in.getInt() != MAGIC) {
-      throw damaged(directory, "does not begin with FLID");
+      throw damaged(directory, "does not start with FLID");
     }
     int format = Short.toUnsignedInt(in.getShort());
     if (format > FORMAT) {
@@ -53,14 +53,14 @@ final class IdentityFile {
           NAME
               + " has format "
               + format
-              + ", written by a newer Flotilla; this one reads up to "
+              + ", written by a newer Flotilla; this version reads up to format "
               + FORMAT
-              + ". Start the newer one");
+              + ". Start the newer version");
     }
     int length = in.getInt();
     if (length != bytes.length - HEADER_BYTES - TRAILER_BYTES
         || in.getInt(HEADER_BYTES + length) != crc(bytes, HEADER_BYTES + length)) {
-      throw damaged(directory, "has another length or checksum than it says");
+      throw damaged(directory, "has a length or checksum mismatch");
     }
     try {
       return NodeIdentity.parseFrom(ByteBuffer.wrap(bytes, HEADER_BYTES, length));
@@ -69,14 +69,15 @@ final class IdentityFile {
     }
   }
 
-  private static UnusableDirectoryException damaged(Path directory, String how) {
+  private static UnusableDirectoryException damaged(Path directory, String problem) {
     return new UnusableDirectoryException(
         directory,
         NAME
             + " "
-            + how
-            + ". The node cannot know what it has voted for and must not start on it; keep the directory, and give the node an empty"
-            + " one and a new id with \"flotilla node replace\"");
+            + problem
+            + ". The node cannot know how it has voted and must not start with this"
+            + " directory. Keep the directory, and give the node an empty one and a new id"
+            + " with \"flotilla node replace\"");
   }
 
   private static int crc(byte[] bytes, int length) {
@@ -86,11 +87,13 @@ final class IdentityFile {
   }
 
   static void write(Path directory, NodeIdentity identity) throws IOException {
-    place(directory.resolve(NAME), directory.resolve(TEMPORARY), encode(identity));
+    writeAtomically(directory.resolve(NAME), directory.resolve(TEMPORARY), encode(identity));
   }
 
-  /** Puts a file in place, durably: whoever opens it finds all of it or what was there before. */
-  static void place(Path file, Path temporary, byte[] content) throws IOException {
+  /**
+   * Replaces a file atomically and durably: readers see either the complete new content or the old.
+   */
+  static void writeAtomically(Path file, Path temporary, byte[] content) throws IOException {
     try (FileChannel out =
         FileChannel.open(
             temporary,

@@ -1,7 +1,7 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -9,23 +9,23 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who leads each group, as far as this node has heard: soft knowledge in which the highest term
- * wins (ARCHITECTURE §8).
+ * Best-effort cache of each group's leader, in which the highest term wins
+ * (docs/architecture.md#metadata-group).
  *
- * <p>Hints come from the local replica, from peers' frames and from refusals, so a router learns of
- * a failover without the metadata group. A hint may be wrong: the node that it names checks for
- * itself. A node that refused at a term is not named again for that term; only a newer term, or the
- * same node speaking for itself, brings a leader back.
+ * <p>Hints come from the local replica, from peers' frames and from rejections, so a router learns
+ * of a failover without the metadata group. A hint may be wrong; the named node verifies its own
+ * leadership. A node that rejected a request at some term is not returned again for that term,
+ * unless it confirms its leadership itself. A newer term also restores a leader.
  *
- * <p>Any thread; listeners run on the thread that brought the news and must not block.
+ * <p>Thread-safe. Listeners run on the thread that delivered the hint and must not block.
  */
 public final class LeaderHints {
-  /** Hears of a group's new leader. */
+  /** Listener for leader changes. */
   public interface Listener {
-    /** The group is now led by the hint's node, as far as is known. */
+    /** Called when the group's presumed leader changes to the hint's node. */
     void leaderChanged(GroupId group, LeaderHint hint);
 
-    /** The replica of this node leads the group and serves from now on. */
+    /** Called when this node's replica becomes the group's leader and is ready to serve. */
     default void leaderReady(GroupId group) {}
   }
 
@@ -39,32 +39,40 @@ public final class LeaderHints {
     listeners.add(listener);
   }
 
-  /** The leader to send a client to; null while none is known or the known one has refused. */
+  /**
+   * Returns the leader to redirect clients to; null if none is known or the known one has rejected
+   * a request.
+   */
   public @Nullable LeaderHint leader(GroupId group) {
     Known k = known.get(group);
     return k == null ? null : k.hint;
   }
 
-  /** The highest term heard of for the group; -1 if none. */
+  /** Returns the highest known term of the group; -1 if none. */
   public long term(GroupId group) {
     Known k = known.get(group);
     return k == null ? -1 : k.term;
   }
 
-  /** Hearsay: the hint counts if its term is higher than all heard before. */
+  /**
+   * Offers a second-hand hint, which is accepted only if its term is higher than all previous ones.
+   */
   public void offer(GroupId group, LeaderHint hint) {
     accept(group, hint, false);
   }
 
   /**
-   * A node's word about itself: it leads at this term. Counts at the same term too, after an early
-   * refusal.
+   * Records a node's own report that it leads at this term. Also accepted at the current term,
+   * after an early rejection.
    */
   public void confirmed(GroupId group, LeaderHint hint) {
     accept(group, hint, true);
   }
 
-  /** This node's own replica leads and serves from now on: who waits for it may ask again. */
+  /**
+   * Notifies listeners that this node's replica is leader and ready, so that waiting requests can
+   * retry.
+   */
   public void ready(GroupId group) {
     for (Listener listener : listeners) {
       listener.leaderReady(group);
@@ -72,10 +80,10 @@ public final class LeaderHints {
   }
 
   /**
-   * A node's refusal: at this term it does not lead (or not yet), so nobody is sent there for this
-   * term.
+   * Records that the node is not (or not yet) leader at this term, so that no client is redirected
+   * there for this term.
    */
-  public void refused(GroupId group, LeaderHint hint) {
+  public void rejected(GroupId group, LeaderHint hint) {
     known.compute(
         group,
         (g, old) -> {
@@ -88,17 +96,17 @@ public final class LeaderHints {
   }
 
   private void accept(GroupId group, LeaderHint hint, boolean firstHand) {
-    boolean[] news = {false};
+    boolean[] changed = {false};
     known.compute(
         group,
         (g, old) -> {
-          news[0] =
+          changed[0] =
               old == null
                   || hint.term() > old.term
                   || (firstHand && hint.term() == old.term && old.hint == null);
-          return news[0] ? new Known(hint.term(), hint) : old;
+          return changed[0] ? new Known(hint.term(), hint) : old;
         });
-    if (news[0]) {
+    if (changed[0]) {
       for (Listener listener : listeners) {
         listener.leaderChanged(group, hint);
       }

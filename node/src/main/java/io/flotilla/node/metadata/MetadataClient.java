@@ -1,13 +1,13 @@
 package io.flotilla.node.metadata;
 
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.MetadataGroup.Outcome;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -18,73 +18,69 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes the metadata from any node: at the local replica if it leads, else at the node that is
- * said to lead.
+ * Changes the metadata from any node: through the local replica if it leads, otherwise through the
+ * presumed leader.
  *
- * <p>An attempt whose outcome is unknown is made again with the same entry until there is a verdict
- * or the time is over. That is safe because every change is idempotent and compares what it depends
- * on, and it is as good as reading behind a barrier: the verdict on the second attempt is given in
- * log order behind the first. What must not be done twice by two different people at once carries
- * {@code if_version} or its like; the caller sees to that.
+ * <p>An attempt with an unknown outcome is retried with the same entry until there is a result or
+ * the timeout expires. This is safe because every change is idempotent and checks its
+ * preconditions. It is equivalent to reading after a barrier, because the second attempt is applied
+ * after the first in log order. The caller must add {@code if_version} or a similar condition to
+ * changes that concurrent callers must not both make.
  *
- * <p>A {@link Verdict.Conflict} promises that nothing was changed. After an attempt with an unknown
- * outcome that promise cannot be made, and the change fails with {@link
+ * <p>A {@link ApplyResult.Conflict} guarantees that nothing was changed. After an attempt with an
+ * unknown outcome that guarantee does not hold, and the change fails with {@link
  * AmbiguousConflictException}.
  *
- * <p>Nothing blocks; futures complete on the executor's thread.
+ * <p>Non-blocking; futures complete on the executor's thread.
  */
 public final class MetadataClient {
   /**
-   * Between two attempts: below the shortest election, above what would load a node without a
-   * leader.
+   * Delay between attempts: shorter than any election, long enough not to load a leaderless node.
    */
-  private static final Duration PAUSE = Duration.ofMillis(50);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   /**
-   * How long one attempt may take before the next is made, perhaps elsewhere. A local one has this
-   * deadline too, because a proposal may never hear of its outcome.
+   * Timeout of one attempt before retrying, possibly on another node. Also applies to local
+   * attempts, because a proposal may never learn its outcome.
    */
   private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(2);
 
   private final MetadataGroup group;
   private final LeaderHints hints;
   private final Function<NodeId, @Nullable Endpoint> adminOf;
-  private final NodeLinks links;
+  private final MetadataRpc rpc;
   private final ScheduledExecutorService executor;
 
   /**
-   * A client.
+   * Creates a client.
    *
-   * @param adminOf where a node's admin service listens, as far as is known
+   * @param adminOf returns a node's admin endpoint, if known
    */
   public MetadataClient(
       MetadataGroup group,
       LeaderHints hints,
       Function<NodeId, @Nullable Endpoint> adminOf,
-      NodeLinks links,
+      MetadataRpc rpc,
       ScheduledExecutorService executor) {
     this.group = group;
     this.hints = hints;
     this.adminOf = adminOf;
-    this.links = links;
+    this.rpc = rpc;
     this.executor = executor;
   }
 
   /**
-   * Makes the change; fails with {@link MetadataUnavailableException} if there is no verdict in
+   * Makes the change; fails with {@link MetadataUnavailableException} if there is no result in
    * time.
    */
-  public CompletableFuture<Verdict> change(MetadataEntry entry, Duration timeout) {
+  public CompletableFuture<ApplyResult> change(MetadataEntry entry, Duration timeout) {
     Attempts attempts = new Attempts(entry, System.nanoTime() + timeout.toNanos());
     attempts.next();
     return attempts.result;
   }
 
-  /**
-   * Waits until everything that was committed before this call has been committed before its
-   * verdict.
-   */
-  public CompletableFuture<Verdict> barrier(Duration timeout) {
+  /** Commits a no-op entry, whose result is ordered after everything committed before this call. */
+  public CompletableFuture<ApplyResult> barrier(Duration timeout) {
     return change(
         MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build(), timeout);
   }
@@ -92,9 +88,9 @@ public final class MetadataClient {
   private final class Attempts {
     private final MetadataEntry entry;
     private final long deadlineNanos;
-    private final CompletableFuture<Verdict> result = new CompletableFuture<>();
+    private final CompletableFuture<ApplyResult> result = new CompletableFuture<>();
     private volatile boolean everUnknown;
-    private volatile String lastWhy = "no leader of the metadata group is known";
+    private volatile String lastFailure = "the metadata group has no known leader";
 
     Attempts(MetadataEntry entry, long deadlineNanos) {
       this.entry = entry;
@@ -103,7 +99,7 @@ public final class MetadataClient {
 
     void next() {
       if (System.nanoTime() - deadlineNanos >= 0) {
-        result.completeExceptionally(new MetadataUnavailableException(everUnknown, lastWhy));
+        result.completeExceptionally(new MetadataUnavailableException(everUnknown, lastFailure));
         return;
       }
       long left = Math.max(1, deadlineNanos - System.nanoTime());
@@ -114,72 +110,70 @@ public final class MetadataClient {
         CompletableFuture<Void> unused =
             local
                 .completeOnTimeout(
-                    new Outcome.Unknown("no outcome in " + timeout),
+                    new Outcome.Unknown("no outcome within " + timeout),
                     timeout.toNanos(),
                     TimeUnit.NANOSECONDS)
-                .thenAccept(this::concluded);
+                .thenAccept(this::onOutcome);
         group.propose(entry, local::complete);
         return;
       }
       LeaderHint leader = hints.leader(group.id());
       Endpoint admin = leader == null ? null : adminOf.apply(leader.node());
       if (leader == null || admin == null || leader.node().equals(group.log().self())) {
-        later();
+        retryLater();
         return;
       }
       CompletableFuture<?> unused =
-          links
-              .propose(admin, entry, timeout)
-              .handle((verdict, e) -> {
+          rpc.propose(admin, entry, timeout)
+              .handle((applyResult, e) -> {
                 if (e == null) {
-                  concluded(new Outcome.Decided(Verdict.of(verdict), LogPosition.NONE));
-                } else if (e instanceof NodeLinks.Refused
-                    || e.getCause() instanceof NodeLinks.Refused) {
-                  concluded(new Outcome.NotDone(String.valueOf(e.getMessage())));
+                  onOutcome(new Outcome.Decided(ApplyResult.of(applyResult), LogPosition.NONE));
+                } else if (e instanceof MetadataRpc.RejectedException
+                    || e.getCause() instanceof MetadataRpc.RejectedException) {
+                  onOutcome(new Outcome.NotDone(String.valueOf(e.getMessage())));
                 } else {
-                  concluded(
-                      new Outcome.Unknown("the leader of the metadata group: " + e.getMessage()));
+                  onOutcome(new Outcome.Unknown("metadata leader: " + e.getMessage()));
                 }
                 return null;
               });
     }
 
-    private void concluded(Outcome outcome) {
+    private void onOutcome(Outcome outcome) {
       switch (outcome) {
         case Outcome.Decided decided -> {
           try {
-            executor.execute(() -> finish(decided.verdict()));
+            executor.execute(() -> finish(decided.result()));
           } catch (RejectedExecutionException e) {
-            finish(decided.verdict());
+            finish(decided.result());
           }
         }
         case Outcome.NotDone notDone -> {
-          lastWhy = notDone.why();
-          later();
+          lastFailure = notDone.reason();
+          retryLater();
         }
         case Outcome.Unknown unknown -> {
           everUnknown = true;
-          lastWhy = unknown.why();
-          later();
+          lastFailure = unknown.reason();
+          retryLater();
         }
       }
     }
 
-    private void finish(Verdict verdict) {
-      if (everUnknown && verdict instanceof Verdict.Conflict conflict) {
-        result.completeExceptionally(new AmbiguousConflictException(conflict.why()));
+    private void finish(ApplyResult applyResult) {
+      if (everUnknown && applyResult instanceof ApplyResult.Conflict conflict) {
+        result.completeExceptionally(new AmbiguousConflictException(conflict.reason()));
       } else {
-        result.complete(verdict);
+        result.complete(applyResult);
       }
     }
 
-    private void later() {
+    private void retryLater() {
       try {
         ScheduledFuture<?> unused =
-            executor.schedule(this::next, PAUSE.toMillis(), TimeUnit.MILLISECONDS);
+            executor.schedule(this::next, RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
       } catch (RejectedExecutionException e) {
         result.completeExceptionally(
-            new MetadataUnavailableException(everUnknown, "the node stops"));
+            new MetadataUnavailableException(everUnknown, "the node is shutting down"));
       }
     }
   }

@@ -1,17 +1,17 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.MetadataSnapshot;
-import io.flotilla.statemachine.metadata.Verdict;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -24,15 +24,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's replica of the metadata group: the machine, its log, and the views that it publishes.
+ * This node's replica of the metadata group: its state machine, its log, and the views it
+ * publishes.
  *
- * <p>Voters and listeners run the same; only a leader's proposals are taken. The machine lives on
- * the group's loop; {@link #state} and the published view are immutable and may be read anywhere.
+ * <p>Voters and listeners run the same code; only the leader accepts proposals. The state machine
+ * is confined to the group's loop; {@link #state} and the published view are immutable and may be
+ * read from any thread.
  */
 public final class MetadataGroup implements ReplicatedMachine {
   private static final Logger log = LoggerFactory.getLogger(MetadataGroup.class);
 
-  /** Changes nothing; who sees its verdict has seen all that was committed before. */
+  /** No-op entry; a replica that has applied it has applied everything committed before it. */
   public static final MetadataEntry BARRIER =
       MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build();
 
@@ -40,33 +42,33 @@ public final class MetadataGroup implements ReplicatedMachine {
   private final ShardLog raft;
   private final ClusterViews views;
   private final LeaderHints hints;
-  private final MetadataMachine.Checks checks;
+  private final MetadataMachine.CheckListener checks;
   private MetadataMachine machine;
   private LogPosition applied = LogPosition.NONE;
   private final Supplier<String> clusterId;
   private volatile MetadataState state = MetadataState.getDefaultInstance();
 
-  /** The state as people and nodes see it: under the id that the cluster has now. */
-  private volatile MetadataState named = state;
+  /** The externally visible state, with the cluster's current id. */
+  private volatile MetadataState visibleState = state;
 
-  /** A replica in a cluster that has the id with which it was formed. */
+  /** Creates a replica for a cluster that still has its original id. */
   public MetadataGroup(
-      ShardLog raft, ClusterViews views, LeaderHints hints, MetadataMachine.Checks checks) {
+      ShardLog raft, ClusterViews views, LeaderHints hints, MetadataMachine.CheckListener checks) {
     this(raft, views, hints, checks, () -> "");
   }
 
   /**
-   * A replica.
+   * Creates a replica.
    *
-   * @param checks hears what CHECK entries find here
-   * @param clusterId the id by which nodes know one another; after a recovery from a lost majority
-   *     another than the machine has, which was given when the cluster was formed
+   * @param checks receives the digests computed here at CHECK entries
+   * @param clusterId the id by which nodes recognize each other; after a recovery from quorum loss
+   *     it differs from the original id in the state machine
    */
   public MetadataGroup(
       ShardLog raft,
       ClusterViews views,
       LeaderHints hints,
-      MetadataMachine.Checks checks,
+      MetadataMachine.CheckListener checks,
       Supplier<String> clusterId) {
     this.clusterId = clusterId;
     this.checks = checks;
@@ -87,48 +89,51 @@ public final class MetadataGroup implements ReplicatedMachine {
     return raft;
   }
 
-  /** The state as last applied here; empty before the cluster is formed. */
+  /** The state as last applied here; empty until the cluster is bootstrapped. */
   public MetadataState state() {
-    return named;
+    return visibleState;
   }
 
-  /** What came of a proposal. */
+  /** Outcome of a proposal. */
   public sealed interface Outcome {
     /**
-     * The entry was applied at this place here (or somewhere, where another node tells), with this
-     * verdict.
+     * The entry was applied with this result, at this position if it was applied locally. The
+     * position is unknown if another node reported the result.
      */
-    record Decided(Verdict verdict, LogPosition position) implements Outcome {}
+    record Decided(ApplyResult result, LogPosition position) implements Outcome {}
 
     /** The entry did not reach the log. */
-    record NotDone(String why) implements Outcome {}
+    record NotDone(String reason) implements Outcome {}
 
     /** The entry may be applied later. */
-    record Unknown(String why) implements Outcome {}
+    record Unknown(String reason) implements Outcome {}
   }
 
   /**
-   * Proposes a change to the local replica; any thread; the outcome is told once, on the loop or on
-   * a thread of the log.
+   * Proposes a change to the local replica. May be called from any thread. The outcome is reported
+   * once, on the loop or on one of the log's threads.
    */
-  public void propose(MetadataEntry entry, Consumer<Outcome> then) {
-    raft.propose(new Change(entry.toByteString().asReadOnlyByteBuffer(), then));
+  public void propose(MetadataEntry entry, Consumer<Outcome> callback) {
+    raft.propose(new Change(entry.toByteString().asReadOnlyByteBuffer(), callback));
   }
 
   private static final class Change implements Proposal {
     private final ByteBuffer bytes;
-    private final Consumer<Outcome> then;
-    private final AtomicBoolean told = new AtomicBoolean();
+    private final Consumer<Outcome> callback;
+    private final AtomicBoolean reported = new AtomicBoolean();
 
-    Change(ByteBuffer bytes, Consumer<Outcome> then) {
+    Change(ByteBuffer bytes, Consumer<Outcome> callback) {
       this.bytes = bytes;
-      this.then = then;
+      this.callback = callback;
     }
 
-    /** An entry may be applied after its outcome was told to be unknown: the first word counts. */
-    void tell(Outcome outcome) {
-      if (told.compareAndSet(false, true)) {
-        then.accept(outcome);
+    /**
+     * An entry may be applied after its outcome was reported as unknown; only the first report
+     * counts.
+     */
+    void report(Outcome outcome) {
+      if (reported.compareAndSet(false, true)) {
+        callback.accept(outcome);
       }
     }
 
@@ -138,33 +143,33 @@ public final class MetadataGroup implements ReplicatedMachine {
     }
 
     @Override
-    public void refused(Refusal why) {
-      tell(new Outcome.NotDone(why.name()));
+    public void rejected(Rejection reason) {
+      report(new Outcome.NotDone(reason.name()));
     }
 
     @Override
-    public void unknown(String why) {
-      tell(new Outcome.Unknown(why));
+    public void unknown(String reason) {
+      report(new Outcome.Unknown(reason));
     }
   }
 
   @Override
   public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
     long epochBefore = machine.epoch();
-    Verdict verdict = machine.apply(index, entry);
+    ApplyResult result = machine.apply(index, entry);
     applied = new LogPosition(term, index);
-    if (verdict instanceof Verdict.Applied) {
+    if (result instanceof ApplyResult.Applied) {
       publish();
       if (machine.epoch() != epochBefore) {
         log.info(
-            "the cluster's epoch is {} (was {}), metadata entry {}",
+            "cluster epoch changed to {} (was {}) at metadata entry {}",
             machine.epoch(),
             epochBefore,
             index);
       }
     }
     if (own instanceof Change change) {
-      change.tell(new Outcome.Decided(verdict, applied));
+      change.report(new Outcome.Decided(result, applied));
     }
   }
 
@@ -187,10 +192,10 @@ public final class MetadataGroup implements ReplicatedMachine {
   }
 
   @Override
-  public SnapshotCut beginSnapshot() {
-    MetadataState cut = state;
+  public PendingSnapshot beginSnapshot() {
+    MetadataState snapshotState = state;
     LogPosition position = applied;
-    return new SnapshotCut() {
+    return new PendingSnapshot() {
       @Override
       public LogPosition position() {
         return position;
@@ -198,12 +203,12 @@ public final class MetadataGroup implements ReplicatedMachine {
 
       @Override
       public void writeTo(OutputStream out) throws IOException {
-        out.write(MetadataSnapshot.encode(cut));
+        out.write(MetadataSnapshot.encode(snapshotState));
       }
 
       @Override
       public void close() {
-        // Holds nothing.
+        // Nothing to release.
       }
     };
   }
@@ -228,10 +233,10 @@ public final class MetadataGroup implements ReplicatedMachine {
     MetadataState next = machine.state();
     state = next;
     String id = clusterId.get();
-    named =
+    visibleState =
         id.isEmpty() || id.equals(next.getClusterId())
             ? next
             : next.toBuilder().setClusterId(id).build();
-    views.publish(Views.of(named));
+    views.publish(ClusterViewBuilder.of(visibleState));
   }
 }

@@ -1,21 +1,24 @@
 package io.flotilla.node.metadata;
 
-/** A change of the metadata has no verdict: there was no leader in time, or the answer was lost. */
+/**
+ * Thrown when a metadata change has no result: there was no leader in time, or the response was
+ * lost.
+ */
 public sealed class MetadataUnavailableException extends RuntimeException
     permits AmbiguousConflictException {
   private static final long serialVersionUID = 1L;
 
   private final boolean outcomeUnknown;
-  private final String why;
+  private final String reason;
 
-  public MetadataUnavailableException(boolean outcomeUnknown, String why) {
+  public MetadataUnavailableException(boolean outcomeUnknown, String reason) {
     super(
         (outcomeUnknown
                 ? "the change may have been made, or may be made later: "
                 : "the change was not made: ")
-            + why);
+            + reason);
     this.outcomeUnknown = outcomeUnknown;
-    this.why = why;
+    this.reason = reason;
   }
 
   /** Whether the change may have been made, or may be made later. */
@@ -23,8 +26,8 @@ public sealed class MetadataUnavailableException extends RuntimeException
     return outcomeUnknown;
   }
 
-  /** What stood in the way, without a word of the outcome. */
-  public String why() {
-    return why;
+  /** Returns the cause of the failure, without the statement about the outcome. */
+  public String reason() {
+    return reason;
   }
 }

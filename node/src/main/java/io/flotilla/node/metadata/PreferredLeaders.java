@@ -9,19 +9,19 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who should lead which shard, so that every usable node leads as many as any other, but for one.
+ * Assigns preferred leaders so that the leader counts of usable nodes differ by at most one.
  *
- * <p>Pure, and changes as little as it can: what is preferred and usable stays, orphans go to the
- * least loaded of their replicas (of equals to the one that leads), and then single shards move
- * from a node to one that leads at least two fewer.
+ * <p>Has no side effects and changes as little as possible: a usable preferred leader stays, other
+ * shards go to their least loaded replica (ties go to the current leader), and then single shards
+ * move to nodes that lead at least two fewer.
  */
 public final class PreferredLeaders {
   private PreferredLeaders() {}
 
   /**
-   * Shard id → node id, for every shard with a usable replica.
+   * Returns shard id → node id for every shard with a usable replica.
    *
-   * @param shards in the order of their numbers
+   * @param shards ordered by number
    * @param usable ids of the nodes that may lead
    */
   public static Map<String, String> spread(List<Shard> shards, Set<String> usable) {
@@ -36,23 +36,23 @@ public final class PreferredLeaders {
       }
     }
     for (Shard shard : shards) {
-      String least = preferred.containsKey(shard.getId()) ? null : least(shard, load);
-      if (least != null) {
-        preferred.put(shard.getId(), least);
-        load.merge(least, 1, Integer::sum);
+      String leastLoaded = preferred.containsKey(shard.getId()) ? null : leastLoaded(shard, load);
+      if (leastLoaded != null) {
+        preferred.put(shard.getId(), leastLoaded);
+        load.merge(leastLoaded, 1, Integer::sum);
       }
     }
     while (moveOne(shards, preferred, load)) {
-      // Each move lowers the sum of squared loads, so this ends.
+      // Each move lowers the sum of squared loads, so this terminates.
     }
     return preferred;
   }
 
   /**
-   * What changes in the preferences so that a shard is led by a replica of the operator's choice:
-   * shard id → node id. Leaderships stay spread: where the node would then be preferred for two
-   * shards more than the one that gives, it gives one in exchange; else the next look at the spread
-   * would bring the shard back.
+   * Returns the preference changes (shard id → node id) that make the operator's chosen replica
+   * lead a shard. Leaders stay balanced: if the target would be preferred for two more shards than
+   * the source, it gives one shard in exchange. Otherwise the next balancing pass would move the
+   * shard back.
    */
   public static Map<String, String> moved(List<Shard> shards, Shard moved, String to) {
     String from = moved.getPreferredLeader();
@@ -61,9 +61,9 @@ public final class PreferredLeaders {
       return changes;
     }
     changes.put(moved.getId(), to);
-    long takers = shards.stream().filter(s -> s.getPreferredLeader().equals(to)).count();
-    long givers = shards.stream().filter(s -> s.getPreferredLeader().equals(from)).count();
-    if (!from.isEmpty() && (takers + 1) - (givers - 1) >= 2) {
+    long targetCount = shards.stream().filter(s -> s.getPreferredLeader().equals(to)).count();
+    long sourceCount = shards.stream().filter(s -> s.getPreferredLeader().equals(from)).count();
+    if (!from.isEmpty() && (targetCount + 1) - (sourceCount - 1) >= 2) {
       shards.stream()
           .filter(s -> s.getPreferredLeader().equals(to) && s.getReplicasList().contains(from))
           .findFirst()
@@ -76,7 +76,7 @@ public final class PreferredLeaders {
       List<Shard> shards, Map<String, String> preferred, Map<String, Integer> load) {
     for (Shard shard : shards) {
       String from = preferred.get(shard.getId());
-      String to = from == null ? null : least(shard, load);
+      String to = from == null ? null : leastLoaded(shard, load);
       if (from != null
           && to != null
           && load.getOrDefault(from, 0) - load.getOrDefault(to, 0) >= 2) {
@@ -89,7 +89,7 @@ public final class PreferredLeaders {
     return false;
   }
 
-  private static @Nullable String least(Shard shard, Map<String, Integer> load) {
+  private static @Nullable String leastLoaded(Shard shard, Map<String, Integer> load) {
     String best = null;
     int bestLoad = Integer.MAX_VALUE;
     for (String node : shard.getReplicasList()) {

@@ -27,7 +27,10 @@ public record RecoveredVersions(long settings, long libraries, long migration, l
         Math.max(epoch, shard.moves().highestEpoch()));
   }
 
-  /** What a shard has in a newer version than the metadata, in words for the operator. */
+  /**
+   * Returns operator-facing names of the state that a shard has in a newer version than the
+   * metadata.
+   */
   public List<String> newerThan(MetadataState state) {
     List<String> newer = new ArrayList<>();
     if (settings > state.getSettingsVersion()) {
@@ -41,8 +44,8 @@ public record RecoveredVersions(long settings, long libraries, long migration, l
 
   /**
    * The same metadata under a version above all that the shards have seen, so that {@link
-   * ShardFeeder} sends them its settings and libraries again. An equal version is raised too: the
-   * survivor's entry at that index may be one that was never committed.
+   * ShardMetadataSync} sends them its settings and libraries again. An equal version is raised too:
+   * the survivor's entry at that index may be one that was never committed.
    *
    * @param lastIndex the end of the metadata log
    * @return empty if no version needs to change; else the log must continue at the state's version

@@ -1,6 +1,6 @@
 /**
- * Hosts the metadata group and publishes what it says: the immutable {@code ClusterView}, and soft
- * hints of who leads.
+ * Hosts the metadata group and publishes its state: the immutable {@code ClusterView} and
+ * best-effort leader hints.
  */
 @NullMarked
 package io.flotilla.node.metadata;

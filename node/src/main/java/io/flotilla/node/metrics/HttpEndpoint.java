@@ -15,25 +15,25 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The node's HTTP port: {@code /metrics}, {@code /health/live}, {@code /health/ready}.
+ * The node's HTTP server: {@code /metrics}, {@code /health/live} and {@code /health/ready}.
  *
- * <p>The JDK's own server, because a scrape every few seconds needs no better one. Alive means that
- * the process answers; an orchestrator should restart what does not. Ready means that clients are
- * served; the body says what is missing.
+ * <p>The JDK's built-in server is enough for a scrape every few seconds. Live means that the
+ * process responds; an orchestrator should restart it otherwise. Ready means that the node serves
+ * clients; if it does not, the body gives the reason.
  */
 public final class HttpEndpoint implements AutoCloseable {
-  /** Connections that wait to be accepted: scrapers and probes, not clients. */
+  /** Accept backlog; small because only scrapers and probes connect. */
   private static final int BACKLOG = 16;
 
   private final HttpServer server;
   private final ExecutorService executor;
 
-  /** Whether the node serves clients; empty if it does, else what is missing. */
+  /** Reports why the node is not ready, or an empty string if it is. */
   public interface Readiness {
-    String missing();
+    String notReadyReason();
   }
 
-  /** Listens; fails if the port cannot be had. */
+  /** Starts listening; fails if the port cannot be bound. */
   public HttpEndpoint(
       InetSocketAddress bind,
       Supplier<String> scrape,
@@ -46,18 +46,18 @@ public final class HttpEndpoint implements AutoCloseable {
     server.createContext(
         "/metrics",
         exchange ->
-            answer(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", scrape.get()));
+            respond(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", scrape.get()));
     server.createContext(
-        "/health/live", exchange -> answer(exchange, 200, "text/plain", "alive\n"));
+        "/health/live", exchange -> respond(exchange, 200, "text/plain", "alive\n"));
     server.createContext(
         "/health/ready",
         exchange -> {
-          String missing = readiness.missing();
-          answer(
+          String notReadyReason = readiness.notReadyReason();
+          respond(
               exchange,
-              missing.isEmpty() ? 200 : 503,
+              notReadyReason.isEmpty() ? 200 : 503,
               "text/plain",
-              missing.isEmpty() ? "ready\n" : missing + "\n");
+              notReadyReason.isEmpty() ? "ready\n" : notReadyReason + "\n");
         });
     server.start();
   }
@@ -68,7 +68,7 @@ public final class HttpEndpoint implements AutoCloseable {
     return server;
   }
 
-  private static void answer(HttpExchange exchange, int status, String type, String body)
+  private static void respond(HttpExchange exchange, int status, String type, String body)
       throws IOException {
     try (exchange) {
       if (!exchange.getRequestMethod().equals("GET")

@@ -3,23 +3,28 @@ package io.flotilla.node.metrics;
 import java.util.Locale;
 
 /**
- * What can make clients wait, by the names of LATENCY; Redis's names where it has the same thing.
+ * The causes of latency that LATENCY reports, with Redis's event names where an equivalent exists.
  */
 public enum LatencyEvent {
-  COMMAND("A command kept its shard busy. SLOWLOG GET tells which."),
+  COMMAND("A command kept its shard busy. SLOWLOG GET shows which one."),
   FAST_COMMAND(
-      "A command that does little took long: it had very many arguments, or the node had to wait for a processor."),
+      "A normally fast command was slow: it had very many arguments, or the node had"
+          + " to wait for a CPU."),
   EXPIRE_CYCLE(
-      "Removing expired keys kept a shard busy. Spread the deadlines of keys that are written together."),
+      "Removing expired keys kept a shard busy. Spread out the TTLs of keys that are"
+          + " written together."),
   EVICTION_CYCLE(
       "Evicting keys kept a shard busy: maxmemory was lowered, or large values displace many small ones."),
-  AOF_FSYNC_ALWAYS(
-      "The disk was slow to make a log durable. Give the node a disk that nothing else writes to."),
+  AOF_FSYNC_ALWAYS("An fsync of the Raft log was slow. Give the node a dedicated disk."),
   RAFT_COMMIT(
-      "Writes waited for a majority, or behind a slow command. Look at the other nodes' events, and at the network."),
+      "Writes waited for a quorum or behind a slow command. Check the other nodes'"
+          + " latency events and the network."),
   READ_CONFIRM(
-      "Reads waited for other nodes to confirm their leader. Look at the network, and at those nodes' pauses."),
-  GC_PAUSE("The JVM's collector stopped the node. MEMORY DOCTOR tells whether the heap is short.");
+      "Reads waited for other nodes to confirm the leader. Check the network and"
+          + " those nodes' pauses."),
+  GC_PAUSE(
+      "Garbage collection paused the node. MEMORY DOCTOR shows whether the heap is"
+          + " too small.");
 
   private final String advice;
 
@@ -27,12 +32,12 @@ public enum LatencyEvent {
     this.advice = advice;
   }
 
-  /** Its name for clients. */
-  public String word() {
+  /** Returns the event name shown to clients. */
+  public String eventName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** What it means, and what to do. */
+  /** Returns an explanation and a suggested remedy. */
   public String advice() {
     return advice;
   }

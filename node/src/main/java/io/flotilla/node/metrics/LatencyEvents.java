@@ -9,23 +9,23 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * The latest times that something took at least {@code latency-monitor-threshold}: of each kind the
- * worst of each second, as in Redis.
+ * Stores recent events that took at least {@code latency-monitor-threshold}: the worst per event
+ * type and second, as in Redis.
  *
- * <p>Any thread; only what reaches the threshold takes the lock.
+ * <p>Thread-safe; only events that reach the threshold take the lock.
  */
 public final class LatencyEvents {
-  /** How many samples are kept of each kind; Redis's number. */
+  /** Samples retained per event type, as in Redis. */
   private static final int MAX_SAMPLES = 160;
 
-  /** The worst of one second. */
+  /** The worst latency within one second. */
   public record Sample(long unixSeconds, long millis) {}
 
   /**
-   * What is known of one kind.
+   * The history of one event type.
    *
    * @param samples oldest first; never empty
-   * @param worstMillis also of the samples that are no longer kept
+   * @param worstMillis the all-time maximum, including discarded samples
    */
   public record History(LatencyEvent event, List<Sample> samples, long worstMillis) {}
 
@@ -38,7 +38,7 @@ public final class LatencyEvents {
     this.wallMillis = wallMillis;
   }
 
-  /** From how long on something is kept; 0 if nothing is. */
+  /** Returns the minimum duration that is recorded, or 0 if monitoring is off. */
   public long thresholdMillis() {
     return thresholdMillis;
   }
@@ -47,40 +47,43 @@ public final class LatencyEvents {
     thresholdMillis = value;
   }
 
-  /** Something has ended now, and took so long. */
-  public void took(LatencyEvent event, long nanos) {
+  /** Records an event that has just ended. */
+  public void record(LatencyEvent event, long nanos) {
     long threshold = thresholdMillis;
     if (threshold > 0 && nanos / 1_000_000 >= threshold) {
-      keep(event, nanos / 1_000_000);
+      addSample(event, nanos / 1_000_000);
     }
   }
 
-  /** All that is recorded there from now on is an event of this kind. */
-  public void watch(LatencyEvent event, Durations durations) {
-    durations.alsoTell(nanos -> took(event, nanos));
+  /** Treats every duration that the histogram records from now on as an event of this type. */
+  public void watch(LatencyEvent event, DurationHistogram durations) {
+    durations.setListener(nanos -> record(event, nanos));
   }
 
-  private synchronized void keep(LatencyEvent event, long millis) {
+  private synchronized void addSample(LatencyEvent event, long millis) {
     long second = wallMillis.getAsLong() / 1000;
-    Deque<Sample> kept = samples.computeIfAbsent(event, first -> new ArrayDeque<>());
+    Deque<Sample> eventSamples = samples.computeIfAbsent(event, first -> new ArrayDeque<>());
     long before =
-        !kept.isEmpty() && kept.getLast().unixSeconds() == second ? kept.removeLast().millis() : 0;
-    kept.addLast(new Sample(second, Math.max(before, millis)));
-    if (kept.size() > MAX_SAMPLES) {
-      kept.removeFirst();
+        !eventSamples.isEmpty() && eventSamples.getLast().unixSeconds() == second
+            ? eventSamples.removeLast().millis()
+            : 0;
+    eventSamples.addLast(new Sample(second, Math.max(before, millis)));
+    if (eventSamples.size() > MAX_SAMPLES) {
+      eventSamples.removeFirst();
     }
     worstMillis.merge(event, millis, Math::max);
   }
 
-  /** Of the kinds that have happened. */
+  /** Returns the histories of the event types that have occurred. */
   public synchronized List<History> histories() {
     List<History> all = new ArrayList<>();
-    samples.forEach((event, kept) ->
-        all.add(new History(event, List.copyOf(kept), worstMillis.getOrDefault(event, 0L))));
+    samples.forEach((event, eventSamples) ->
+        all.add(
+            new History(event, List.copyOf(eventSamples), worstMillis.getOrDefault(event, 0L))));
     return all;
   }
 
-  /** Forgets a kind; whether it had happened. */
+  /** Clears an event type; returns whether it had any samples. */
   public synchronized boolean reset(LatencyEvent event) {
     worstMillis.remove(event);
     return samples.remove(event) != null;

@@ -23,24 +23,23 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * The node's numbers for Prometheus.
+ * The node's Prometheus metrics.
  *
- * <p>Counters live where things happen, as plain adders; a scrape reads them. Only what needs a
- * distribution is recorded here. Names have dots in the code and underscores on the page, as
- * Micrometer does it.
+ * <p>Counters are plain adders in the components that update them, and are read on each scrape.
+ * Only distributions are recorded here. Following Micrometer, names use dots in the code and
+ * underscores in the output.
  */
 public final class NodeMetrics implements AutoCloseable {
   /**
-   * What is counted: the registry itself holds it weakly, and would show 0 once it is collected.
+   * Strong references to the counter sources; the registry holds them weakly and would report 0
+   * once they are collected.
    */
-  private final Queue<LongSupplier> counted = new ConcurrentLinkedQueue<>();
+  private final Queue<LongSupplier> counterSources = new ConcurrentLinkedQueue<>();
 
-  /** The first bucket of {@link Durations} that is shown by itself: up to 65 µs. */
+  /** The first {@link DurationHistogram} bucket that is exported separately: up to 65 µs. */
   private static final int FIRST_SHOWN = 6;
 
-  /**
-   * The last one that is: up to 8.6 s. Finer or longer is not what anybody looks for on this page.
-   */
+  /** The last such bucket: up to 8.6 s. Finer or longer buckets are not useful on dashboards. */
   private static final int LAST_SHOWN = 23;
 
   private final PrometheusMeterRegistry registry =
@@ -55,7 +54,7 @@ public final class NodeMetrics implements AutoCloseable {
     gc.bindTo(registry);
   }
 
-  /** A number that goes up and down. */
+  /** Registers a gauge. */
   public void gauge(String name, String help, LongSupplier value, String... tags) {
     Gauge.builder(name, value, LongSupplier::getAsLong)
         .description(help)
@@ -65,9 +64,9 @@ public final class NodeMetrics implements AutoCloseable {
   }
 
   /**
-   * Gauges for things that come and go, one for each value of a label.
+   * Registers a dynamic set of gauges, one per label value.
    *
-   * @param name in Prometheus' own notation
+   * @param name in Prometheus notation
    */
   public void gauges(
       String name, String help, String label, Supplier<Map<String, Double>> byLabel) {
@@ -77,19 +76,19 @@ public final class NodeMetrics implements AutoCloseable {
           GaugeSnapshot.Builder gauges = GaugeSnapshot.builder().name(name).help(help);
           byLabel
               .get()
-              .forEach((which, value) ->
+              .forEach((labelValue, value) ->
                   gauges.dataPoint(
                       GaugeSnapshot.GaugeDataPointSnapshot.builder()
-                          .labels(Labels.of(label, which))
+                          .labels(Labels.of(label, labelValue))
                           .value(value)
                           .build()));
           return gauges.build();
         });
   }
 
-  /** A number that only grows. */
+  /** Registers a monotonic counter. */
   public void counter(String name, String help, LongSupplier value, String... tags) {
-    counted.add(value);
+    counterSources.add(value);
     FunctionCounter.builder(name, value, LongSupplier::getAsLong)
         .description(help)
         .tags(Tags.of(tags))
@@ -97,12 +96,13 @@ public final class NodeMetrics implements AutoCloseable {
   }
 
   /**
-   * Histograms of seconds, one for each value of a label, each over several {@link Durations}.
+   * Registers histograms in seconds, one per label value, each merging several {@link
+   * DurationHistogram}.
    *
-   * @param name in Prometheus' own notation, ending in {@code _seconds}
+   * @param name in Prometheus notation, ending in {@code _seconds}
    */
   public void durations(
-      String name, String help, String label, Map<String, List<Durations>> byLabel) {
+      String name, String help, String label, Map<String, List<DurationHistogram>> byLabel) {
     registry
         .getPrometheusRegistry()
         .register(() -> {
@@ -112,20 +112,21 @@ public final class NodeMetrics implements AutoCloseable {
                   HistogramSnapshot.HistogramDataPointSnapshot.builder()
                       .labels(Labels.of(label, value))
                       .classicHistogramBuckets(buckets(each))
-                      .sum(each.stream().mapToLong(Durations::sumNanos).sum() / 1e9)
+                      .sum(each.stream().mapToLong(DurationHistogram::sumNanos).sum() / 1e9)
                       .build()));
           return histogram.build();
         });
   }
 
-  private static ClassicHistogramBuckets buckets(List<Durations> all) {
+  private static ClassicHistogramBuckets buckets(List<DurationHistogram> all) {
     double[] bounds = new double[LAST_SHOWN - FIRST_SHOWN + 2];
     long[] counts = new long[bounds.length];
-    for (int i = 0; i < Durations.BUCKETS; i++) {
-      int at = Math.clamp(i - FIRST_SHOWN, 0, bounds.length - 1);
-      bounds[at] = i > LAST_SHOWN ? Double.POSITIVE_INFINITY : Durations.upperNanos(i) / 1e9;
-      for (Durations each : all) {
-        counts[at] += each.count(i);
+    for (int i = 0; i < DurationHistogram.BUCKETS; i++) {
+      int index = Math.clamp(i - FIRST_SHOWN, 0, bounds.length - 1);
+      bounds[index] =
+          i > LAST_SHOWN ? Double.POSITIVE_INFINITY : DurationHistogram.upperNanos(i) / 1e9;
+      for (DurationHistogram each : all) {
+        counts[index] += each.count(i);
       }
     }
     return ClassicHistogramBuckets.of(bounds, counts);
@@ -138,7 +139,7 @@ public final class NodeMetrics implements AutoCloseable {
         .forEach(registry::remove);
   }
 
-  /** All of them, as Prometheus reads them. */
+  /** Returns all metrics in the Prometheus text format. */
   public String scrape() {
     return registry.scrape();
   }

@@ -1,12 +1,12 @@
 package io.flotilla.node.migration;
 
-/** A move is refused, or one of its steps has no good answer. */
+/** Thrown when a move is rejected or one of its steps fails. */
 public final class MoveException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   private final String reason;
 
-  /** With a stable name for programs, and one sentence for people. */
+  /** Creates an exception with a stable machine-readable reason and a human-readable message. */
   public MoveException(String reason, String message) {
     super(message);
     this.reason = reason;

@@ -4,18 +4,18 @@ import io.flotilla.statemachine.apply.SlotMoves;
 import java.time.Duration;
 import java.util.function.Function;
 
-/** The replica whose slots a {@link SlotMover} gives away, and the time that passes for it. */
+/** The source replica of a {@link SlotMover}, and its clock. */
 interface MoveSource {
   boolean isLeading();
 
-  /** Looks at the machine on its loop. */
-  <T> T look(Function<SlotMoves, T> look);
+  /** Reads from the state machine on its shard loop. */
+  <T> T read(Function<SlotMoves, T> reader);
 
-  /** Runs a cut-over once nobody wants the slots to keep still. */
+  /** Runs a cut-over once no backup has paused slot migration. */
   void cutOver(Runnable steps);
 
   long nowMillis();
 
-  /** Lets so much time pass. */
-  void rest(Duration time);
+  /** Sleeps for the given time. */
+  void sleep(Duration time);
 }

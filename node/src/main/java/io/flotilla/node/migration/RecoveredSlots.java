@@ -6,21 +6,21 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import java.util.stream.IntStream;
 
 /**
- * Whether the logs of a lone survivor agree on who has which slots. They end independently of one
- * another, so one may end before a move that another has seen committed; those slots would be
- * served by nobody, or served empty.
+ * Checks whether a lone survivor's logs agree on slot ownership. The logs end independently, so one
+ * may end before a move that another has seen committed; those slots would be unserved or served
+ * without their keys.
  */
 public final class RecoveredSlots {
   private RecoveredSlots() {}
 
   /**
-   * The slots of which a shard, at the end of its log, and the metadata differ once the open
-   * migration is ended. Changes the machine.
+   * Returns the slots on which a shard, at the end of its log, disagrees with the metadata after
+   * the open migration is finished. Modifies the state machine.
    */
   public static SlotSet disputed(MetadataState state, Shard shard, ShardMachine machine) {
     for (Migration batch : state.getMigrationsList()) {
@@ -28,7 +28,7 @@ public final class RecoveredSlots {
         machine.apply(
             machine.appliedTerm(),
             machine.appliedIndex() + 1,
-            new Entry.Move(0, SlotMover.finishing(batch)));
+            new LogEntry.Move(0, SlotMover.finishStep(batch)));
       }
     }
     SlotSet owned = SlotRanges.ownedBy(shard, state);

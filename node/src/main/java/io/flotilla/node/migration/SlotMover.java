@@ -28,7 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives one shard's slots away, batch by batch, while this node leads it.
+ * Migrates one shard's slots to other shards, batch by batch, while this node leads it.
  *
  * <pre>
  *   metadata      BEGIN                              COMMIT                    END
@@ -37,50 +37,55 @@ import org.slf4j.LoggerFactory;
  *                                     └────── commands wait ───────┘
  * </pre>
  *
- * <p>It need remember nothing. A batch that it finds undecided it gives up, since the export has
- * died with whoever began it; a decided one it brings to its end. Each step may be said twice, and
- * the decision is a compare-and-set, so a deposed leader that goes on does no harm.
+ * <p>It needs no persistent state. An undecided batch that it finds is aborted, because the export
+ * was lost with the leader that started it; a decided one is completed. Every step is idempotent
+ * and the decision is a compare-and-set, so a deposed leader that keeps running does no harm.
  *
- * <p>One thread, which may block.
+ * <p>Runs on one thread, which may block.
  */
 final class SlotMover {
   private static final Logger log = LoggerFactory.getLogger(SlotMover.class);
 
-  /** What both shards hold of a batch at the same time, unless one slot is larger. */
+  /**
+   * Maximum batch size, which both shards store at the same time, unless a single slot is larger.
+   */
   static final long BATCH_BYTES = 32 << 20;
 
-  /** So many slots wait during a cut-over, at most. */
+  /** Maximum number of slots blocked during a cut-over. */
   private static final int BATCH_SLOTS = 1024;
 
   /**
-   * A batch that is copied within some ten milliseconds: it may be frozen first, and needs no look
-   * at the memory.
+   * Size of a batch that is copied within tens of milliseconds. It may be frozen first and needs no
+   * memory check.
    */
-  private static final long LITTLE_BYTES = 1 << 20;
+  private static final long SMALL_BATCH_BYTES = 1 << 20;
 
-  /** Encoded and applied in a few milliseconds, for which each shard stands still. */
+  /** Encoded and applied within a few milliseconds, during which each shard is blocked. */
   private static final int STEP_BYTES = 512 * 1024;
 
   /**
-   * After so many batches in a row whose writes could not be followed, little ones are frozen
-   * first.
+   * After this many consecutive batches whose writes could not be forwarded, small batches are
+   * frozen first.
    */
   private static final int LIVE_ATTEMPTS = 2;
 
-  /** After so many steps that have not shortened the writes behind, only a freeze will. */
-  private static final int STEPS_WITHOUT_GAIN = 8;
+  /** After this many steps that did not shrink the write backlog, only a freeze will. */
+  private static final int MAX_STEPS_WITHOUT_PROGRESS = 8;
 
-  /** For a step while commands wait: they are parked for longer. */
-  private static final Duration HASTE = Duration.ofSeconds(1);
+  /** Timeout of a step while commands are waiting; shorter than the time they can stay parked. */
+  private static final Duration CUT_OVER_STEP_TIMEOUT = Duration.ofSeconds(1);
 
-  private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final Duration STEP_TIMEOUT = Duration.ofSeconds(5);
 
-  /** After a failure: about an election, and enough for a client's FLUSHALL to reach all nodes. */
-  private static final Duration SETBACK = Duration.ofSeconds(1);
+  /**
+   * Delay after a failure: about one election, and enough for a client's FLUSHALL to reach all
+   * nodes.
+   */
+  private static final Duration FAILURE_BACKOFF = Duration.ofSeconds(1);
 
-  private static final Duration AGAIN = Duration.ofMillis(50);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
-  /** What a batch has behind it. */
+  /** The last stage that a batch has completed. */
   enum Point {
     BEGUN,
     OPENED,
@@ -93,44 +98,44 @@ final class SlotMover {
   }
 
   private final String shardId;
-  private final MoveLinks links;
+  private final MigrationRpc rpc;
   private final MoveSource source;
   private int brokenExports;
-  private long unweighedBytes;
+  private long uncheckedBytes;
 
-  SlotMover(String shardId, MoveLinks links, MoveSource source) {
+  SlotMover(String shardId, MigrationRpc rpc, MoveSource source) {
     this.shardId = shardId;
-    this.links = links;
+    this.rpc = rpc;
     this.source = source;
   }
 
-  /** Does what is next; false if nothing is. */
+  /** Performs the next action; returns false if there is none. */
   boolean advance() {
     if (!source.isLeading()) {
       return false;
     }
     try {
-      Optional<Migration> left = ownBatch();
-      if (left.isPresent()) {
-        giveUp(left.get(), "its leader has changed");
+      Optional<Migration> leftover = ownBatch();
+      if (leftover.isPresent()) {
+        abort(leftover.get(), "its leader has changed");
         return true;
       }
-      return moveNext(links.metadata());
+      return moveNext(rpc.metadata());
     } catch (MoveException | MetadataUnavailableException e) {
-      log.debug("a step of moving slots will be made again", e);
-      source.rest(AGAIN);
+      log.debug("slot migration step failed, retrying", e);
+      source.sleep(RETRY_DELAY);
       return true;
     }
   }
 
   private Optional<Migration> ownBatch() {
-    return links.metadata().getMigrationsList().stream()
+    return rpc.metadata().getMigrationsList().stream()
         .filter(each -> each.getFromShard().equals(shardId))
         .findAny();
   }
 
   private Shard shard(String id) {
-    return SlotOperations.shard(links.metadata(), id);
+    return SlotOperations.shard(rpc.metadata(), id);
   }
 
   private boolean moveNext(MetadataState state) {
@@ -141,7 +146,7 @@ final class SlotMover {
           SlotSet.of(
               SlotOperations.slotsOf(operation).stream().filter(owned::has).limit(BATCH_SLOTS));
       if (!to.equals(shardId) && !slots.isEmpty() && isFree(state, to) && isFree(state, shardId)) {
-        moveSomeOf(slots, operation);
+        moveBatch(slots, operation);
         return true;
       }
     }
@@ -154,17 +159,18 @@ final class SlotMover {
         .noneMatch(each -> each.getFromShard().equals(shard) || each.getToShard().equals(shard));
   }
 
-  private void moveSomeOf(SlotSet candidates, Operation operation) {
-    MoveSlots asked = operation.getMoveSlots();
-    boolean careful = asked.getFreezeFirst() || brokenExports >= LIVE_ATTEMPTS;
+  private void moveBatch(SlotSet candidates, Operation operation) {
+    MoveSlots request = operation.getMoveSlots();
+    boolean smallBatches = request.getFreezeFirst() || brokenExports >= LIVE_ATTEMPTS;
     SlotSet slots =
-        source.look(moves -> moves.batchOf(candidates, careful ? LITTLE_BYTES : BATCH_BYTES));
-    long bytes = source.look(moves -> moves.bytesOf(slots));
-    if (!hasRoom(operation, slots, bytes)) {
+        source.read(
+            moves -> moves.batchOf(candidates, smallBatches ? SMALL_BATCH_BYTES : BATCH_BYTES));
+    long bytes = source.read(moves -> moves.bytesOf(slots));
+    if (!hasCapacity(operation, slots, bytes)) {
       return;
     }
     String id = UUID.randomUUID().toString();
-    links.change(
+    rpc.change(
         MetadataEntry.newBuilder()
             .setBeginMigration(
                 BeginMigration.newBuilder()
@@ -172,25 +178,26 @@ final class SlotMover {
                     .setOperation(operation.getNumber())
                     .addAllSlots(SlotRanges.of(slots))
                     .setFromShard(shardId)
-                    .setToShard(asked.getToShard()))
+                    .setToShard(request.getToShard()))
             .build());
     Optional<Migration> batch = ownBatch().filter(each -> each.getId().equals(id));
     if (batch.isPresent()) {
-      attempt(batch.get(), asked.getFreezeFirst() || (careful && bytes <= LITTLE_BYTES));
+      attempt(
+          batch.get(), request.getFreezeFirst() || (smallBatches && bytes <= SMALL_BATCH_BYTES));
     }
   }
 
-  private boolean hasRoom(Operation operation, SlotSet slots, long bytes) {
-    unweighedBytes += bytes;
-    if (unweighedBytes <= LITTLE_BYTES) {
+  private boolean hasCapacity(Operation operation, SlotSet slots, long bytes) {
+    uncheckedBytes += bytes;
+    if (uncheckedBytes <= SMALL_BATCH_BYTES) {
       return true;
     }
     try {
-      Room.check(links, shard(operation.getMoveSlots().getToShard()), slots, bytes);
-      unweighedBytes = 0;
+      CapacityCheck.check(rpc, shard(operation.getMoveSlots().getToShard()), slots, bytes);
+      uncheckedBytes = 0;
       return true;
     } catch (MoveException e) {
-      links.change(
+      rpc.change(
           MetadataEntry.newBuilder()
               .setStopOperation(
                   StopOperation.newBuilder()
@@ -203,42 +210,48 @@ final class SlotMover {
   }
 
   private void attempt(Migration batch, boolean freezeFirst) {
-    String why;
+    String reason;
     try {
       reached(Point.BEGUN, batch);
       move(batch, freezeFirst);
       brokenExports = freezeFirst ? brokenExports : 0;
       return;
-    } catch (SlotExport.Broken e) {
-      why =
+    } catch (SlotExport.ExportFailedException e) {
+      reason =
           e.getMessage()
               + (++brokenExports > LIVE_ATTEMPTS
-                  ? "; 'slots move --freeze-first' would hold the writes back"
+                  ? "; 'slots move --freeze-first' would pause the writes instead"
                   : "");
     } catch (MoveException | MetadataUnavailableException e) {
-      why = String.valueOf(e.getMessage());
+      reason = String.valueOf(e.getMessage());
     } finally {
-      source.look(moves -> {
+      source.read(moves -> {
         moves.endExport();
         return true;
       });
     }
-    log.info("slots {}: {}", SlotRanges.slots(batch.getSlotsList()), why);
-    giveUp(batch, why);
-    source.rest(SETBACK);
+    log.info(
+        "migration batch failed: slots={} cause={}",
+        SlotRanges.slots(batch.getSlotsList()),
+        reason);
+    abort(batch, reason);
+    source.sleep(FAILURE_BACKOFF);
   }
 
   private void move(Migration batch, boolean freezeFirst) {
     SlotSet slots = SlotRanges.slots(batch.getSlotsList());
-    SlotExport live = source.look(moves -> moves.beginExport(batch.getNumber(), slots));
+    SlotExport live = source.read(moves -> moves.beginExport(batch.getNumber(), slots));
     List<String> scripts =
-        send(batch, source.look(moves -> live.opening()), PATIENCE).getScriptsList();
+        send(batch, source.read(moves -> live.openStep()), STEP_TIMEOUT).getScriptsList();
     reached(Point.OPENED, batch);
     if (!freezeFirst) {
-      catchUp(batch, source.look(moves -> live.without(scripts)));
+      catchUp(batch, source.read(moves -> live.without(scripts)));
     }
     source.cutOver(() -> {
-      links.change(MetadataGroup.BARRIER); // what is frozen stays so until that group answers
+      rpc.change(
+          MetadataGroup
+              .BARRIER); // frozen slots stay frozen until the metadata group responds, so check it
+      // first
       if (!freezeFirst) {
         catchUp(batch, live);
       }
@@ -246,7 +259,7 @@ final class SlotMover {
       complete(
           batch,
           freezeFirst
-              ? source.look(moves -> moves.beginExport(batch.getNumber(), slots).without(scripts))
+              ? source.read(moves -> moves.beginExport(batch.getNumber(), slots).without(scripts))
               : live,
           copy ->
               copy.getKeys() == frozen.getKeys()
@@ -255,23 +268,26 @@ final class SlotMover {
   }
 
   /**
-   * Copies while clients write, until little is left. While writes do not pile up, half of the time
-   * is left to the clients.
+   * Copies while clients write, until little is left. As long as writes do not pile up, it yields
+   * half of the time to clients.
    */
   private void catchUp(Migration batch, SlotExport export) {
-    long least = Long.MAX_VALUE;
-    for (int withoutGain = 0; withoutGain < STEPS_WITHOUT_GAIN; ) {
-      SlotExport.Backlog before = source.look(moves -> export.backlog());
+    long minBacklogBytes = Long.MAX_VALUE;
+    for (int stepsWithoutProgress = 0; stepsWithoutProgress < MAX_STEPS_WITHOUT_PROGRESS; ) {
+      SlotExport.Backlog before = source.read(moves -> export.backlog());
       if (!before.hasKeys() && before.writesBytes() < STEP_BYTES) {
         break;
       }
-      long begin = source.nowMillis();
-      send(batch, source.look(moves -> export.next(STEP_BYTES)), PATIENCE);
+      long startMillis = source.nowMillis();
+      send(batch, source.read(moves -> export.next(STEP_BYTES)), STEP_TIMEOUT);
       if (!before.hasKeys()) {
-        withoutGain = before.writesBytes() < least ? 0 : withoutGain + 1;
-        least = Math.min(least, before.writesBytes());
+        stepsWithoutProgress =
+            before.writesBytes() < minBacklogBytes ? 0 : stepsWithoutProgress + 1;
+        minBacklogBytes = Math.min(minBacklogBytes, before.writesBytes());
       } else if (before.writesBytes() < BATCH_BYTES / 4) {
-        source.rest(Duration.ofMillis(Math.clamp(source.nowMillis() - begin, 0, AGAIN.toMillis())));
+        source.sleep(
+            Duration.ofMillis(
+                Math.clamp(source.nowMillis() - startMillis, 0, RETRY_DELAY.toMillis())));
       }
     }
     reached(Point.COPIED, batch);
@@ -280,13 +296,13 @@ final class SlotMover {
   private MoveStanding freeze(Migration batch, SlotSet slots) {
     checkUndecided(batch);
     MoveStanding frozen =
-        links.step(
+        rpc.step(
             shard(shardId),
             MoveStep.newBuilder()
                 .setNumber(batch.getNumber())
                 .setFreeze(MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(slots)))
                 .build(),
-            HASTE);
+            CUT_OVER_STEP_TIMEOUT);
     if (!frozen.getTakesPart()) {
       throw new MoveException("refused", "the shard has not frozen the slots");
     }
@@ -294,16 +310,16 @@ final class SlotMover {
     return frozen;
   }
 
-  private void complete(Migration batch, SlotExport export, Predicate<MoveStanding> isWhole) {
+  private void complete(Migration batch, SlotExport export, Predicate<MoveStanding> isComplete) {
     MoveStanding copy;
     do {
-      copy = send(batch, source.look(moves -> export.next(STEP_BYTES)), HASTE);
+      copy = send(batch, source.read(moves -> export.next(STEP_BYTES)), CUT_OVER_STEP_TIMEOUT);
     } while (!copy.getSealed());
-    if (!isWhole.test(copy)) {
+    if (!isComplete.test(copy)) {
       log.warn(
-          "the copy of slots {} differs from them, and is given up",
+          "copy of slots {} differs from the source, aborting the batch",
           SlotRanges.slots(batch.getSlotsList()));
-      throw new SlotExport.Broken("the copy differs from the slots");
+      throw new SlotExport.ExportFailedException("the copy differs from the slots");
     }
     reached(Point.SEALED, batch);
     decide(
@@ -316,30 +332,30 @@ final class SlotMover {
 
   private MoveStanding send(Migration batch, MoveStep step, Duration timeout) {
     checkUndecided(batch);
-    MoveStanding there = links.step(shard(batch.getToShard()), step, timeout);
-    if (!there.getTakesPart() || there.getSequence() != step.getCopy().getSequence()) {
-      throw new MoveException("refused", "the destination was flushed, or has not begun");
+    MoveStanding destination = rpc.step(shard(batch.getToShard()), step, timeout);
+    if (!destination.getTakesPart() || destination.getSequence() != step.getCopy().getSequence()) {
+      throw new MoveException("refused", "the destination was flushed or has not opened the batch");
     }
-    return there;
+    return destination;
   }
 
   private void checkUndecided(Migration batch) {
     if (!source.isLeading()
         || !ownBatch().equals(Optional.of(batch))
         || batch.getPhase() != MigrationPhase.MIGRATION_PHASE_COPY) {
-      throw new MoveException("overtaken", "the batch was given up, or its leader has changed");
+      throw new MoveException("overtaken", "the batch was aborted or its leader has changed");
     }
   }
 
-  /** Aborts a batch unless it is committed, and ends it either way. */
-  private void giveUp(Migration batch, String why) {
-    decide(batch, DecideMigration.newBuilder().setWhyAborted(why));
+  /** Aborts a batch unless it is committed, and finishes it either way. */
+  private void abort(Migration batch, String reason) {
+    decide(batch, DecideMigration.newBuilder().setWhyAborted(reason));
   }
 
-  private void decide(Migration batch, DecideMigration.Builder wish) {
-    links.change(
+  private void decide(Migration batch, DecideMigration.Builder decision) {
+    rpc.change(
         MetadataEntry.newBuilder()
-            .setDecideMigration(wish.setId(batch.getId()).setNowMillis(source.nowMillis()))
+            .setDecideMigration(decision.setId(batch.getId()).setNowMillis(source.nowMillis()))
             .build());
     ownBatch()
         .filter(now ->
@@ -348,23 +364,23 @@ final class SlotMover {
         .ifPresent(this::finish);
   }
 
-  /** Who is to serve the slots is told first. */
+  /** Notifies the shard that will serve the slots first. */
   private void finish(Migration decided) {
     reached(Point.DECIDED, decided);
     boolean committed = decided.getPhase() == MigrationPhase.MIGRATION_PHASE_COMMITTED;
-    MoveStep step = finishing(decided);
-    links.step(shard(committed ? decided.getToShard() : shardId), step, HASTE);
+    MoveStep step = finishStep(decided);
+    rpc.step(shard(committed ? decided.getToShard() : shardId), step, CUT_OVER_STEP_TIMEOUT);
     reached(Point.TOLD_ONE, decided);
-    links.step(shard(committed ? shardId : decided.getToShard()), step, HASTE);
+    rpc.step(shard(committed ? shardId : decided.getToShard()), step, CUT_OVER_STEP_TIMEOUT);
     reached(Point.TOLD_BOTH, decided);
-    links.change(
+    rpc.change(
         MetadataEntry.newBuilder()
             .setEndMigration(EndMigration.newBuilder().setId(decided.getId()))
             .build());
   }
 
-  /** The last step of both shards. */
-  static MoveStep finishing(Migration batch) {
+  /** Returns the final step for both shards. */
+  static MoveStep finishStep(Migration batch) {
     long epoch =
         batch.getPhase() == MigrationPhase.MIGRATION_PHASE_COMMITTED ? batch.getEpoch() : 0;
     return MoveStep.newBuilder()
@@ -373,7 +389,7 @@ final class SlotMover {
         .build();
   }
 
-  /** Also where {@code bin/chaos} puts its fail points. */
+  /** Logs the stage; also where {@code bin/chaos} injects its fail points. */
   private void reached(Point point, Migration batch) {
     log.debug("migration {}: {}", batch.getNumber(), point);
   }

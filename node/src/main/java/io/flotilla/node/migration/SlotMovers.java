@@ -1,9 +1,9 @@
 package io.flotilla.node.migration;
 
-import io.flotilla.node.errands.Patience;
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.LocalShards;
-import io.flotilla.node.proposal.ShardReplica;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.statemachine.apply.SlotExport;
@@ -23,38 +23,41 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a {@link SlotMover} for each shard that this node leads, while there is anything to move.
- * Any thread.
+ * Runs a {@link SlotMover} for each shard that this node leads, while there are slots to move.
+ * Thread-safe.
  */
 public final class SlotMovers {
   private static final Logger log = LoggerFactory.getLogger(SlotMovers.class);
 
-  /** For so long no cut-over begins after a backup has asked: its own cut takes milliseconds. */
-  private static final Duration STILL = Duration.ofSeconds(1);
+  /**
+   * How long cut-overs are postponed after a backup's request; taking its snapshot needs only
+   * milliseconds.
+   */
+  private static final Duration BACKUP_PAUSE = Duration.ofSeconds(1);
 
-  /** For a look at a machine: longer than any command holds its loop. */
-  private static final Duration LOOK = Duration.ofSeconds(30);
+  /** Timeout of a state machine read; longer than any command blocks its shard loop. */
+  private static final Duration READ_TIMEOUT = Duration.ofSeconds(30);
 
-  private final MoveLinks links;
+  private final MigrationRpc rpc;
   private final Executor threads;
   private final Map<ShardReplica, Worker> workers = new ConcurrentHashMap<>();
-  private volatile long stillUntilNanos = System.nanoTime();
+  private volatile long pausedUntilNanos = System.nanoTime();
 
-  /** Movers on these threads, which may block, and are interrupted when the node stops. */
-  public SlotMovers(MoveLinks links, Executor threads) {
-    this.links = links;
+  /** Creates movers that run on these threads, which may block and are interrupted at shutdown. */
+  public SlotMovers(MigrationRpc rpc, Executor threads) {
+    this.rpc = rpc;
     this.threads = threads;
   }
 
   /** Wakes the movers that may have work. Does not block; cheap while nothing moves. */
   public void wake(LocalShards shards) {
-    MetadataState state = links.metadata();
+    MetadataState state = rpc.metadata();
     workers.keySet().retainAll(shards.shards());
     if (state.getMigrationsCount() == 0 && SlotOperations.running(state).findAny().isEmpty()) {
       return;
     }
     for (Shard shard : state.getShardsList()) {
-      ShardReplica replica = shards.shard(Views.group(shard));
+      ShardReplica replica = shards.shard(ClusterViewBuilder.group(shard));
       if (replica != null && replica.isLeading()) {
         workers.computeIfAbsent(replica, first -> new Worker(replica, shard.getId())).wake();
       }
@@ -62,14 +65,14 @@ public final class SlotMovers {
   }
 
   /**
-   * A backup is about to cut, which needs each slot in one shard: waits a moment for the cut-over
-   * under way, and puts the next off.
+   * Called before a backup snapshot, which needs each slot to be in exactly one shard. Waits
+   * briefly for an in-flight cut-over and postpones the next.
    */
-  public void keepStill(ShardReplica replica) {
-    stillUntilNanos = System.nanoTime() + STILL.toNanos();
+  public void pauseCutOvers(ShardReplica replica) {
+    pausedUntilNanos = System.nanoTime() + BACKUP_PAUSE.toNanos();
     Worker worker = workers.get(replica);
     if (worker != null) {
-      new Patience(STILL.dividedBy(4)).until(() -> !worker.cuttingOver);
+      new RetryBudget(BACKUP_PAUSE.dividedBy(4)).retryUntil(() -> !worker.cuttingOver);
     }
   }
 
@@ -81,7 +84,7 @@ public final class SlotMovers {
 
     Worker(ShardReplica replica, String shardId) {
       this.replica = replica;
-      this.mover = new SlotMover(shardId, links, this);
+      this.mover = new SlotMover(shardId, rpc, this);
     }
 
     void wake() {
@@ -101,8 +104,8 @@ public final class SlotMovers {
           more = mover.advance();
         }
       } catch (RuntimeException e) {
-        log.error("moving slots of {} has failed, and goes on", replica, e);
-        rest(STILL);
+        log.error("slot migration failed, retrying: replica={}", replica, e);
+        sleep(BACKUP_PAUSE);
       } finally {
         running.set(false);
       }
@@ -114,18 +117,19 @@ public final class SlotMovers {
     }
 
     @Override
-    public <T> T look(Function<SlotMoves, T> look) {
+    public <T> T read(Function<SlotMoves, T> reader) {
       try {
         return replica
-            .onLoop(machine -> look.apply(machine.moves()))
-            .orTimeout(LOOK.toMillis(), TimeUnit.MILLISECONDS)
+            .onLoop(machine -> reader.apply(machine.moves()))
+            .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
             .join();
       } catch (CompletionException e) {
         throw switch (e.getCause()) {
-          case SlotExport.Broken broken -> broken;
+          case SlotExport.ExportFailedException broken -> broken;
           case RejectedExecutionException closed ->
-              new MoveException("closed", "the replica closes");
-          case TimeoutException hangs -> new MoveException("busy", "the replica does not answer");
+              new MoveException("closed", "the replica is closing");
+          case TimeoutException timeout ->
+              new MoveException("busy", "the replica does not respond");
           case null, default -> e;
         };
       }
@@ -133,10 +137,10 @@ public final class SlotMovers {
 
     @Override
     public void cutOver(Runnable steps) {
-      new Patience(LOOK)
-          .until(() -> {
-            cuttingOver = true; // before the look, so that one of the two sees the other
-            cuttingOver = System.nanoTime() - stillUntilNanos >= 0;
+      new RetryBudget(READ_TIMEOUT)
+          .retryUntil(() -> {
+            cuttingOver = true; // set before the check, so that at least one side sees the other
+            cuttingOver = System.nanoTime() - pausedUntilNanos >= 0;
             return cuttingOver;
           });
       try {
@@ -152,7 +156,7 @@ public final class SlotMovers {
     }
 
     @Override
-    public void rest(Duration time) {
+    public void sleep(Duration time) {
       LockSupport.parkNanos(time.toNanos());
     }
   }

@@ -11,46 +11,47 @@ import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.StopOperation;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.SlotRanges;
-import io.flotilla.statemachine.metadata.Verdict;
 import java.util.UUID;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
-/** Begins, shows and cancels operations, at any node. Calls block. */
+/** Starts, lists and cancels operations from any node. Calls block. */
 public final class SlotOperations {
   private static final int LEVEL = 2;
 
-  private final MoveLinks links;
+  private final MigrationRpc rpc;
   private final LongSupplier wallMillis;
 
-  public SlotOperations(MoveLinks links, LongSupplier wallMillis) {
-    this.links = links;
+  public SlotOperations(MigrationRpc rpc, LongSupplier wallMillis) {
+    this.rpc = rpc;
     this.wallMillis = wallMillis;
   }
 
-  /** The metadata as this node has them. */
+  /** Returns the metadata as applied on this node. */
   public MetadataState known() {
-    return links.metadata();
+    return rpc.metadata();
   }
 
-  /** The metadata with every change that was acknowledged anywhere. */
+  /** Returns the metadata including every change acknowledged on any node. */
   public MetadataState newest() {
-    links.change(MetadataGroup.BARRIER);
+    rpc.change(MetadataGroup.BARRIER);
     return known();
   }
 
   /**
-   * Begins a move.
+   * Starts a slot move.
    *
-   * @throws MoveException if it is refused; nothing has begun
+   * @throws MoveException if it is rejected; nothing has started
    */
   public Operation begin(SlotSet slots, Shard to, boolean freezeFirst) {
     if (known().getFeatureLevel() < LEVEL) {
       throw new MoveException(
-          "old-level", "slots move once the upgrade has ended: see 'flotilla upgrade finalize'");
+          "old-level",
+          "moving slots requires a finalized upgrade: see 'flotilla upgrade finalize'");
     }
-    long bytes = Room.check(links, to, slots, SlotMover.BATCH_BYTES);
+    long bytes = CapacityCheck.check(rpc, to, slots, SlotMover.BATCH_BYTES);
     return begin(
         BeginOperation.newBuilder()
             .setMoveSlots(
@@ -61,30 +62,30 @@ public final class SlotOperations {
                     .setBytesExpected(bytes)));
   }
 
-  /** The same for a reshaping. */
+  /** Starts a topology change. */
   public Operation begin(Reshaping plan) {
     return begin(BeginOperation.newBuilder().setReshaping(plan));
   }
 
-  private Operation begin(BeginOperation.Builder ask) {
+  private Operation begin(BeginOperation.Builder operation) {
     String request = UUID.randomUUID().toString();
     change(
         MetadataEntry.newBuilder()
-            .setBeginOperation(ask.setRequest(request).setNowMillis(nowMillis())));
+            .setBeginOperation(operation.setRequest(request).setNowMillis(nowMillis())));
     return known().getOperationsList().stream()
         .filter(each -> each.getRequest().equals(request))
         .findAny()
         .orElseThrow();
   }
 
-  /** Ends an operation where it stands; one that has ended stays as it is. */
+  /** Stops an operation at its current point; a finished operation is left unchanged. */
   public Operation cancel(long number) {
     get(newest(), number);
     stop(number, "");
     return get(known(), number);
   }
 
-  /** Has an operation fail for this reason, or without one be cancelled. */
+  /** Fails an operation with this reason, or cancels it if the reason is empty. */
   public void stop(long number, String failure) {
     change(
         MetadataEntry.newBuilder()
@@ -95,25 +96,25 @@ public final class SlotOperations {
                     .setFailure(failure)));
   }
 
-  /** Reports on a step of a reshaping; nothing comes of it if that is over. */
+  /** Reports the result of a topology change step; has no effect if that step is already over. */
   public void endStep(EndStep.Builder report) {
-    links.change(MetadataEntry.newBuilder().setEndStep(report.setNowMillis(nowMillis())).build());
+    rpc.change(MetadataEntry.newBuilder().setEndStep(report.setNowMillis(nowMillis())).build());
   }
 
-  /** The time that records are stamped with. */
+  /** Returns the time used for record timestamps. */
   public long nowMillis() {
     return wallMillis.getAsLong();
   }
 
   private void change(MetadataEntry.Builder entry) {
-    switch (links.change(entry.build())) {
-      case Verdict.Conflict conflict -> throw new MoveException("conflict", conflict.why());
-      case Verdict.Invalid invalid -> throw new MoveException("invalid", invalid.why());
+    switch (rpc.change(entry.build())) {
+      case ApplyResult.Conflict conflict -> throw new MoveException("conflict", conflict.reason());
+      case ApplyResult.Invalid invalid -> throw new MoveException("invalid", invalid.reason());
       default -> {}
     }
   }
 
-  /** The operation of this number. */
+  /** Returns the operation with this number. */
   public static Operation get(MetadataState state, long number) {
     return state.getOperationsList().stream()
         .filter(each -> each.getNumber() == number)
@@ -122,7 +123,7 @@ public final class SlotOperations {
             () -> new MoveException("unknown-operation", "there is no operation " + number));
   }
 
-  /** Those that run, the oldest first. */
+  /** Returns the running operations, oldest first. */
   public static Stream<Operation> running(MetadataState state) {
     return state.getOperationsList().stream()
         .filter(each -> each.getState() == Operation.State.STATE_RUNNING);
@@ -133,7 +134,7 @@ public final class SlotOperations {
     return SlotRanges.slots(operation.getMoveSlots().getSlotsList());
   }
 
-  /** The shard of this id; of a removed one, its names. */
+  /** Returns the shard with this id; for a removed shard, only its identifiers. */
   public static Shard shard(MetadataState state, String id) {
     return Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
         .filter(each -> each.getId().equals(id))

@@ -1,7 +1,7 @@
 /**
- * Moves slots between shards (ARCHITECTURE §9). {@link io.flotilla.node.migration.SlotOperations}
- * writes down what an operator wants; the leader of each shard that gives slots works it off with a
- * {@code SlotMover}.
+ * Moves slots between shards (docs/architecture.md#slot-migration). {@link
+ * io.flotilla.node.migration.SlotOperations} records an operator's request; the leader of each
+ * source shard executes it with a {@code SlotMover}.
  */
 @NullMarked
 package io.flotilla.node.migration;

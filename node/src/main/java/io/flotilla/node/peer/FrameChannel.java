@@ -14,19 +14,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One TCP connection as a row of frames, in both directions.
+ * Frames one TCP connection, in both directions.
  *
  * <pre>
  *   frame := length:u32 kind:u8 body        length counts kind and body
  * </pre>
  *
- * <p>What is written during one read of the socket is flushed once, at its end. Outgoing bytes are
- * bounded by the channel's high watermark: beyond it frames are dropped, which every user of the
- * mesh must bear anyway.
+ * <p>Frames written during one socket read are flushed once, when the read completes. Outgoing
+ * bytes are limited by the channel's high watermark; beyond it frames are dropped, which every user
+ * of the mesh must tolerate anyway.
  *
- * <p>Threads: the mesh's loop only.
+ * <p>Threads: the mesh's event loop only.
  */
-abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler.Back {
+abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler.Responder {
   private static final Logger log = LoggerFactory.getLogger(FrameChannel.class);
 
   private static final int HEADER_BYTES = Integer.BYTES + 1;
@@ -35,40 +35,40 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   private @Nullable Channel channel;
   private boolean reading;
   private boolean dirty;
-  private long heardNanos;
+  private long lastReadNanos;
 
-  /** The longest frame that is taken in at this point of the conversation. */
+  /** The largest frame accepted at this stage of the connection. */
   private int frameBytesMax;
 
   FrameChannel(PeerMesh mesh) {
     this.mesh = mesh;
-    this.frameBytesMax = Handshake.MOST_BYTES;
+    this.frameBytesMax = Handshake.MAX_BYTES;
   }
 
-  /** The connection stands. */
+  /** Called when the connection is established. */
   abstract void opened();
 
-  /** A frame has arrived. */
+  /** Called for each incoming frame. */
   abstract void received(int kind, ByteBuffer body);
 
-  /** The connection is gone. */
+  /** Called when the connection has closed. */
   abstract void closed();
 
-  /** Every so often, while the connection stands. */
+  /** Called periodically while the connection is open. */
   abstract void tick(long nowNanos);
 
   final PeerMesh mesh() {
     return mesh;
   }
 
-  /** The handshake is over: longer frames are taken in. */
-  final void greeted() {
+  /** Raises the frame size limit once the handshake is complete. */
+  final void handshakeCompleted() {
     frameBytesMax = mesh.frameBytesMax();
   }
 
-  /** How long nothing has been heard. */
+  /** Time since data was last received. */
   final long silenceNanos(long nowNanos) {
-    return nowNanos - heardNanos;
+    return nowNanos - lastReadNanos;
   }
 
   final boolean isOpen() {
@@ -83,9 +83,9 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   }
 
   /**
-   * Queues a frame whose body is written where it is sent from; false if it was dropped.
+   * Queues a frame whose body is written directly into the send buffer; false if it was dropped.
    *
-   * @param body fills the buffer, which has so many bytes
+   * @param body fills the buffer, which holds exactly {@code bytes} bytes
    */
   final boolean write(FrameKind kind, int bytes, Consumer<ByteBuffer> body) {
     Channel to = channel;
@@ -96,11 +96,11 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     ByteBuf out = to.alloc().ioBuffer(HEADER_BYTES + bytes);
     try {
       out.writeInt(1 + bytes).writeByte(kind.number());
-      ByteBuffer room = out.nioBuffer(HEADER_BYTES, bytes);
-      body.accept(room);
-      if (room.hasRemaining()) {
+      ByteBuffer target = out.nioBuffer(HEADER_BYTES, bytes);
+      body.accept(target);
+      if (target.hasRemaining()) {
         throw new IllegalStateException(
-            "a frame's body of " + bytes + " bytes lacks " + room.remaining());
+            "incomplete frame body: size=" + bytes + " missing=" + target.remaining());
       }
     } catch (RuntimeException | Error e) {
       out.release();
@@ -113,7 +113,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     return true;
   }
 
-  /** Sends what is queued. */
+  /** Flushes the queued frames. */
   final void flush() {
     if (dirty && channel != null) {
       dirty = false;
@@ -138,7 +138,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   }
 
   /** Sends the frame, then closes. */
-  final void sendLast(FrameKind kind, byte[] body) {
+  final void sendAndClose(FrameKind kind, byte[] body) {
     write(kind, body);
     flush();
     closeChannel();
@@ -149,13 +149,13 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   @Override
   public final void channelActive(ChannelHandlerContext ctx) {
     channel = ctx.channel();
-    heardNanos = System.nanoTime();
+    lastReadNanos = System.nanoTime();
     opened();
     flush();
-    beat(ctx);
+    scheduleTick(ctx);
   }
 
-  private void beat(ChannelHandlerContext ctx) {
+  private void scheduleTick(ChannelHandlerContext ctx) {
     var unused =
         ctx.executor()
             .schedule(
@@ -163,7 +163,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
                   if (ctx.channel().isActive()) {
                     tick(System.nanoTime());
                     flush();
-                    beat(ctx);
+                    scheduleTick(ctx);
                   }
                 },
                 PeerMesh.TICK_MILLIS,
@@ -177,11 +177,11 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
       int length = in.getInt(in.readerIndex());
       if (length < 1 || length > frameBytesMax) {
         throw new MalformedFrameException(
-            "a frame of " + length + " bytes, where at most " + frameBytesMax + " are taken in");
+            "invalid frame length: " + length + " bytes (limit " + frameBytesMax + ")");
       }
       int missing = Integer.BYTES + length - in.readableBytes();
       if (missing > 0) {
-        in.ensureWritable(missing); // once, not by doubling and copying what is there each time
+        in.ensureWritable(missing); // grow once instead of repeatedly doubling and copying
         return;
       }
       in.skipBytes(Integer.BYTES);
@@ -196,7 +196,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   @Override
   public final void channelReadComplete(ChannelHandlerContext ctx) throws Exception {
     reading = false;
-    heardNanos = System.nanoTime();
+    lastReadNanos = System.nanoTime();
     flush();
     super.channelReadComplete(ctx);
   }
@@ -212,16 +212,16 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   public final void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     Throwable root = cause.getCause() != null ? cause.getCause() : cause;
     if (root instanceof IOException) {
-      trouble("the connection broke: " + root.getMessage());
+      onError("connection failed: " + root.getMessage());
     } else if (root instanceof MalformedFrameException) {
-      trouble(String.valueOf(root.getMessage()));
+      onError(String.valueOf(root.getMessage()));
     } else {
-      log.error("a frame from {} could not be taken in; the connection is closed", this, root);
-      trouble("a frame could not be taken in: " + root);
+      log.error("cannot process frame from {}; closing the connection", this, root);
+      onError("cannot process frame: " + root);
     }
     var unused = ctx.close();
   }
 
-  /** Why the connection is about to close. */
-  abstract void trouble(String why);
+  /** Records why the connection is about to close. */
+  abstract void onError(String reason);
 }

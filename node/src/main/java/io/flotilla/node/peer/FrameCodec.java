@@ -1,16 +1,16 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.node.proposal.Confirm;
-import io.flotilla.node.proposal.Confirmed;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.GroupTerm;
-import io.flotilla.node.proposal.MemoryReport;
-import io.flotilla.node.proposal.ProgressReport;
-import io.flotilla.node.proposal.ProgressReport.Progress;
-import io.flotilla.node.proposal.ReadIndexAnswer;
-import io.flotilla.node.proposal.ReadIndexRequest;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.GroupTerm;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.shard.hooks.MemoryReport;
+import io.flotilla.node.shard.readindex.ProgressReport;
+import io.flotilla.node.shard.readindex.ProgressReport.Progress;
+import io.flotilla.node.shard.readindex.ReadIndexRequest;
+import io.flotilla.node.shard.readindex.ReadIndexResponse;
+import io.flotilla.node.shard.readindex.TermCheckRequest;
+import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -21,19 +21,19 @@ import java.util.Map;
 import java.util.UUID;
 
 /**
- * The bodies of the hot frames, by hand: a round is paid for in microseconds, and these are fixed
- * rows of numbers. All numbers are big-endian.
+ * Hand-written codec for the hot-path frames: a ReadIndex round takes microseconds, and these
+ * bodies are fixed sequences of numbers. All numbers are big-endian.
  *
  * <pre>
  *   CONFIRM, CONFIRMED := incarnation:u64 round:u64 count:u16 (group:16 bytes, term:u64)*
  *   INDEX_ASK          := incarnation:u64 number:u64 group:16 bytes
  *   INDEX_ANSWER       := incarnation:u64 number:u64 index:i64
  *   LEADER_HINT        := group:16 bytes term:u64 node:20 bytes
- *   PROGRESS           := wantsAnswer:u8 count:u16 (group:16 bytes applied:i64 flags:u8)*
- *                         flags: 1 leads, 2 has caught up, 4 wants hurry
+ *   PROGRESS           := wantsReply:u8 count:u16 (group:16 bytes applied:i64 flags:u8)*
+ *                         flags: 1 leader, 2 caught up, 4 wants appends without delay
  * </pre>
  *
- * <p>Golden bytes in the tests keep them as they are: during a rolling upgrade two releases speak.
+ * <p>Golden tests pin the encoding, because two releases communicate during a rolling upgrade.
  */
 final class FrameCodec {
   private static final int GROUP_TERM_BYTES = 24;
@@ -45,11 +45,11 @@ final class FrameCodec {
 
   private FrameCodec() {}
 
-  static byte[] confirm(Confirm frame) {
+  static byte[] confirm(TermCheckRequest frame) {
     return round(frame.incarnation(), frame.round(), frame.groups());
   }
 
-  static byte[] confirmed(Confirmed frame) {
+  static byte[] confirmed(TermCheckResponse frame) {
     return round(frame.incarnation(), frame.round(), frame.groups());
   }
 
@@ -64,23 +64,23 @@ final class FrameCodec {
     return out.array();
   }
 
-  static Confirm confirm(ByteBuffer in) {
+  static TermCheckRequest confirm(ByteBuffer in) {
     try {
-      Confirm frame = new Confirm(in.getLong(), in.getLong(), groups(in));
-      end(in);
+      TermCheckRequest frame = new TermCheckRequest(in.getLong(), in.getLong(), groups(in));
+      requireEnd(in);
       return frame;
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.CONFIRM);
+      throw truncated(FrameKind.CONFIRM);
     }
   }
 
-  static Confirmed confirmed(ByteBuffer in) {
+  static TermCheckResponse confirmed(ByteBuffer in) {
     try {
-      Confirmed frame = new Confirmed(in.getLong(), in.getLong(), groups(in));
-      end(in);
+      TermCheckResponse frame = new TermCheckResponse(in.getLong(), in.getLong(), groups(in));
+      requireEnd(in);
       return frame;
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.CONFIRMED);
+      throw truncated(FrameKind.CONFIRMED);
     }
   }
 
@@ -96,23 +96,23 @@ final class FrameCodec {
     return groups;
   }
 
-  static byte[] indexAsk(ReadIndexRequest frame) {
+  static byte[] readIndexRequest(ReadIndexRequest frame) {
     ByteBuffer out = ByteBuffer.allocate(Long.BYTES * 4);
     out.putLong(frame.incarnation()).putLong(frame.number());
     return put(out, frame.group()).array();
   }
 
-  static ReadIndexRequest indexAsk(ByteBuffer in) {
+  static ReadIndexRequest readIndexRequest(ByteBuffer in) {
     try {
       ReadIndexRequest frame = new ReadIndexRequest(in.getLong(), in.getLong(), group(in));
-      end(in);
+      requireEnd(in);
       return frame;
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.INDEX_ASK);
+      throw truncated(FrameKind.READ_INDEX_REQUEST);
     }
   }
 
-  static byte[] indexAnswer(ReadIndexAnswer frame) {
+  static byte[] readIndexResponse(ReadIndexResponse frame) {
     return ByteBuffer.allocate(Long.BYTES * 3)
         .putLong(frame.incarnation())
         .putLong(frame.number())
@@ -120,13 +120,13 @@ final class FrameCodec {
         .array();
   }
 
-  static ReadIndexAnswer indexAnswer(ByteBuffer in) {
+  static ReadIndexResponse readIndexResponse(ByteBuffer in) {
     try {
-      ReadIndexAnswer frame = new ReadIndexAnswer(in.getLong(), in.getLong(), in.getLong());
-      end(in);
+      ReadIndexResponse frame = new ReadIndexResponse(in.getLong(), in.getLong(), in.getLong());
+      requireEnd(in);
       return frame;
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.INDEX_ANSWER);
+      throw truncated(FrameKind.READ_INDEX_RESPONSE);
     }
   }
 
@@ -138,7 +138,7 @@ final class FrameCodec {
         .array();
   }
 
-  /** A group's leader as another node knows it. */
+  /** A group's leader as reported by another node. */
   record Hint(GroupId group, LeaderHint hint) {}
 
   static Hint leaderHint(ByteBuffer in) {
@@ -147,24 +147,24 @@ final class FrameCodec {
       long term = in.getLong();
       byte[] node = new byte[NODE_BYTES];
       in.get(node);
-      end(in);
+      requireEnd(in);
       return new Hint(group, new LeaderHint(term, new NodeId(HexFormat.of().formatHex(node))));
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.LEADER_HINT);
+      throw truncated(FrameKind.LEADER_HINT);
     }
   }
 
   static byte[] progress(ProgressReport report) {
     int count = report.replicas().size();
     ByteBuffer out = ByteBuffer.allocate(1 + Short.BYTES + count * PROGRESS_BYTES);
-    out.put((byte) (report.wantsAnswer() ? 1 : 0)).putShort((short) count);
+    out.put((byte) (report.wantsResponse() ? 1 : 0)).putShort((short) count);
     report
         .replicas()
         .forEach((group, each) -> {
           int flags =
               (each.leads() ? LEADS : 0)
                   | (each.caughtUp() ? CAUGHT_UP : 0)
-                  | (each.wantsHurry() ? WANTS_HURRY : 0);
+                  | (each.wantsEagerCommits() ? WANTS_HURRY : 0);
           put(out, group).putLong(each.applied()).put((byte) flags);
         });
     return out.array();
@@ -172,7 +172,7 @@ final class FrameCodec {
 
   static ProgressReport progress(ByteBuffer in) {
     try {
-      boolean wantsAnswer = in.get() != 0;
+      boolean wantsResponse = in.get() != 0;
       Map<GroupId, Progress> replicas = new HashMap<>();
       for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
         GroupId group = group(in);
@@ -186,10 +186,10 @@ final class FrameCodec {
                 (flags & CAUGHT_UP) != 0,
                 (flags & WANTS_HURRY) != 0));
       }
-      end(in);
-      return new ProgressReport(wantsAnswer, replicas);
+      requireEnd(in);
+      return new ProgressReport(wantsResponse, replicas);
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.PROGRESS);
+      throw truncated(FrameKind.PROGRESS);
     }
   }
 
@@ -197,10 +197,10 @@ final class FrameCodec {
     int count = report.shardBytes().size();
     ByteBuffer out = ByteBuffer.allocate(4 * Long.BYTES + 2 + Short.BYTES + count * 3 * Long.BYTES);
     out.putLong(report.heapBytes())
-        .putLong(report.markBytes())
+        .putLong(report.thresholdBytes())
         .putLong(report.ceilingBytes())
         .putLong(report.uncountedBytes())
-        .put((byte) (report.refusesWrites() ? 1 : 0))
+        .put((byte) (report.rejectsWrites() ? 1 : 0))
         .put((byte) (report.claimsCollection() ? 1 : 0))
         .putShort((short) count);
     report.shardBytes().forEach((group, bytes) -> put(out, group).putLong(bytes));
@@ -210,19 +210,19 @@ final class FrameCodec {
   static MemoryReport memory(ByteBuffer in) {
     try {
       long heap = in.getLong();
-      long mark = in.getLong();
+      long threshold = in.getLong();
       long ceiling = in.getLong();
       long uncounted = in.getLong();
-      boolean refuses = in.get() != 0;
+      boolean rejects = in.get() != 0;
       boolean claims = in.get() != 0;
       Map<GroupId, Long> shardBytes = new HashMap<>();
       for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
         shardBytes.put(group(in), in.getLong());
       }
-      end(in);
-      return new MemoryReport(heap, mark, ceiling, uncounted, refuses, claims, shardBytes);
+      requireEnd(in);
+      return new MemoryReport(heap, threshold, ceiling, uncounted, rejects, claims, shardBytes);
     } catch (BufferUnderflowException e) {
-      throw cutShort(FrameKind.MEMORY);
+      throw truncated(FrameKind.MEMORY);
     }
   }
 
@@ -235,13 +235,13 @@ final class FrameCodec {
     return new GroupId(new UUID(in.getLong(), in.getLong()));
   }
 
-  private static void end(ByteBuffer in) {
+  private static void requireEnd(ByteBuffer in) {
     if (in.hasRemaining()) {
-      throw new MalformedFrameException(in.remaining() + " bytes too many in a frame");
+      throw new MalformedFrameException(in.remaining() + " trailing bytes in frame");
     }
   }
 
-  private static MalformedFrameException cutShort(FrameKind kind) {
-    return new MalformedFrameException("a " + kind.name() + " frame is cut short");
+  private static MalformedFrameException truncated(FrameKind kind) {
+    return new MalformedFrameException("truncated " + kind.name() + " frame");
   }
 }

@@ -1,25 +1,28 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 
 /**
- * Takes frames of one kind in. Called on the mesh's loop, in the order in which one peer sent them;
- * must not block. An exception closes the connection that brought the frame.
+ * Handles frames of one kind. Called on the mesh's event loop, in the order in which each peer sent
+ * them; must not block. An exception closes the connection that delivered the frame.
  */
 public interface FrameHandler {
   /**
-   * A frame has arrived.
+   * Handles a frame.
    *
-   * @param from who sent it, by its handshake
-   * @param body read only, valid during the call
-   * @param back the way back over the same connection
+   * @param from the sender, as identified by the handshake
+   * @param body read-only, valid only during the call
+   * @param responder sends frames back over the same connection
    */
-  void frame(NodeId from, ByteBuffer body, Back back);
+  void frame(NodeId from, ByteBuffer body, Responder responder);
 
-  /** The connection that brought a frame. */
-  interface Back {
-    /** Sends a frame back; any thread, also later. Lost if the connection is gone or clogged. */
+  /** The connection that delivered a frame. */
+  interface Responder {
+    /**
+     * Sends a frame back. May be called later and from any thread. The frame is dropped if the
+     * connection is closed or congested.
+     */
     void send(FrameKind kind, byte[] body);
   }
 }

@@ -1,11 +1,11 @@
 package io.flotilla.node.peer;
 
 /**
- * What a frame between nodes is, by the number that stands in it. A kind that the receiver does not
- * know is skipped, so a newer node may send it to an older one.
+ * The type of a node-to-node frame. Receivers skip unknown kinds, so a newer node may send them to
+ * an older one.
  *
- * @param number 1 to 255; never given to another kind
- * @param name for people
+ * @param number the wire value, 1 to 255; never reused for another kind
+ * @param name for display
  */
 public record FrameKind(int number, String name) {
   static final FrameKind HELLO = new FrameKind(1, "HELLO");
@@ -16,51 +16,52 @@ public record FrameKind(int number, String name) {
   static final FrameKind CHALLENGE = new FrameKind(6, "CHALLENGE");
   static final FrameKind PROOF = new FrameKind(7, "PROOF");
 
-  /** A confirmation round's question. */
+  /** The request of a ReadIndex round. */
   public static final FrameKind CONFIRM = new FrameKind(16, "CONFIRM");
 
-  /** Its answer. */
+  /** The response to {@link #CONFIRM}. */
   public static final FrameKind CONFIRMED = new FrameKind(17, "CONFIRMED");
 
-  /** A replica's question for a read index. */
-  public static final FrameKind INDEX_ASK = new FrameKind(18, "INDEX_ASK");
+  /** A replica's request for a read index. */
+  public static final FrameKind READ_INDEX_REQUEST = new FrameKind(18, "READ_INDEX_REQUEST");
 
-  /** Its answer. */
-  public static final FrameKind INDEX_ANSWER = new FrameKind(19, "INDEX_ANSWER");
+  /** The response to {@link #READ_INDEX_REQUEST}. */
+  public static final FrameKind READ_INDEX_RESPONSE = new FrameKind(19, "READ_INDEX_RESPONSE");
 
-  /** Who leads a group, as the sender knows. */
+  /** A group's leader, as known to the sender. */
   public static final FrameKind LEADER_HINT = new FrameKind(20, "LEADER_HINT");
 
-  /** Where nodes are met. */
-  public static final FrameKind WHEREABOUTS = new FrameKind(21, "WHEREABOUTS");
+  /** Node addresses. */
+  public static final FrameKind ADDRESS_GOSSIP = new FrameKind(21, "ADDRESS_GOSSIP");
 
-  /** How far a node's replicas have applied. */
+  /** The applied indexes of a node's replicas. */
   public static final FrameKind PROGRESS = new FrameKind(22, "PROGRESS");
 
-  /** How full a node's heap is. */
+  /** A node's heap usage. */
   public static final FrameKind MEMORY = new FrameKind(23, "MEMORY");
 
-  /** A question of {@link PeerCalls}. */
-  public static final FrameKind ASK = new FrameKind(32, "ASK");
+  /** A {@link PeerCalls} request. */
+  public static final FrameKind REQUEST = new FrameKind(32, "REQUEST");
 
-  /** Its answer. */
-  public static final FrameKind ANSWER = new FrameKind(33, "ANSWER");
+  /** The response to {@link #REQUEST}. */
+  public static final FrameKind RESPONSE = new FrameKind(33, "RESPONSE");
 
   /** Messages for subscribers on other nodes. */
   public static final FrameKind PUBLISH = new FrameKind(48, "PUBLISH");
 
-  /** Asks a node where to go on with them. */
-  public static final FrameKind PUBLISH_ASK = new FrameKind(49, "PUBLISH_ASK");
+  /** Requests the position at which to resume sending published messages to a node. */
+  public static final FrameKind PUBLISH_POSITION_REQUEST =
+      new FrameKind(49, "PUBLISH_POSITION_REQUEST");
 
-  /** Its answer. */
-  public static final FrameKind PUBLISH_STANDING = new FrameKind(50, "PUBLISH_STANDING");
+  /** The response to {@link #PUBLISH_POSITION_REQUEST}. */
+  public static final FrameKind PUBLISH_POSITION = new FrameKind(50, "PUBLISH_POSITION");
 
-  /** Messages were heard. */
-  public static final FrameKind PUBLISH_HEARD = new FrameKind(51, "PUBLISH_HEARD");
+  /** Acknowledges published messages. */
+  public static final FrameKind PUBLISH_ACK = new FrameKind(51, "PUBLISH_ACK");
 
   public FrameKind {
     if (number < 1 || number > 255) {
-      throw new IllegalArgumentException("a kind's number is 1 to 255, not " + number);
+      throw new IllegalArgumentException("frame kind must be 1 to 255, not " + number);
     }
   }
 }

@@ -6,76 +6,77 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.proto.peer.Hello;
 import io.flotilla.proto.peer.Refused;
 import io.flotilla.proto.peer.Welcome;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who may speak with whom: two nodes of one cluster, each meaning the other (an address may have
- * passed to another node, or to another cluster on the same machine), in a version that both know.
+ * Builds and validates handshake messages. Both nodes must belong to the same cluster, share a
+ * protocol version, and be the node that the other expects (an address may have been reused by
+ * another node, or by another cluster on the same host).
  *
- * @param clusterId the cluster that this node belongs to; empty while it belongs to none
- * @param incarnation this process of the node
- * @param longestEntryBytes the longest log entry that this node takes; 0 leaves it unsaid
- * @param secret by which they show that they are nodes: see {@link Proofs}
+ * @param clusterId this node's cluster; empty until it joins one
+ * @param incarnation identifies this process of the node
+ * @param maxEntryBytes the largest log entry that this node accepts; 0 if not advertised
+ * @param secret authenticates the nodes; see {@link HandshakeProofs}
  */
 record Handshake(
     Supplier<String> clusterId,
     NodeId self,
     long incarnation,
-    int longestEntryBytes,
+    int maxEntryBytes,
     ClusterSecret secret) {
-  /** The newest notation of frames that this release speaks. */
+  /** The newest protocol version that this release supports. */
   static final int PROTOCOL_VERSION = 1;
 
-  /** The oldest that it still speaks. */
+  /** The oldest protocol version that this release supports. */
   static final int OLDEST_PROTOCOL_VERSION = 1;
 
-  /** A handshake's frame is small; more is no handshake. */
-  static final int MOST_BYTES = 1024;
+  /** Size limit of a handshake frame. */
+  static final int MAX_BYTES = 1024;
 
   static final String NO_PROOF =
-      "no proof of the cluster's secret: all nodes need the same admin.token-file";
+      "no proof of the cluster secret: all nodes need the same admin.token-file";
 
-  byte[] hello(NodeId meant) {
+  byte[] hello(NodeId expected) {
     return Hello.newBuilder()
         .setProtocolVersion(PROTOCOL_VERSION)
         .setClusterId(clusterId.get())
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
-        .setMeantNodeId(meant.hex())
-        .setChallenge(secret.exists() ? Proofs.drawChallenge() : ByteString.EMPTY)
-        .setLongestEntryBytes(longestEntryBytes)
+        .setMeantNodeId(expected.hex())
+        .setChallenge(secret.exists() ? HandshakeProofs.newChallenge() : ByteString.EMPTY)
+        .setLongestEntryBytes(maxEntryBytes)
         .build()
         .toByteArray();
   }
 
-  /** What an accepting node makes of a hello: a peer, or the words of a refusal. */
-  record Verdict(
+  /** The accepting node's result for a hello: a peer, or the reason for rejecting it. */
+  record HelloResult(
       @Nullable NodeId peer,
       int version,
-      int longestEntryBytes,
+      int maxEntryBytes,
       boolean bothHaveSecrets,
-      String refusal) {
-    static Verdict refuse(String why) {
-      return new Verdict(null, 0, 0, false, why);
+      String rejection) {
+    static HelloResult reject(String reason) {
+      return new HelloResult(null, 0, 0, false, reason);
     }
   }
 
-  Verdict judge(ByteBuffer body) {
+  HelloResult checkHello(ByteBuffer body) {
     Hello hello;
     try {
       hello = Hello.parseFrom(body);
     } catch (InvalidProtocolBufferException e) {
-      return Verdict.refuse("that is no hello of a Flotilla node");
+      return HelloResult.reject("not a Flotilla hello message");
     }
     String cluster = clusterId.get();
     if (cluster.isEmpty()) {
-      return Verdict.refuse("node " + self.brief() + " belongs to no cluster yet");
+      return HelloResult.reject("node " + self.brief() + " has not joined a cluster yet");
     }
     if (!hello.getClusterId().equals(cluster)) {
-      return Verdict.refuse(
+      return HelloResult.reject(
           "node "
               + self.brief()
               + " belongs to cluster "
@@ -84,13 +85,13 @@ record Handshake(
               + (hello.getClusterId().isEmpty() ? "none" : hello.getClusterId()));
     }
     if (!hello.getMeantNodeId().equals(self.hex())) {
-      return Verdict.refuse("this is node " + self + ", not " + hello.getMeantNodeId());
+      return HelloResult.reject("this is node " + self + ", not " + hello.getMeantNodeId());
     }
     if (hello.getProtocolVersion() < OLDEST_PROTOCOL_VERSION) {
-      return Verdict.refuse(
+      return HelloResult.reject(
           "node "
               + self.brief()
-              + " speaks versions "
+              + " supports versions "
               + OLDEST_PROTOCOL_VERSION
               + " to "
               + PROTOCOL_VERSION
@@ -101,12 +102,12 @@ record Handshake(
     try {
       peer = new NodeId(hello.getNodeId());
     } catch (IllegalArgumentException e) {
-      return Verdict.refuse("\"" + hello.getNodeId() + "\" is no node id");
+      return HelloResult.reject("\"" + hello.getNodeId() + "\" is not a valid node id");
     }
     if (peer.equals(self)) {
-      return Verdict.refuse("node " + self + " would speak with itself");
+      return HelloResult.reject("node " + self + " cannot connect to itself");
     }
-    return new Verdict(
+    return new HelloResult(
         peer,
         Math.min(PROTOCOL_VERSION, hello.getProtocolVersion()),
         hello.getLongestEntryBytes(),
@@ -120,44 +121,44 @@ record Handshake(
         .setProof(proof)
         .setNodeId(self.hex())
         .setIncarnation(incarnation)
-        .setLongestEntryBytes(longestEntryBytes)
+        .setLongestEntryBytes(maxEntryBytes)
         .build()
         .toByteArray();
   }
 
-  static byte[] refused(String why) {
-    return Refused.newBuilder().setWhy(why).build().toByteArray();
+  static byte[] rejected(String reason) {
+    return Refused.newBuilder().setWhy(reason).build().toByteArray();
   }
 
   /**
-   * What a connecting node makes of an answer.
+   * The connecting node's result for the response to its hello.
    *
-   * @param trouble null if it is welcome, else why not
+   * @param error null if accepted, otherwise the reason
    */
-  record Answer(@Nullable String trouble, int longestEntryBytes, ByteString proof) {
-    static Answer no(String trouble) {
-      return new Answer(trouble, 0, ByteString.EMPTY);
+  record WelcomeResult(@Nullable String error, int maxEntryBytes, ByteString proof) {
+    static WelcomeResult failure(String error) {
+      return new WelcomeResult(error, 0, ByteString.EMPTY);
     }
   }
 
-  Answer read(NodeId meant, int kind, ByteBuffer body) {
+  WelcomeResult read(NodeId expected, int kind, ByteBuffer body) {
     try {
       if (kind == FrameKind.REFUSED.number()) {
-        return Answer.no("refused: " + Refused.parseFrom(body).getWhy());
+        return WelcomeResult.failure("rejected: " + Refused.parseFrom(body).getWhy());
       }
       if (kind != FrameKind.WELCOME.number()) {
-        return Answer.no("the answer to the greeting is a frame of kind " + kind);
+        return WelcomeResult.failure("unexpected handshake response: frame kind " + kind);
       }
       Welcome welcome = Welcome.parseFrom(body);
-      if (!welcome.getNodeId().equals(meant.hex())) {
-        return Answer.no("node " + welcome.getNodeId() + " answers there");
+      if (!welcome.getNodeId().equals(expected.hex())) {
+        return WelcomeResult.failure("unexpected node " + welcome.getNodeId() + " at this address");
       }
       int version = welcome.getProtocolVersion();
       return version < OLDEST_PROTOCOL_VERSION || version > PROTOCOL_VERSION
-          ? Answer.no("it wants version " + version + " of the peer protocol")
-          : new Answer(null, welcome.getLongestEntryBytes(), welcome.getProof());
+          ? WelcomeResult.failure("peer requires version " + version + " of the peer protocol")
+          : new WelcomeResult(null, welcome.getLongestEntryBytes(), welcome.getProof());
     } catch (InvalidProtocolBufferException e) {
-      return Answer.no("the answer to the greeting cannot be read");
+      return WelcomeResult.failure("cannot parse handshake response");
     }
   }
 }

@@ -1,7 +1,7 @@
 package io.flotilla.node.peer;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -9,23 +9,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A connection that a peer made to this node: waits for its hello and its proof, then takes its
- * frames in and answers over the same connection.
+ * A connection opened by a peer. Waits for the peer's hello and proof, then dispatches its frames
+ * and responds over the same connection.
  */
 final class InboundPeer extends FrameChannel {
   private static final Logger log = LoggerFactory.getLogger(InboundPeer.class);
 
-  /** A hello that was in order, whose proof is awaited. */
-  private record Challenged(Handshake.Verdict verdict, Proofs proofs) {}
+  /** A valid hello whose proof is pending. */
+  private record Challenged(Handshake.HelloResult result, HandshakeProofs proofs) {}
 
   private @Nullable Challenged challenged;
-  private boolean proved;
+  private boolean authenticated;
   private @Nullable NodeId peer;
-  private String where = "an unknown address";
+  private String remoteAddress = "an unknown address";
 
-  InboundPeer(PeerMesh mesh, String where) {
+  InboundPeer(PeerMesh mesh, String remoteAddress) {
     super(mesh);
-    this.where = where;
+    this.remoteAddress = remoteAddress;
   }
 
   @Override
@@ -38,93 +38,97 @@ final class InboundPeer extends FrameChannel {
     NodeId from = peer;
     if (from != null) {
       if (kind == FrameKind.PING.number()) {
-        byte[] back = new byte[body.remaining()];
-        body.get(back);
-        write(FrameKind.PONG, back);
+        byte[] payload = new byte[body.remaining()];
+        body.get(payload);
+        write(FrameKind.PONG, payload);
       } else {
         mesh().dispatch(from, kind, body, this);
       }
       return;
     }
-    Challenged asked = challenged;
-    if (asked != null) {
-      proved =
+    Challenged pending = challenged;
+    if (pending != null) {
+      authenticated =
           kind == FrameKind.PROOF.number()
-              && asked.proofs().isOf(Proofs.End.CONNECTS, ByteString.copyFrom(body));
+              && pending.proofs().verify(HandshakeProofs.End.CONNECTS, ByteString.copyFrom(body));
       maybeWelcome(
-          asked.verdict(), proved ? asked.proofs().of(Proofs.End.ACCEPTS) : ByteString.EMPTY);
+          pending.result(),
+          authenticated ? pending.proofs().of(HandshakeProofs.End.ACCEPTS) : ByteString.EMPTY);
     } else if (kind == FrameKind.HELLO.number()) {
-      answer(ByteString.copyFrom(body));
+      handleHello(ByteString.copyFrom(body));
     } else {
-      refuse("a hello was expected, not a frame of kind " + kind);
+      reject("expected HELLO, received frame kind " + kind);
     }
   }
 
-  private void answer(ByteString hello) {
-    Handshake.Verdict verdict = mesh().handshake().judge(hello.asReadOnlyByteBuffer());
-    if (verdict.peer() == null) {
-      refuse(verdict.refusal());
-    } else if (verdict.bothHaveSecrets()) {
-      ByteString challenge = Proofs.drawChallenge();
+  private void handleHello(ByteString hello) {
+    Handshake.HelloResult result = mesh().handshake().checkHello(hello.asReadOnlyByteBuffer());
+    if (result.peer() == null) {
+      reject(result.rejection());
+    } else if (result.bothHaveSecrets()) {
+      ByteString challenge = HandshakeProofs.newChallenge();
       challenged =
-          new Challenged(verdict, new Proofs(mesh().handshake().secret(), hello, challenge));
+          new Challenged(
+              result, new HandshakeProofs(mesh().handshake().secret(), hello, challenge));
       write(FrameKind.CHALLENGE, challenge.toByteArray());
     } else {
-      maybeWelcome(verdict, ByteString.EMPTY);
+      maybeWelcome(result, ByteString.EMPTY);
     }
   }
 
-  private void maybeWelcome(Handshake.Verdict verdict, ByteString ownProof) {
+  private void maybeWelcome(Handshake.HelloResult result, ByteString ownProof) {
     if (lacksProof()) {
-      refuseUnproved();
+      rejectUnauthenticated();
       return;
     }
-    peer = Objects.requireNonNull(verdict.peer());
-    greeted();
-    mesh().takes(peer, verdict.longestEntryBytes());
-    write(FrameKind.WELCOME, mesh().handshake().welcome(verdict.version(), ownProof));
+    peer = Objects.requireNonNull(result.peer());
+    handshakeCompleted();
+    mesh().setEntryLimit(peer, result.maxEntryBytes());
+    write(FrameKind.WELCOME, mesh().handshake().welcome(result.version(), ownProof));
   }
 
   private boolean lacksProof() {
-    return !proved && mesh().handshake().secret().isRequired();
+    return !authenticated && mesh().handshake().secret().isRequired();
   }
 
-  private void refuseUnproved() {
-    mesh().handshake().secret().refused(toString());
-    mesh().counters().refused();
-    sendLast(FrameKind.REFUSED, Handshake.refused(Handshake.NO_PROOF));
+  private void rejectUnauthenticated() {
+    mesh().handshake().secret().recordRejection(toString());
+    mesh().counters().rejected();
+    sendAndClose(FrameKind.REFUSED, Handshake.rejected(Handshake.NO_PROOF));
   }
 
-  private void refuse(String why) {
-    mesh().counters().refused();
-    if (mesh().isNews(why)) {
-      log.warn("a peer at {} was refused: {}", where, why);
+  private void reject(String reason) {
+    mesh().counters().rejected();
+    if (mesh().shouldLog(reason)) {
+      log.warn("rejected peer at {}: {}", remoteAddress, reason);
     }
-    sendLast(FrameKind.REFUSED, Handshake.refused(why));
+    sendAndClose(FrameKind.REFUSED, Handshake.rejected(reason));
   }
 
   @Override
   void tick(long nowNanos) {
-    if (silenceNanos(nowNanos) > PeerMesh.SILENCE_NANOS) {
-      trouble("nothing was heard for too long");
+    if (silenceNanos(nowNanos) > PeerMesh.READ_TIMEOUT_NANOS) {
+      onError("read timed out");
       closeChannel();
     } else if (peer != null && lacksProof()) {
-      refuseUnproved(); // It came before a proof was required.
+      rejectUnauthenticated(); // It connected before authentication became required.
     }
   }
 
   @Override
-  void trouble(String why) {
-    log.info("the connection of {} is closed: {}", this, why);
+  void onError(String reason) {
+    log.info("closing connection from {}: {}", this, reason);
   }
 
   @Override
   void closed() {
-    mesh().gone(this);
+    mesh().inboundClosed(this);
   }
 
   @Override
   public String toString() {
-    return peer == null ? "somebody at " + where : "node " + peer.brief() + " at " + where;
+    return peer == null
+        ? "unidentified peer at " + remoteAddress
+        : "node " + peer.brief() + " at " + remoteAddress;
   }
 }

@@ -1,41 +1,42 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
 /**
- * Who leads, told from node to node: a node that comes to lead a group says so to all, and once
- * more to each peer to which a link comes up, so that routers elsewhere need not wait for the
- * metadata group (ARCHITECTURE §8). Any thread.
+ * Announces leadership. A node that becomes a group's leader notifies all peers, and again each
+ * peer whose link comes up, so that their routers need not wait for the metadata group
+ * (docs/architecture.md#metadata-group). Thread-safe.
  */
 public final class LeaderFrames {
   private final PeerMesh mesh;
   private final NodeId self;
-  private final Map<GroupId, LeaderHint> led = new ConcurrentHashMap<>();
+  private final Map<GroupId, LeaderHint> ledGroups = new ConcurrentHashMap<>();
 
   /**
-   * Over this mesh.
+   * Uses this mesh.
    *
-   * @param hear what other nodes say of themselves (hearsay is not passed on), on the mesh's loop
+   * @param listener receives other nodes' announcements of their own leadership (third-party hints
+   *     are ignored), on the mesh's event loop
    */
-  public LeaderFrames(PeerMesh mesh, NodeId self, BiConsumer<GroupId, LeaderHint> hear) {
+  public LeaderFrames(PeerMesh mesh, NodeId self, BiConsumer<GroupId, LeaderHint> listener) {
     this.mesh = mesh;
     this.self = self;
     mesh.handle(
         FrameKind.LEADER_HINT,
-        (from, body, back) -> {
-          FrameCodec.Hint heard = FrameCodec.leaderHint(body);
-          if (heard.hint().node().equals(from)) {
-            hear.accept(heard.group(), heard.hint());
+        (from, body, responder) -> {
+          FrameCodec.Hint received = FrameCodec.leaderHint(body);
+          if (received.hint().node().equals(from)) {
+            listener.accept(received.group(), received.hint());
           }
         });
     mesh.onLinkUp(peer ->
-        List.copyOf(led.entrySet())
+        List.copyOf(ledGroups.entrySet())
             .forEach(each ->
                 mesh.send(
                     peer,
@@ -43,11 +44,11 @@ public final class LeaderFrames {
                     FrameCodec.leaderHint(each.getKey(), each.getValue()))));
   }
 
-  /** What this node knows of a group's leader has changed; only its own leadership is told. */
+  /** Called when a group's leader changes. Only this node's own leadership is announced. */
   public void leaderChanged(GroupId group, LeaderHint hint) {
     if (!hint.node().equals(self)) {
-      led.remove(group);
-    } else if (!hint.equals(led.put(group, hint))) {
+      ledGroups.remove(group);
+    } else if (!hint.equals(ledGroups.put(group, hint))) {
       mesh.broadcast(FrameKind.LEADER_HINT, FrameCodec.leaderHint(group, hint));
     }
   }

@@ -1,31 +1,31 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 
 /**
- * The connection from this node to a peer, for people and for metrics.
+ * Status of the connection from this node to a peer, for display and metrics.
  *
  * @param node the peer
- * @param address where it is said to listen, as host:port
- * @param state where the connection stands
- * @param sinceMillis since when it stands there, Unix milliseconds
- * @param heardMillis when something was last heard over it, Unix milliseconds; 0 if never
+ * @param address its advertised address, as host:port
+ * @param state the connection state
+ * @param sinceMillis when it entered that state, Unix milliseconds
+ * @param lastReceivedMillis when data was last received, Unix milliseconds; 0 if never
  * @param roundTripNanos of the last ping; −1 before the first
- * @param trouble why it is not up; empty if it is
+ * @param error why the link is not up; empty if it is
  */
 public record LinkStatus(
     NodeId node,
     String address,
     State state,
     long sinceMillis,
-    long heardMillis,
+    long lastReceivedMillis,
     long roundTripNanos,
-    String trouble) {
-  /** Where a connection stands. */
+    String error) {
+  /** Connection state. */
   public enum State {
-    /** Looking the address up, connecting, greeting. */
+    /** Resolving the address, connecting or handshaking. */
     CONNECTING,
-    /** Frames pass. */
+    /** Ready to carry frames. */
     UP,
     /** Waiting for the next attempt. */
     DOWN

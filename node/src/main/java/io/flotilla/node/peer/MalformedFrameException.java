@@ -1,10 +1,12 @@
 package io.flotilla.node.peer;
 
-/** The bytes of a frame are not what its kind says; the connection that brought them is closed. */
+/**
+ * Thrown when a frame's body is invalid for its kind; the connection that delivered it is closed.
+ */
 public final class MalformedFrameException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
-  MalformedFrameException(String what) {
-    super(what);
+  MalformedFrameException(String message) {
+    super(message);
   }
 }

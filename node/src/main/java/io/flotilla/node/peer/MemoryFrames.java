@@ -1,7 +1,7 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.node.proposal.MemoryReport;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.shard.hooks.MemoryReport;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.function.BiConsumer;
 
 /** Carries {@link MemoryReport}s over the mesh. Nodes that do not know the frame skip it. */
@@ -12,10 +12,11 @@ public final class MemoryFrames {
   public MemoryFrames(PeerMesh mesh, BiConsumer<NodeId, MemoryReport> receiver) {
     this.mesh = mesh;
     mesh.handle(
-        FrameKind.MEMORY, (from, body, back) -> receiver.accept(from, FrameCodec.memory(body)));
+        FrameKind.MEMORY,
+        (from, body, responder) -> receiver.accept(from, FrameCodec.memory(body)));
   }
 
-  /** Sends a report to every node that is connected. Any thread. */
+  /** Sends a report to every connected node. Thread-safe. */
   public void broadcast(MemoryReport report) {
     mesh.broadcast(FrameKind.MEMORY, FrameCodec.memory(report));
   }

@@ -3,7 +3,7 @@ package io.flotilla.node.peer;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.peer.LinkStatus.State;
 import io.flotilla.node.tls.ClusterSecret;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -22,63 +22,63 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connection from this node to one peer: made, kept and made again.
+ * Opens and maintains the connection from this node to one peer.
  *
  * <pre>
- *            ┌───────────────────────── backoff ◄──────────────┐
- *            ▼                                                 │
- *   look up ─► connect ─► greet ─► UP ── lost, silent, moved ──┤
- *      └─────────┴──────────┴── failed, refused ───────────────┘
- *                                     forgotten ─► gone
+ *            ┌───────────────────────────── backoff ◄──────────────┐
+ *            ▼                                                     │
+ *   resolve ─► connect ─► handshake ─► UP ── lost, silent, moved ──┤
+ *      └─────────┴──────────┴── failed, rejected ──────────────────┘
+ *                                         removed ─► closed
  * </pre>
  *
- * <p>A peer may have moved, and several places be known for it, of which some are out of date or
- * another node's by now. They are tried in turn, and the greeting tells whether it is there.
+ * <p>A peer that has moved may have several known addresses, some stale or reused by another node.
+ * They are tried in order, and the handshake verifies the peer's identity.
  *
- * <p>Backoff doubles from 50 ms to 2 s with each time that all places were tried, with some chance
- * in it so that a cluster does not connect in step; a connection that came up resets it. One line
- * is logged when it comes up and one when it goes down, none for attempts in between.
+ * <p>Backoff doubles from 50 ms to 2 s after each pass over all addresses, with jitter so that
+ * nodes do not reconnect in lockstep; a successful connection resets it. One line is logged when
+ * the link comes up and one when it goes down, none for the attempts in between.
  *
- * <p>Threads: the mesh's loop, but for looking the address up.
+ * <p>Threads: the mesh's event loop, except for address resolution.
  */
 final class OutboundPeer {
   private static final Logger log = LoggerFactory.getLogger(OutboundPeer.class);
 
-  /** Soon enough that a restarted peer is found within a fraction of an election. */
-  private static final long FIRST_BACKOFF_MILLIS = 50;
+  /** Short enough to find a restarted peer within a fraction of an election timeout. */
+  private static final long MIN_BACKOFF_MILLIS = 50;
 
-  /** Rare enough that a node which is gone for good costs nothing. */
-  private static final long LAST_BACKOFF_MILLIS = 2_000;
+  /** Long enough that a permanently lost node costs almost nothing. */
+  private static final long MAX_BACKOFF_MILLIS = 2_000;
 
   private final PeerMesh mesh;
   private final NodeId peer;
 
-  /** Where it may be, the likeliest place first; never empty. */
-  private List<InetSocketAddress> places;
+  /** Candidate addresses, most likely first; never empty. */
+  private List<InetSocketAddress> addresses;
 
-  /** Which of them it is at, or is looked for at. */
-  private int place;
+  /** Index of the address that is connected or being tried. */
+  private int addressIndex;
 
   private State state = State.DOWN;
   private long sinceMillis = System.currentTimeMillis();
-  private String trouble = "not tried yet";
-  private long heardMillis;
+  private String lastError = "no connection attempt yet";
+  private long lastReceivedMillis;
   private long roundTripNanos = -1;
-  private long backoffMillis = FIRST_BACKOFF_MILLIS;
+  private long backoffMillis = MIN_BACKOFF_MILLIS;
   private @Nullable Link link;
-  private boolean said;
-  private boolean forgotten;
+  private boolean downLogged;
+  private boolean removed;
 
-  /** Counts attempts, so that what an older one brings late is ignored. */
+  /** Counts attempts, so that late results of an older attempt are ignored. */
   private long attempt;
 
-  OutboundPeer(PeerMesh mesh, NodeId peer, List<InetSocketAddress> places) {
-    if (places.isEmpty()) {
-      throw new IllegalArgumentException("there is no place to look for node " + peer);
+  OutboundPeer(PeerMesh mesh, NodeId peer, List<InetSocketAddress> addresses) {
+    if (addresses.isEmpty()) {
+      throw new IllegalArgumentException("no address for node " + peer);
     }
     this.mesh = mesh;
     this.peer = peer;
-    this.places = places;
+    this.addresses = addresses;
   }
 
   boolean write(FrameKind kind, int bytes, Consumer<ByteBuffer> body) {
@@ -101,78 +101,79 @@ final class OutboundPeer {
   }
 
   private InetSocketAddress address() {
-    return places.get(place);
+    return addresses.get(addressIndex);
   }
 
-  private String where() {
+  private String hostAndPort() {
     InetSocketAddress address = address();
     return address.getHostString() + ":" + address.getPort();
   }
 
-  private void tell() {
-    mesh.told(
+  private void publishStatus() {
+    mesh.updateStatus(
         new LinkStatus(
             peer,
-            where(),
+            hostAndPort(),
             state,
             sinceMillis,
-            heardMillis,
+            lastReceivedMillis,
             roundTripNanos,
-            state == State.UP ? "" : trouble));
+            state == State.UP ? "" : lastError));
   }
 
   /**
-   * The peer may be at these places; where it has been found it is left, if that is one of them.
+   * Replaces the candidate addresses. An established connection is kept if its address is among
+   * them.
    */
-  void seek(List<InetSocketAddress> newPlaces) {
-    if (newPlaces.equals(places) || newPlaces.isEmpty()) {
+  void updateAddresses(List<InetSocketAddress> newAddresses) {
+    if (newAddresses.equals(addresses) || newAddresses.isEmpty()) {
       return;
     }
-    int still = newPlaces.indexOf(address());
-    if (still < 0 || state != State.UP) {
-      backoffMillis = FIRST_BACKOFF_MILLIS;
-      down("it may be elsewhere");
-      still = 0;
+    int currentIndex = newAddresses.indexOf(address());
+    if (currentIndex < 0 || state != State.UP) {
+      backoffMillis = MIN_BACKOFF_MILLIS;
+      down("peer addresses changed");
+      currentIndex = 0;
     }
-    places = newPlaces;
-    place = still;
+    addresses = newAddresses;
+    addressIndex = currentIndex;
   }
 
-  /** The peer is no more: no further attempts. */
+  /** Stops connecting because the peer was removed. */
   void forget() {
-    forgotten = true;
-    down("it was forgotten");
+    removed = true;
+    down("peer was removed");
   }
 
-  private void become(State next) {
+  private void setState(State next) {
     state = next;
     sinceMillis = System.currentTimeMillis();
-    tell();
+    publishStatus();
   }
 
-  // ------------------------------------------------------------------------------ the way up
+  // ------------------------------------------------------------------------------ connecting
 
   void connect() {
-    long mine = ++attempt;
-    become(State.CONNECTING);
+    long attemptId = ++attempt;
+    setState(State.CONNECTING);
     InetSocketAddress target = address();
-    mesh.lookUps()
+    mesh.dnsExecutor()
         .execute(() -> {
           try {
             InetAddress found = InetAddress.getByName(target.getHostString());
-            mesh.onLoop(() -> connect(mine, new InetSocketAddress(found, target.getPort())));
+            mesh.onLoop(() -> connect(attemptId, new InetSocketAddress(found, target.getPort())));
           } catch (UnknownHostException e) {
             mesh.onLoop(() -> {
-              if (mine == attempt) {
-                down("the host " + target.getHostString() + " is not known");
+              if (attemptId == attempt) {
+                down("unknown host " + target.getHostString());
               }
             });
           }
         });
   }
 
-  private void connect(long mine, InetSocketAddress target) {
-    if (mine != attempt) {
+  private void connect(long attemptId, InetSocketAddress target) {
+    if (attemptId != attempt) {
       return;
     }
     Bootstrap bootstrap =
@@ -182,37 +183,37 @@ final class OutboundPeer {
                   @Override
                   protected void initChannel(Channel channel) {
                     mesh.tls().connecting(channel);
-                    channel.pipeline().addLast(new Link(mine));
+                    channel.pipeline().addLast(new Link(attemptId));
                   }
                 });
     ChannelFuture connecting = bootstrap.connect(target);
     var unused =
         connecting.addListener(done -> {
-          if (!done.isSuccess() && mine == attempt) {
-            down("no connection: " + done.cause().getMessage());
+          if (!done.isSuccess() && attemptId == attempt) {
+            down("connection failed: " + done.cause().getMessage());
           }
         });
   }
 
   private void up(Link newLink) {
     link = newLink;
-    heardMillis = System.currentTimeMillis();
-    become(State.UP);
-    backoffMillis = FIRST_BACKOFF_MILLIS;
-    said = false;
+    lastReceivedMillis = System.currentTimeMillis();
+    setState(State.UP);
+    backoffMillis = MIN_BACKOFF_MILLIS;
+    downLogged = false;
     mesh.counters().connected();
-    log.info("the {} to node {} at {} is up", mesh.linkName(), peer.brief(), where());
+    log.info("{} to node {} at {} is up", mesh.linkName(), peer.brief(), hostAndPort());
     mesh.linkIsUp(peer);
   }
 
-  private void down(String why) {
+  private void down(String reason) {
     attempt++;
     boolean wasUp = state == State.UP;
-    boolean inVain = state == State.CONNECTING;
+    boolean connectFailed = state == State.CONNECTING;
     Link old = link;
     link = null;
-    trouble = why;
-    become(State.DOWN);
+    lastError = reason;
+    setState(State.DOWN);
     if (old != null) {
       old.closeChannel();
     }
@@ -220,22 +221,23 @@ final class OutboundPeer {
       mesh.counters().disconnected();
       mesh.linkIsDown(peer);
     }
-    if (!said && !mesh.isClosed()) {
-      said = true;
-      log.info("the {} to node {} at {} is down: {}", mesh.linkName(), peer.brief(), where(), why);
+    if (!downLogged && !mesh.isClosed()) {
+      downLogged = true;
+      log.info(
+          "{} to node {} at {} is down: {}", mesh.linkName(), peer.brief(), hostAndPort(), reason);
     }
-    if (inVain) {
-      place = (place + 1) % places.size();
+    if (connectFailed) {
+      addressIndex = (addressIndex + 1) % addresses.size();
     }
-    if (!forgotten && !mesh.isClosed()) {
+    if (!removed && !mesh.isClosed()) {
       long wait = backoffMillis / 2 + ThreadLocalRandom.current().nextLong(backoffMillis);
-      if (place == 0) {
-        backoffMillis = Math.min(LAST_BACKOFF_MILLIS, backoffMillis * 2);
+      if (addressIndex == 0) {
+        backoffMillis = Math.min(MAX_BACKOFF_MILLIS, backoffMillis * 2);
       }
-      long mine = attempt;
+      long attemptId = attempt;
       mesh.schedule(
           () -> {
-            if (mine == attempt && !forgotten) {
+            if (attemptId == attempt && !removed) {
               connect();
             }
           },
@@ -243,23 +245,23 @@ final class OutboundPeer {
     }
   }
 
-  /** One attempt's connection. */
+  /** The connection of one attempt. */
   private final class Link extends FrameChannel {
-    private final long mine;
+    private final long attemptId;
     private final byte[] hello = mesh.handshake().hello(peer);
-    private @Nullable Proofs proofs;
-    private boolean proved;
-    private boolean greeted;
-    private String why = "the peer closed it";
+    private @Nullable HandshakeProofs proofs;
+    private boolean authenticated;
+    private boolean handshakeDone;
+    private String reason = "closed by peer";
 
-    Link(long mine) {
+    Link(long attemptId) {
       super(OutboundPeer.this.mesh);
-      this.mine = mine;
+      this.attemptId = attemptId;
     }
 
     @Override
     void opened() {
-      if (mine != attempt) {
+      if (attemptId != attempt) {
         closeChannel();
         return;
       }
@@ -269,74 +271,74 @@ final class OutboundPeer {
 
     @Override
     void received(int kind, ByteBuffer body) {
-      if (mine != attempt) {
+      if (attemptId != attempt) {
         return;
       }
-      if (!greeted) {
-        answered(kind, body);
+      if (!handshakeDone) {
+        handleHandshakeFrame(kind, body);
       } else if (kind == FrameKind.PONG.number()) {
         if (body.remaining() == Long.BYTES) {
           roundTripNanos = System.nanoTime() - body.getLong();
-          heardMillis = System.currentTimeMillis();
-          tell();
+          lastReceivedMillis = System.currentTimeMillis();
+          publishStatus();
         }
       } else {
         mesh().dispatch(peer, kind, body, this);
       }
     }
 
-    private void answered(int kind, ByteBuffer body) {
+    private void handleHandshakeFrame(int kind, ByteBuffer body) {
       ClusterSecret secret = mesh().handshake().secret();
       if (kind == FrameKind.CHALLENGE.number() && secret.exists() && proofs == null) {
-        proofs = new Proofs(secret, ByteString.copyFrom(hello), ByteString.copyFrom(body));
-        write(FrameKind.PROOF, proofs.of(Proofs.End.CONNECTS).toByteArray());
+        proofs = new HandshakeProofs(secret, ByteString.copyFrom(hello), ByteString.copyFrom(body));
+        write(FrameKind.PROOF, proofs.of(HandshakeProofs.End.CONNECTS).toByteArray());
         return;
       }
-      Handshake.Answer answer = mesh().handshake().read(peer, kind, body);
-      proved = proofs != null && proofs.isOf(Proofs.End.ACCEPTS, answer.proof());
-      if (answer.trouble() != null || lacksProof()) {
-        mesh().counters().refused();
-        down(Objects.requireNonNullElse(answer.trouble(), Handshake.NO_PROOF));
+      Handshake.WelcomeResult result = mesh().handshake().read(peer, kind, body);
+      authenticated = proofs != null && proofs.verify(HandshakeProofs.End.ACCEPTS, result.proof());
+      if (result.error() != null || lacksProof()) {
+        mesh().counters().rejected();
+        down(Objects.requireNonNullElse(result.error(), Handshake.NO_PROOF));
         return;
       }
-      greeted = true;
-      greeted();
-      mesh().takes(peer, answer.longestEntryBytes());
+      handshakeDone = true;
+      handshakeCompleted();
+      mesh().setEntryLimit(peer, result.maxEntryBytes());
       up(this);
     }
 
     private boolean lacksProof() {
-      return !proved && mesh().handshake().secret().isRequired();
+      return !authenticated && mesh().handshake().secret().isRequired();
     }
 
     @Override
     void tick(long nowNanos) {
-      if (silenceNanos(nowNanos) > PeerMesh.SILENCE_NANOS) {
-        trouble("nothing was heard for too long");
+      if (silenceNanos(nowNanos) > PeerMesh.READ_TIMEOUT_NANOS) {
+        onError("read timed out");
         closeChannel();
-      } else if (greeted && lacksProof()) {
-        trouble(Handshake.NO_PROOF);
+      } else if (handshakeDone && lacksProof()) {
+        onError(Handshake.NO_PROOF);
         closeChannel();
-      } else if (greeted) {
+      } else if (handshakeDone) {
         write(FrameKind.PING, ByteBuffer.allocate(Long.BYTES).putLong(nowNanos).array());
       }
     }
 
     @Override
-    void trouble(String what) {
-      why = what;
+    void onError(String message) {
+      reason = message;
     }
 
     @Override
     void closed() {
-      if (mine == attempt) {
-        down(why);
+      if (attemptId == attempt) {
+        down(reason);
       }
     }
 
     @Override
     public String toString() {
-      return "node " + peer.brief() + " at " + where();
+      return "node " + peer.brief() + " at " + hostAndPort();
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -18,91 +18,94 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Questions to other nodes and their answers, for what is too rare to deserve a frame kind.
+ * Request/response calls to other nodes, for messages that do not warrant their own frame kind.
  *
  * <pre>
- *   ASK    := number:u64 subject:u8 body
- *   ANSWER := number:u64 outcome:u8 body       outcome 0: the answer; 1: a refusal in words
+ *   REQUEST  := number:u64 subject:u8 body
+ *   RESPONSE := number:u64 outcome:u8 body     outcome 0: success; 1: rejected, body is the reason
  * </pre>
  *
- * <p>A question is sent once. One that fails by time or by its connection may or may not have been
- * heard; a {@link Refused} one was heard and not done.
+ * <p>A request is sent once. After a timeout or connection loss it may or may not have been
+ * received; a {@link RejectedException} request was received but not executed.
  */
 public final class PeerCalls {
-  /** Questions that this node may have open; more fail at once. */
-  private static final int MOST_OPEN = 16_384;
+  /** Maximum pending requests of this node; further requests fail immediately. */
+  private static final int MAX_PENDING = 16_384;
 
-  /** How often open questions are looked after: how late a deadline may be noticed. */
+  /** Interval between timeout checks, which is how late a deadline may be noticed. */
   private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  private static final int ANSWERED = 0;
-  private static final int REFUSED = 1;
+  private static final int SUCCESS = 0;
+  private static final int REJECTED = 1;
   private static final int HEADER_BYTES = Long.BYTES + 1;
 
-  /** What a question is about, by the number that stands in it; never given to another subject. */
+  /** A request type. Its number is the wire value and is never reused for another subject. */
   public record Subject(int number, String name) {
     public Subject {
       if (number < 1 || number > 255) {
-        throw new IllegalArgumentException("a subject's number is 1 to 255, not " + number);
+        throw new IllegalArgumentException("subject number must be 1 to 255, not " + number);
       }
     }
   }
 
-  /** Answers questions of one subject; on the mesh's loop, so it must not block. */
-  public interface Answerer {
+  /** Handles requests of one subject. Runs on the mesh's event loop, so it must not block. */
+  public interface RequestHandler {
     /**
-     * The answer, at once or later. A failure is told to the asker as a refusal, in its words.
+     * Returns the response, which may complete later. A failure reaches the caller as a rejection
+     * with the same message.
      *
-     * @param body read only, valid during the call
+     * @param body read-only, valid only during the call
      */
-    CompletionStage<byte[]> answer(NodeId from, ByteBuffer body);
+    CompletionStage<byte[]> handle(NodeId from, ByteBuffer body);
   }
 
-  /** The other node heard the question and did not do it. */
-  public static final class Refused extends RuntimeException {
+  /** The other node received the request and rejected it. */
+  public static final class RejectedException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    Refused(String why) {
-      super(why);
+    RejectedException(String reason) {
+      super(reason);
     }
   }
 
   private final PeerMesh mesh;
-  private final @Nullable Answerer[] answerers = new @Nullable Answerer[256];
+  private final @Nullable RequestHandler[] handlers = new @Nullable RequestHandler[256];
 
-  /** A question without an answer. */
-  private record Open(
-      NodeId node, Subject subject, long deadlineNanos, CompletableFuture<byte[]> answer) {}
+  /** A request awaiting its response. */
+  private record PendingRequest(
+      NodeId node, Subject subject, long deadlineNanos, CompletableFuture<byte[]> response) {}
 
-  // Touched on the mesh's loop only.
-  private final Map<Long, Open> open = new HashMap<>();
+  // Accessed on the mesh's event loop only.
+  private final Map<Long, PendingRequest> pending = new HashMap<>();
   private long lastNumber;
   private boolean ticking;
 
-  /** Over this mesh. */
+  /** Uses this mesh. */
   public PeerCalls(PeerMesh mesh) {
     this.mesh = mesh;
-    mesh.handle(FrameKind.ASK, this::asked);
-    mesh.handle(FrameKind.ANSWER, (from, body, back) -> answered(body));
+    mesh.handle(FrameKind.REQUEST, this::onRequest);
+    mesh.handle(FrameKind.RESPONSE, (from, body, responder) -> onResponse(body));
     mesh.onLinkDown(this::linkLost);
   }
 
-  /** Answers questions of this subject from now on. */
-  public void answer(Subject subject, Answerer answerer) {
-    mesh.onLoop(() -> answerers[subject.number()] = answerer);
+  /** Registers the handler for a subject. */
+  public void register(Subject subject, RequestHandler handler) {
+    mesh.onLoop(() -> handlers[subject.number()] = handler);
   }
 
   /**
-   * Asks a node; any thread. The future is completed on the mesh's loop.
+   * Sends a request to a node. Thread-safe; the future completes on the mesh's event loop.
    *
-   * @param body fills the buffer, which has so many bytes; called once at most, on the mesh's loop
+   * @param body fills the buffer, which holds exactly {@code bytes} bytes; called at most once, on
+   *     the mesh's event loop
    */
-  public CompletableFuture<byte[]> ask(
-      NodeId node, Subject subject, int bytes, Consumer<ByteBuffer> body, Duration patience) {
-    CompletableFuture<byte[]> answer = new CompletableFuture<>();
+  public CompletableFuture<byte[]> call(
+      NodeId node, Subject subject, int bytes, Consumer<ByteBuffer> body, Duration timeout) {
+    CompletableFuture<byte[]> response = new CompletableFuture<>();
     mesh.onLoop(() -> {
-      if (open.size() >= MOST_OPEN) {
-        answer.completeExceptionally(new IOException(MOST_OPEN + " questions are open"));
+      if (pending.size() >= MAX_PENDING) {
+        response.completeExceptionally(
+            new IOException(MAX_PENDING + " requests are already pending"));
         return;
       }
       long number = ++lastNumber;
@@ -111,25 +114,27 @@ public final class PeerCalls {
         written =
             mesh.write(
                 node,
-                FrameKind.ASK,
+                FrameKind.REQUEST,
                 HEADER_BYTES + bytes,
                 out -> body.accept(out.putLong(number).put((byte) subject.number())));
-      } catch (RuntimeException | Error e) { // no memory for the frame, for one
-        answer.completeExceptionally(e);
+      } catch (RuntimeException | Error e) { // for example, no memory for the frame
+        response.completeExceptionally(e);
         return;
       }
       if (!written) {
-        answer.completeExceptionally(new IOException("there is no connection to node " + node));
+        response.completeExceptionally(new IOException("no connection to node " + node));
         return;
       }
-      open.put(number, new Open(node, subject, System.nanoTime() + patience.toNanos(), answer));
+      pending.put(
+          number,
+          new PendingRequest(node, subject, System.nanoTime() + timeout.toNanos(), response));
       mesh.flush();
       if (!ticking) {
         ticking = true;
         mesh.schedule(this::tick, TICK_NANOS);
       }
     });
-    return answer;
+    return response;
   }
 
   private void tick() {
@@ -141,25 +146,26 @@ public final class PeerCalls {
             new TimeoutException(
                 "node "
                     + each.node.brief()
-                    + " did not answer "
+                    + " did not respond to "
                     + each.subject.name()
                     + " in time"));
-    if (!open.isEmpty()) {
+    if (!pending.isEmpty()) {
       ticking = true;
       mesh.schedule(this::tick, TICK_NANOS);
     }
   }
 
-  /** What was asked over a lost connection will not be answered. */
+  /** Fails the requests that were sent over the lost connection. */
   private void linkLost(NodeId node) {
     fail(
         each -> each.node.equals(node),
-        each -> new IOException("the connection to node " + node.brief() + " was lost"));
+        each -> new IOException("connection to node " + node.brief() + " was lost"));
   }
 
-  private void fail(Predicate<Open> which, Function<Open, Exception> why) {
-    List<Open> failed = new ArrayList<>();
-    open.values()
+  private void fail(Predicate<PendingRequest> which, Function<PendingRequest, Exception> cause) {
+    List<PendingRequest> failed = new ArrayList<>();
+    pending
+        .values()
         .removeIf(each -> {
           boolean hit = which.test(each);
           if (hit) {
@@ -167,41 +173,41 @@ public final class PeerCalls {
           }
           return hit;
         });
-    // Told when the map is whole again: whoever hears it may ask again.
-    for (Open each : failed) {
-      each.answer.completeExceptionally(why.apply(each));
+    // Complete the futures only after updating the map: their callbacks may send new requests.
+    for (PendingRequest each : failed) {
+      each.response.completeExceptionally(cause.apply(each));
     }
   }
 
-  private void asked(NodeId from, ByteBuffer frame, FrameHandler.Back back) {
+  private void onRequest(NodeId from, ByteBuffer frame, FrameHandler.Responder responder) {
     if (frame.remaining() < HEADER_BYTES) {
-      throw new MalformedFrameException("an ASK frame is cut short");
+      throw new MalformedFrameException("truncated REQUEST frame");
     }
     long number = frame.getLong();
     int subject = Byte.toUnsignedInt(frame.get());
-    Answerer answerer = answerers[subject];
-    if (answerer == null) {
-      back.send(
-          FrameKind.ANSWER,
-          answer(number, REFUSED, words("subject " + subject + " is not known here")));
+    RequestHandler handler = handlers[subject];
+    if (handler == null) {
+      responder.send(
+          FrameKind.RESPONSE, responseFrame(number, REJECTED, utf8("unknown subject " + subject)));
       return;
     }
     var unused =
-        answerer
-            .answer(from, frame)
+        handler
+            .handle(from, frame)
             .whenComplete((body, failure) ->
-                back.send(
-                    FrameKind.ANSWER,
+                responder.send(
+                    FrameKind.RESPONSE,
                     failure == null
-                        ? answer(number, ANSWERED, body)
-                        : answer(number, REFUSED, words(String.valueOf(failure.getMessage())))));
+                        ? responseFrame(number, SUCCESS, body)
+                        : responseFrame(
+                            number, REJECTED, utf8(String.valueOf(failure.getMessage())))));
   }
 
-  private static byte[] words(String text) {
+  private static byte[] utf8(String text) {
     return text.getBytes(java.nio.charset.StandardCharsets.UTF_8);
   }
 
-  private static byte[] answer(long number, int outcome, byte[] body) {
+  private static byte[] responseFrame(long number, int outcome, byte[] body) {
     return ByteBuffer.allocate(HEADER_BYTES + body.length)
         .putLong(number)
         .put((byte) outcome)
@@ -209,22 +215,22 @@ public final class PeerCalls {
         .array();
   }
 
-  private void answered(ByteBuffer frame) {
+  private void onResponse(ByteBuffer frame) {
     if (frame.remaining() < HEADER_BYTES) {
-      throw new MalformedFrameException("an ANSWER frame is cut short");
+      throw new MalformedFrameException("truncated RESPONSE frame");
     }
-    Open asker = open.remove(frame.getLong());
+    PendingRequest request = pending.remove(frame.getLong());
     int outcome = frame.get();
     byte[] body = new byte[frame.remaining()];
     frame.get(body);
-    if (asker == null) {
-      return; // too late
+    if (request == null) {
+      return; // the request has already failed
     }
-    if (outcome == ANSWERED) {
-      asker.answer.complete(body);
+    if (outcome == SUCCESS) {
+      request.response.complete(body);
     } else {
-      asker.answer.completeExceptionally(
-          new Refused(new String(body, java.nio.charset.StandardCharsets.UTF_8)));
+      request.response.completeExceptionally(
+          new RejectedException(new String(body, java.nio.charset.StandardCharsets.UTF_8)));
     }
   }
 }

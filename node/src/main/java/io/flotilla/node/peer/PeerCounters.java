@@ -2,7 +2,7 @@ package io.flotilla.node.peer;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** What went over the peer connections of this node since it started; only grows. Any thread. */
+/** Monotonic traffic counters of this node's peer connections since startup. Thread-safe. */
 public final class PeerCounters {
   private final LongAdder framesOut = new LongAdder();
   private final LongAdder framesIn = new LongAdder();
@@ -12,7 +12,7 @@ public final class PeerCounters {
   private final LongAdder framesUnknown = new LongAdder();
   private final LongAdder connects = new LongAdder();
   private final LongAdder disconnects = new LongAdder();
-  private final LongAdder refusals = new LongAdder();
+  private final LongAdder rejections = new LongAdder();
 
   void sent(int bytes) {
     framesOut.increment();
@@ -40,8 +40,8 @@ public final class PeerCounters {
     disconnects.increment();
   }
 
-  void refused() {
-    refusals.increment();
+  void rejected() {
+    rejections.increment();
   }
 
   /** Frames sent, all kinds. */
@@ -64,17 +64,17 @@ public final class PeerCounters {
     return bytesIn.sum();
   }
 
-  /** Frames that were not sent: no connection, or too much unsent. */
+  /** Frames dropped because there was no connection or its send buffer was full. */
   public long framesDropped() {
     return framesDropped.sum();
   }
 
-  /** Frames of a kind that nobody here takes in. */
+  /** Frames received whose kind has no handler. */
   public long framesUnknown() {
     return framesUnknown.sum();
   }
 
-  /** Connections to peers that have come up. */
+  /** Connections to peers that were established. */
   public long connects() {
     return connects.sum();
   }
@@ -84,8 +84,8 @@ public final class PeerCounters {
     return disconnects.sum();
   }
 
-  /** Handshakes that were refused, here or there. */
-  public long refusals() {
-    return refusals.sum();
+  /** Handshakes rejected by either side. */
+  public long rejections() {
+    return rejections.sum();
   }
 }

@@ -3,7 +3,7 @@ package io.flotilla.node.peer;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -36,34 +36,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connections between this node and all others, and the frames that pass over them.
+ * Maintains the connections between this node and all others, and sends and dispatches frames.
  *
- * <p>Each node keeps one TCP connection to each other node. What a node sends of its own accord
- * goes over its own connection; what it answers goes back over the connection that brought the
- * question, so a round needs one direction's connection only. Frames are never promised: one may
- * get lost with its connection, or be dropped where too much is unsent, and who needs an answer
- * asks again.
+ * <p>Each node keeps one TCP connection to every other node. Requests use the sender's connection
+ * and responses return over that same connection, so a round trip needs a connection in one
+ * direction only. Delivery is best effort: a frame may be lost with its connection or dropped when
+ * the send buffer is full, so callers that need a response must retry.
  *
- * <p>All of it lives on one event loop, the home loop of {@link EventLoops}: a confirmation round
- * is mostly waiting for the kernel, and every hand-over between threads would cost as much as the
- * round's own work. Frames written in one pass are flushed once.
+ * <p>Everything runs on one event loop, the home loop of {@link EventLoops}: a ReadIndex round
+ * mostly waits for the kernel, and each context switch would cost as much as the round's own work.
+ * Frames written in one pass are flushed once.
  *
- * <p>The {@link Handshake} tells clusters and nodes apart, so that a mistake in an address is
- * refused in clear words; {@link Proofs} keep strangers out. What follows them only TLS protects.
+ * <p>The {@link Handshake} checks the cluster and node ids, so that a wrong address is rejected
+ * with a clear message; {@link HandshakeProofs} authenticate the peers. Only TLS protects the
+ * traffic after the handshake.
  */
 public final class PeerMesh implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PeerMesh.class);
 
-  /** How often a connection is looked after, and a ping sent over it. */
+  /** Interval at which each connection is checked and pinged. */
   static final long TICK_MILLIS = 500;
 
   /**
-   * A connection over which nothing was heard for this long is closed and made again: behind a cut
-   * that has healed TCP itself may wait for many seconds before it tries again. Six pings.
+   * A connection that has received nothing for this long (six pings) is closed and reopened: after
+   * a partition heals, TCP may wait many seconds before it retransmits.
    */
-  static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(3);
+  static final long READ_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** A frame is a round, a hint or a message to subscribers, never a snapshot. */
+  /** A frame carries a ReadIndex round, a hint or a pub/sub message, never a snapshot. */
   public static final int FRAME_BYTES_MAX = 4 << 20;
 
   private static final int CONNECT_TIMEOUT_MILLIS = 2_000;
@@ -73,49 +73,52 @@ public final class PeerMesh implements AutoCloseable {
   private final EventLoop loop;
   private final PortTls tls;
 
-  /** Where peers are met; null for connections {@link #beside} those of another mesh. */
+  /** The listening channel; null for a mesh created by {@link #secondary}. */
   private @Nullable Channel listener;
 
   private final PeerCounters counters = new PeerCounters();
-  private final ExecutorService lookUps =
+  private final ExecutorService dnsExecutor =
       Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("peer-lookup").factory());
   private final @Nullable FrameHandler[] handlers = new @Nullable FrameHandler[256];
   private final List<Consumer<NodeId>> upListeners = new CopyOnWriteArrayList<>();
   private final List<Consumer<NodeId>> downListeners = new CopyOnWriteArrayList<>();
 
-  /** Touched on the loop only. */
+  /** Accessed on the event loop only. */
   private final Map<NodeId, OutboundPeer> peers = new HashMap<>();
 
-  /** What {@link #links} shows; written on the loop, read anywhere. */
+  /** Backs {@link #links}; written on the event loop, read from any thread. */
   private final Map<NodeId, LinkStatus> statuses = new ConcurrentHashMap<>();
 
   private final Set<InboundPeer> inbound = new HashSet<>();
 
-  /** The longest log entry that each peer takes, of those who said so; on the loop only. */
-  private final Map<NodeId, Integer> longestEntries = new HashMap<>();
+  /** The log entry size limit of each peer that advertised one; event loop only. */
+  private final Map<NodeId, Integer> entryLimits = new HashMap<>();
 
-  private final List<IntConsumer> longestEntryListeners = new CopyOnWriteArrayList<>();
+  private final List<IntConsumer> entryLimitListeners = new CopyOnWriteArrayList<>();
   private boolean flushPosted;
-  private String lastRefusal = "";
+  private String lastRejection = "";
 
   private final int frameBytesMax;
 
-  /** What its connections are called in the log. */
+  /** The name of this mesh's connections in the log. */
   private final String linkName;
 
-  /** What may be unsent on one connection; more is dropped, as nobody would wait for it. */
-  private final WriteBufferWaterMark unsent;
+  /**
+   * Limits the unsent bytes per connection; further frames are dropped, since they would arrive too
+   * late to matter.
+   */
+  private final WriteBufferWaterMark sendWatermark;
 
   private volatile boolean closed;
 
-  /** Connects to nobody before {@link #peers}, and listens nowhere before {@link #listen}. */
+  /** Does not connect until {@link #peers} or listen until {@link #listen}. */
   private PeerMesh(
       Handshake handshake, EventLoops loops, PortTls tls, int frameBytesMax, String linkName) {
     this.tls = tls;
     this.handshake = handshake;
     this.frameBytesMax = frameBytesMax;
     this.linkName = linkName;
-    this.unsent = new WriteBufferWaterMark(frameBytesMax, 2 * frameBytesMax);
+    this.sendWatermark = new WriteBufferWaterMark(frameBytesMax, 2 * frameBytesMax);
     this.loops = loops;
     this.loop = loops.homeEventLoop();
   }
@@ -128,7 +131,7 @@ public final class PeerMesh implements AutoCloseable {
             .option(ChannelOption.SO_REUSEADDR, true)
             .childOption(ChannelOption.TCP_NODELAY, true)
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
-            .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, unsent)
+            .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, sendWatermark)
             .childHandler(
                 new ChannelInitializer<Channel>() {
                   @Override
@@ -141,26 +144,27 @@ public final class PeerMesh implements AutoCloseable {
             .bind(address)
             .awaitUninterruptibly();
     if (!bound.isSuccess()) {
-      lookUps.shutdownNow();
+      dnsExecutor.shutdownNow();
       throw new IOException(
           "cannot listen for peers on " + address + ": " + bound.cause().getMessage(),
           bound.cause());
     }
     listener = bound.channel();
-    log.info("peers are met on {}", bound.channel().localAddress());
+    log.info("listening for peers on {}", bound.channel().localAddress());
   }
 
   /**
-   * Listens for peers; connects to nobody before {@link #peers}.
+   * Listens for peers; does not connect to any until {@link #peers}.
    *
-   * @param clusterId the cluster of this node; empty while it belongs to none: then no peer is met
-   * @param incarnation this process of the node
-   * @param address where; port 0 takes a free one
-   * @param loops the mesh lives on their home loop
-   * @param frameBytesMax the longest frame; twice that may be unsent on one connection
-   * @param longestEntryBytes the longest log entry that this node takes, which peers are told; 0
-   *     leaves it unsaid
-   * @throws IOException if the address cannot be had, for one because the port is in use
+   * @param clusterId this node's cluster; empty until it joins one, and all peers are rejected
+   *     until then
+   * @param incarnation identifies this process of the node
+   * @param address the bind address; port 0 picks a free port
+   * @param loops the mesh runs on their home loop
+   * @param frameBytesMax the largest frame; each connection may buffer twice as much
+   * @param maxEntryBytes the largest log entry that this node accepts, advertised to peers; 0
+   *     advertises no limit
+   * @throws IOException if the address cannot be bound, for example because the port is in use
    */
   public static PeerMesh start(
       Supplier<String> clusterId,
@@ -169,13 +173,13 @@ public final class PeerMesh implements AutoCloseable {
       InetSocketAddress address,
       EventLoops loops,
       int frameBytesMax,
-      int longestEntryBytes,
+      int maxEntryBytes,
       PortTls tls,
       ClusterSecret secret)
       throws IOException {
     PeerMesh mesh =
         new PeerMesh(
-            new Handshake(clusterId, self, incarnation, longestEntryBytes, secret),
+            new Handshake(clusterId, self, incarnation, maxEntryBytes, secret),
             loops,
             tls,
             frameBytesMax,
@@ -185,69 +189,71 @@ public final class PeerMesh implements AutoCloseable {
   }
 
   /**
-   * Further connections to the same peers, for what may come in floods and must not hold up what
-   * these carry. What is sent over them arrives at the peers' first mesh, and is answered over
-   * them; they are met nowhere themselves, and have peers of their own {@link #peers}.
+   * Creates a second set of connections to the same peers, for bursty traffic that must not delay
+   * this mesh. Its frames arrive at the peers' primary mesh, and responses return over the new
+   * connections. It does not listen, and needs its own call to {@link #peers}.
    *
-   * @param name what one is called in the log
+   * @param name the name of its connections in the log
    */
-  public PeerMesh beside(String name) {
+  public PeerMesh secondary(String name) {
     return new PeerMesh(handshake, loops, tls, frameBytesMax, name);
   }
 
-  // ------------------------------------------------------------------------------ for users
+  // ------------------------------------------------------------------------------ public API
 
-  /** Where peers are met. */
+  /** The address on which this mesh listens. */
   public InetSocketAddress address() {
     Channel open = listener;
     if (open == null) {
-      throw new IllegalStateException("nobody is met over further connections");
+      throw new IllegalStateException("a secondary mesh has no listen address");
     }
     return (InetSocketAddress) open.localAddress();
   }
 
   /**
-   * Takes frames of this kind in from now on; one handler a kind. Before {@link #peers}, so that
-   * none is missed.
+   * Registers the only handler for a frame kind. Call before {@link #peers}, so that no frame is
+   * missed.
    */
   public void handle(FrameKind kind, FrameHandler handler) {
     onLoop(() -> {
       if (handlers[kind.number()] != null) {
-        throw new IllegalStateException("two handlers for " + kind);
+        throw new IllegalStateException("duplicate handler for " + kind);
       }
       handlers[kind.number()] = handler;
     });
   }
 
-  /** Hears of every link that comes up, on the mesh's loop. */
+  /** Adds a listener that is called on the mesh's event loop whenever a link comes up. */
   public void onLinkUp(Consumer<NodeId> listener) {
     upListeners.add(listener);
   }
 
-  /** Hears of every link that was up and is lost, on the mesh's loop. */
+  /**
+   * Adds a listener that is called on the mesh's event loop whenever an established link is lost.
+   */
   public void onLinkDown(Consumer<NodeId> listener) {
     downListeners.add(listener);
   }
 
   /**
-   * Hears the longest log entry that every peer takes that has said so since it was made known by
-   * {@link #peers}, at each change; {@link Integer#MAX_VALUE} if none has. Called on the mesh's
-   * loop.
+   * Adds a listener for changes in the smallest log entry size limit that peers have advertised
+   * since {@link #peers} added them; {@link Integer#MAX_VALUE} if none has. Called on the mesh's
+   * event loop.
    */
-  public void onLongestEntry(IntConsumer listener) {
-    longestEntryListeners.add(listener);
+  public void onEntryLimit(IntConsumer listener) {
+    entryLimitListeners.add(listener);
   }
 
   /**
-   * The peers to be connected to from now on, and where each may listen, the likeliest place first;
-   * this node itself is left out. Any thread; said again at every change.
+   * Sets the peers to connect to, with the candidate addresses of each, most likely first; this
+   * node is skipped. Thread-safe; call again after every change.
    *
-   * @param places asked on the mesh's loop, so that of two changes the later one counts
+   * @param addresses evaluated on the mesh's event loop, so that the later of two changes wins
    */
-  public void peers(Supplier<Map<NodeId, List<InetSocketAddress>>> places) {
+  public void peers(Supplier<Map<NodeId, List<InetSocketAddress>>> addresses) {
     onLoop(() -> {
       if (!closed) {
-        connect(Map.copyOf(places.get()));
+        connect(Map.copyOf(addresses.get()));
       }
     });
   }
@@ -255,32 +261,32 @@ public final class PeerMesh implements AutoCloseable {
   private void connect(Map<NodeId, List<InetSocketAddress>> wanted) {
     for (NodeId known : List.copyOf(peers.keySet())) {
       if (!wanted.containsKey(known)) {
-        OutboundPeer gone = peers.remove(known);
-        if (gone != null) {
-          gone.forget();
+        OutboundPeer removed = peers.remove(known);
+        if (removed != null) {
+          removed.forget();
           statuses.remove(known);
         }
       }
     }
-    if (longestEntries.keySet().retainAll(wanted.keySet())) {
-      tellLongestEntry();
+    if (entryLimits.keySet().retainAll(wanted.keySet())) {
+      notifyEntryLimit();
     }
-    wanted.forEach((node, where) -> {
+    wanted.forEach((node, candidates) -> {
       if (node.equals(handshake.self())) {
         return;
       }
       OutboundPeer peer = peers.get(node);
       if (peer == null) {
-        peer = new OutboundPeer(this, node, where);
+        peer = new OutboundPeer(this, node, candidates);
         peers.put(node, peer);
         peer.connect();
       } else {
-        peer.seek(where);
+        peer.updateAddresses(candidates);
       }
     });
   }
 
-  /** Sends a frame to a node, if there is a connection; any thread. */
+  /** Sends a frame to a node if it is connected. Thread-safe. */
   public void send(NodeId to, FrameKind kind, byte[] body) {
     onLoop(() -> {
       if (write(to, kind, body)) {
@@ -289,7 +295,7 @@ public final class PeerMesh implements AutoCloseable {
     });
   }
 
-  /** Sends a frame to every node to which there is a connection; any thread. */
+  /** Sends a frame to every connected node. Thread-safe. */
   public void broadcast(FrameKind kind, byte[] body) {
     onLoop(() -> {
       for (OutboundPeer peer : peers.values()) {
@@ -301,24 +307,24 @@ public final class PeerMesh implements AutoCloseable {
     });
   }
 
-  /** Where the connections stand, by node; any thread. */
+  /** The status of all links, ordered by node. Thread-safe. */
   public List<LinkStatus> links() {
     List<LinkStatus> all = new ArrayList<>(statuses.values());
     all.sort((x, y) -> x.node().compareTo(y.node()));
     return all;
   }
 
-  /** Where the connection to this node stands; null if there is no such peer. Any thread. */
+  /** The status of the link to a node; null if it is not a peer. Thread-safe. */
   public @Nullable LinkStatus link(NodeId node) {
     return statuses.get(node);
   }
 
-  /** What has passed. */
+  /** Traffic counters. */
   public PeerCounters counters() {
     return counters;
   }
 
-  /** Closes all connections; the loops go on. */
+  /** Closes all connections; the event loops keep running. */
   @Override
   public void close() {
     closed = true;
@@ -337,20 +343,20 @@ public final class PeerMesh implements AutoCloseable {
     if (!loop.inEventLoop() && !loop.isShuttingDown()) {
       done.join();
     }
-    lookUps.shutdownNow();
+    dnsExecutor.shutdownNow();
     if (listener != null) {
-      log.info("peers are no longer met");
+      log.info("stopped listening for peers");
     }
   }
 
-  // ------------------------------------------------------------------------------ on the loop
+  // ------------------------------------------------------------------------------ event loop only
 
-  /** Queues a frame; whoever calls it flushes. */
+  /** Queues a frame; the caller must flush. */
   boolean write(NodeId to, FrameKind kind, byte[] body) {
     return write(to, kind, body.length, out -> out.put(body));
   }
 
-  /** Queues a frame whose body is written where it is sent from; whoever calls it flushes. */
+  /** Queues a frame whose body is written directly into the send buffer; the caller must flush. */
   boolean write(NodeId to, FrameKind kind, int bytes, Consumer<ByteBuffer> body) {
     OutboundPeer peer = peers.get(to);
     if (peer == null) {
@@ -376,52 +382,47 @@ public final class PeerMesh implements AutoCloseable {
     }
   }
 
-  void dispatch(NodeId from, int kind, ByteBuffer body, FrameHandler.Back back) {
+  void dispatch(NodeId from, int kind, ByteBuffer body, FrameHandler.Responder responder) {
     FrameHandler handler = handlers[kind];
     if (handler == null) {
       counters.unknown();
     } else {
-      handler.frame(from, body, back);
+      handler.frame(from, body, responder);
     }
   }
 
-  /** Whether a refusal was not the last one to be logged: a refused peer tries again and again. */
-  boolean isNews(String refusal) {
-    boolean news = !refusal.equals(lastRefusal);
-    lastRefusal = refusal;
-    return news;
+  /** Whether this rejection differs from the last one logged; a rejected peer keeps retrying. */
+  boolean shouldLog(String rejection) {
+    boolean changed = !rejection.equals(lastRejection);
+    lastRejection = rejection;
+    return changed;
   }
 
   void accepted(InboundPeer peer) {
     inbound.add(peer);
   }
 
-  void gone(InboundPeer peer) {
+  void inboundClosed(InboundPeer peer) {
     inbound.remove(peer);
   }
 
-  void told(LinkStatus status) {
+  void updateStatus(LinkStatus status) {
     statuses.put(status.node(), status);
   }
 
-  /** A peer has said how long a log entry it takes; 0 is unsaid. */
-  void takes(NodeId peer, int longestEntryBytes) {
+  /** Records the log entry size limit that a peer advertised; 0 means none. */
+  void setEntryLimit(NodeId peer, int maxEntryBytes) {
     Integer before =
-        longestEntryBytes > 0
-            ? longestEntries.put(peer, longestEntryBytes)
-            : longestEntries.remove(peer);
-    if ((before == null ? 0 : before) != longestEntryBytes) {
-      tellLongestEntry();
+        maxEntryBytes > 0 ? entryLimits.put(peer, maxEntryBytes) : entryLimits.remove(peer);
+    if ((before == null ? 0 : before) != maxEntryBytes) {
+      notifyEntryLimit();
     }
   }
 
-  private void tellLongestEntry() {
-    int least =
-        longestEntries.values().stream()
-            .mapToInt(Integer::intValue)
-            .min()
-            .orElse(Integer.MAX_VALUE);
-    longestEntryListeners.forEach(listener -> listener.accept(least));
+  private void notifyEntryLimit() {
+    int min =
+        entryLimits.values().stream().mapToInt(Integer::intValue).min().orElse(Integer.MAX_VALUE);
+    entryLimitListeners.forEach(listener -> listener.accept(min));
   }
 
   void linkIsUp(NodeId peer) {
@@ -457,11 +458,11 @@ public final class PeerMesh implements AutoCloseable {
         .option(ChannelOption.TCP_NODELAY, true)
         .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS)
         .option(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
-        .option(ChannelOption.WRITE_BUFFER_WATER_MARK, unsent);
+        .option(ChannelOption.WRITE_BUFFER_WATER_MARK, sendWatermark);
   }
 
-  Executor lookUps() {
-    return lookUps;
+  Executor dnsExecutor() {
+    return dnsExecutor;
   }
 
   PortTls tls() {

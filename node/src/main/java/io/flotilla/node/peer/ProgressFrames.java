@@ -1,11 +1,11 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.node.proposal.ProgressReport;
-import io.flotilla.node.proposal.ReplicaProgress;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.shard.readindex.ProgressReport;
+import io.flotilla.node.shard.readindex.ReplicaProgress;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.function.Predicate;
 
-/** The reports of {@link ReplicaProgress} over the mesh. */
+/** Carries {@link ReplicaProgress} reports over the mesh. */
 public final class ProgressFrames implements ReplicaProgress.Peers {
   private final PeerMesh mesh;
   private final Predicate<NodeId> neverReports;
@@ -16,24 +16,24 @@ public final class ProgressFrames implements ReplicaProgress.Peers {
   }
 
   /**
-   * Carries reports both ways. Once, before the mesh has peers.
+   * Starts sending and receiving reports. Call once, before the mesh has peers.
    *
-   * @param neverReports whether a node's program is too old for them
+   * @param neverReports whether a node's version is too old to send reports
    */
   public static void serve(
       PeerMesh mesh, ReplicaProgress progress, Predicate<NodeId> neverReports) {
     ProgressFrames frames = new ProgressFrames(mesh, neverReports);
     mesh.handle(
         FrameKind.PROGRESS,
-        (from, body, back) -> {
+        (from, body, responder) -> {
           ProgressReport report = FrameCodec.progress(body);
-          progress.heard(from, report);
-          if (report.wantsAnswer()) {
-            back.send(FrameKind.PROGRESS, FrameCodec.progress(progress.report(false)));
+          progress.onReport(from, report);
+          if (report.wantsResponse()) {
+            responder.send(FrameKind.PROGRESS, FrameCodec.progress(progress.report(false)));
           }
         });
     mesh.onLinkUp(peer -> frames.send(peer, progress.report(true)));
-    mesh.onLinkDown(progress::lost);
+    mesh.onLinkDown(progress::onDisconnected);
     progress.connect(frames);
   }
 

@@ -1,9 +1,9 @@
 package io.flotilla.node.peer;
 
-import io.flotilla.node.raft.RaftLinks;
-import io.flotilla.node.raft.RaftLinks.Subject;
+import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.command.Command.Body;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.EnumMap;
@@ -16,55 +16,56 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Raft's messages over a mesh of its own, on the Raft port: a mesh beside the one of the
- * confirmation rounds, so that no round waits behind a full append or a piece of a snapshot.
+ * Carries Raft RPCs over a dedicated mesh on the Raft port. It is separate from the mesh for
+ * ReadIndex rounds, so that no round waits behind a large append or a snapshot chunk.
  */
 public final class RaftFrames implements RaftLinks {
-  /** Behind the first attempt to connect again. */
+  /** Longer than the delay before the first reconnect attempt. */
   private static final Duration LOST_AFTER = Duration.ofMillis(100);
 
   private final PeerMesh mesh;
   private final PeerCalls calls;
   private final Map<Subject, PeerCalls.Subject> subjects = new EnumMap<>(Subject.class);
-  private final Function<NodeId, List<InetSocketAddress>> places;
+  private final Function<NodeId, List<InetSocketAddress>> addressLookup;
   private volatile Map<NodeId, InetSocketAddress> members = Map.of();
 
-  /** Over this mesh, which serves nothing else; nodes stay where Raft's configurations say. */
+  /** Uses this dedicated mesh, with only the addresses in the Raft configurations. */
   public RaftFrames(PeerMesh mesh) {
     this(mesh, node -> List.of());
   }
 
   /**
-   * Over this mesh, which serves nothing else.
+   * Uses this dedicated mesh.
    *
-   * <p>A group's configuration has the addresses that its members had when they became members.
-   * Ratis takes a configuration with other addresses for the same one, so they stay there.
+   * <p>A group's configuration holds the addresses that its members had when they joined. Ratis
+   * treats configurations that differ only in addresses as equal, so they are never updated.
    *
-   * @param places where a node may be, the likeliest first; where Raft has it is tried last
+   * @param addressLookup a node's candidate addresses, most likely first; the address in the
+   *     configuration is tried last
    */
-  public RaftFrames(PeerMesh mesh, Function<NodeId, List<InetSocketAddress>> places) {
+  public RaftFrames(PeerMesh mesh, Function<NodeId, List<InetSocketAddress>> addressLookup) {
     this.mesh = mesh;
-    this.places = places;
+    this.addressLookup = addressLookup;
     this.calls = new PeerCalls(mesh);
     for (Subject each : Subject.values()) {
       subjects.put(each, new PeerCalls.Subject(number(each), each.name()));
     }
   }
 
-  /** What stands in the frames; never changed. */
+  /** The wire values; must never change. */
   private static int number(Subject subject) {
     return switch (subject) {
       case APPEND -> 1;
       case VOTE -> 2;
       case SNAPSHOT -> 3;
-      case STAND -> 4;
+      case START_ELECTION -> 4;
     };
   }
 
   @Override
-  public void serve(Answerer answerer) {
-    subjects.forEach(
-        (subject, its) -> calls.answer(its, (from, body) -> answerer.answer(from, subject, body)));
+  public void serve(RequestHandler handler) {
+    subjects.forEach((subject, rpcSubject) ->
+        calls.register(rpcSubject, (from, body) -> handler.handle(from, subject, body)));
   }
 
   @Override
@@ -86,32 +87,34 @@ public final class RaftFrames implements RaftLinks {
   @Override
   public void peers(Map<NodeId, InetSocketAddress> addresses) {
     members = Map.copyOf(addresses);
-    moved();
+    addressesChanged();
   }
 
-  /** Nodes may be at other places than before; any thread. */
-  public void moved() {
+  /** Called when node addresses may have changed. Thread-safe. */
+  public void addressesChanged() {
     mesh.peers(() -> {
       Map<NodeId, List<InetSocketAddress>> wanted = new HashMap<>();
       members.forEach((node, address) ->
           wanted.put(
               node,
-              Stream.concat(places.apply(node).stream(), Stream.of(address)).distinct().toList()));
+              Stream.concat(addressLookup.apply(node).stream(), Stream.of(address))
+                  .distinct()
+                  .toList()));
       return wanted;
     });
   }
 
   @Override
-  public CompletableFuture<byte[]> ask(NodeId to, Subject subject, Body body, Duration patience) {
-    PeerCalls.Subject its = subjects.get(subject);
-    if (its == null) {
-      throw new IllegalArgumentException("there is no number for " + subject);
+  public CompletableFuture<byte[]> call(NodeId to, Subject subject, Body body, Duration timeout) {
+    PeerCalls.Subject rpcSubject = subjects.get(subject);
+    if (rpcSubject == null) {
+      throw new IllegalArgumentException("no wire number for " + subject);
     }
-    return calls.ask(to, its, body.bytes(), body::writeTo, patience);
+    return calls.call(to, rpcSubject, body.bytes(), body::writeTo, timeout);
   }
 
   @Override
-  public boolean isRefusal(Throwable failure) {
-    return failure instanceof PeerCalls.Refused;
+  public boolean isRejection(Throwable failure) {
+    return failure instanceof PeerCalls.RejectedException;
   }
 }

@@ -1,6 +1,4 @@
-/**
- * Node-to-node frames over Netty: confirmation rounds, leader hints, questions, and later fan-out.
- */
+/** Node-to-node frames over Netty: ReadIndex rounds, leader hints, RPCs and fan-out. */
 @NullMarked
 package io.flotilla.node.peer;
 

@@ -1,15 +1,15 @@
 package io.flotilla.node.placement;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** This node's replicas, as reshaping handles them. Calls block, and throw where they fail. */
+/** This node's replicas as topology changes use them. Calls block and throw on failure. */
 public interface LocalGroups {
-  /** A group as its leader has it, by the ids of nodes. */
-  record Led(GroupId group, long term, List<String> voters, List<String> listeners) {
+  /** A group's membership as seen by its leader, by node id. */
+  record LeaderView(GroupId group, long term, List<String> voters, List<String> listeners) {
     boolean has(String node) {
       return voters.contains(node) || listeners.contains(node);
     }
@@ -23,41 +23,42 @@ public interface LocalGroups {
 
   GroupId metadataGroup();
 
-  /** Null unless this node leads the group. */
-  @Nullable Led led(GroupId group);
+  /** Returns the leader's view of the group, or null unless this node leads it. */
+  @Nullable LeaderView leaderView(GroupId group);
 
-  /** Changes the members, if the group still is as it was seen. */
-  void change(Led seen, List<String> voters, List<String> listeners);
+  /** Changes the members if the group still matches the expected view. */
+  void change(LeaderView expected, List<String> voters, List<String> listeners);
 
   /**
-   * Has a majority confirm that the group is as it was seen, with no change under way; a committed
-   * place behind the last one.
+   * Confirms with a quorum that the group matches the expected view and has no membership change in
+   * progress. Returns a committed position after the last change.
    */
-  LogPosition confirm(Led seen);
+  LogPosition confirm(LeaderView expected);
 
-  void handOver(GroupId group, String to);
+  void transferLeadership(GroupId group, String to);
 
-  /** What the replica's keys take of the memory. */
+  /** Returns the memory used by the replica's keys. */
   long bytes(GroupId group);
 
-  /** The groups of which the data directory has a replica. */
+  /** Returns the groups that have a replica in the data directory. */
   Set<GroupId> held();
 
   /**
-   * Whether the replica takes part in its group; one that has heard that it is no member does not.
+   * Whether the replica participates in its group; false once it has learned that it is not a
+   * member.
    */
   boolean isOpen(GroupId group);
 
-  /** Makes a group whose only voter is this node. */
-  void found(GroupId group);
+  /** Creates a group whose only voter is this node. */
+  void createGroup(GroupId group);
 
   /**
-   * Opens the replica that there is, or an empty one that will back nobody whose log ends before
-   * {@code floor}.
+   * Opens the existing replica, or an empty one that does not vote for any candidate whose log ends
+   * before {@code fence}.
    */
-  void open(GroupId group, LogPosition floor);
+  void open(GroupId group, LogPosition fence);
 
-  /** Whether the replica is left out of this node's status, so that no leader adds it. */
+  /** Sets whether the replica is omitted from this node's status, so that no leader adds it. */
   void hide(GroupId group, boolean hidden);
 
   /** Closes a replica and deletes its files. */

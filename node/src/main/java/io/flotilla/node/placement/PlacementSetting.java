@@ -3,36 +3,37 @@ package io.flotilla.node.placement;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Setting;
 
-/** The cluster's settings for what it does by itself. */
+/** Cluster settings for automatic repair and balancing. */
 public enum PlacementSetting {
   REBUILD_AFTER(
       "flotilla-rebuild-after",
       "0",
-      "Seconds of silence after which a node is removed, if others can take its replicas; 0: never. New clusters have 1800."),
+      "Seconds after which an unreachable node is removed, if other nodes can take"
+          + " its replicas; 0 disables this. New clusters use 1800."),
   BALANCE_BY(
       "flotilla-balance-by",
       "off",
-      "What the cluster keeps even by itself: off, slots, keys, bytes or load."),
+      "What the cluster balances automatically: off, slots, keys, bytes or load."),
   BALANCE_BUDGET(
       "flotilla-balance-budget",
       "1073741824",
-      "How many bytes it may move for that within an hour.");
+      "Maximum bytes that automatic balancing may move per hour.");
 
   public final String key;
-  public final String initial;
-  public final String meaning;
+  public final String defaultValue;
+  public final String description;
 
-  PlacementSetting(String key, String initial, String meaning) {
+  PlacementSetting(String key, String defaultValue, String description) {
     this.key = key;
-    this.initial = initial;
-    this.meaning = meaning;
+    this.defaultValue = defaultValue;
+    this.description = description;
   }
 
-  String in(MetadataState state) {
+  String valueIn(MetadataState state) {
     return state.getSettingsList().stream()
         .filter(each -> each.getName().equals(key))
         .map(Setting::getValue)
         .findAny()
-        .orElse(initial);
+        .orElse(defaultValue);
   }
 }

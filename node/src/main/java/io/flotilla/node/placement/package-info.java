@@ -1,7 +1,8 @@
 /**
- * Nodes, shards and replicas that come and go (docs/scaling.md). {@code Planner} turns a wish into
- * steps, which the metadata group keeps; the leader of the group that a step concerns takes it
- * ({@code StepTaker}), and each node makes and removes its own replicas ({@code ReplicaKeeper}).
+ * Adds and removes nodes, shards and replicas (docs/scaling.md). {@code TopologyPlanner} turns a
+ * request into steps, which the metadata group stores. The leader of the group that a step affects
+ * executes it ({@code PlanExecutor}), and each node creates and removes its own replicas ({@code
+ * ReplicaReconciler}).
  */
 @NullMarked
 package io.flotilla.node.placement;

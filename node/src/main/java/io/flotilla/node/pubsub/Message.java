@@ -5,41 +5,41 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
 /**
- * A message on its way to this node's subscribers, who share its bytes.
+ * A message queued for this node's subscribers, which share its bytes.
  *
- * @param topic what it was published to: a channel or a shard channel
- * @param channel the name of that
- * @param text what was published
- * @param patterns those of this node's patterns that match the channel
+ * @param topic whether it was published to a channel or a shard channel
+ * @param channel the channel name
+ * @param payload the payload
+ * @param patterns this node's subscribed patterns that match the channel
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record Message(Topic topic, String channel, byte[] text, List<String> patterns) {
-  private static final Reply OF_CHANNEL = Reply.bulk("message");
-  private static final Reply OF_PATTERN = Reply.bulk("pmessage");
-  private static final Reply OF_SHARD_CHANNEL = Reply.bulk("smessage");
+record Message(Topic topic, String channel, byte[] payload, List<String> patterns) {
+  private static final Reply MESSAGE = Reply.bulk("message");
+  private static final Reply PMESSAGE = Reply.bulk("pmessage");
+  private static final Reply SMESSAGE = Reply.bulk("smessage");
 
-  /** What a message takes beside its text, about. */
+  /** Approximate memory per message, excluding its payload. */
   private static final long OVERHEAD_BYTES = 200;
 
-  /** What it takes while it waits, bytes. */
+  /** Returns the memory that the message uses while queued, in bytes. */
   long bytes() {
-    return OVERHEAD_BYTES + channel.length() + text.length;
+    return OVERHEAD_BYTES + channel.length() + payload.length;
   }
 
-  /** The channel's name, for all replies of one delivery to share. */
+  /** Returns the channel name, to be shared by all pushes of one delivery. */
   Reply channelName() {
     return Reply.bulk(Ascii.bytes(channel));
   }
 
-  /** What those are told who have subscribed to the channel. */
-  Reply told(Reply channelName) {
-    Reply word = topic == Topic.SHARD_CHANNEL ? OF_SHARD_CHANNEL : OF_CHANNEL;
-    return new Reply.Push(List.of(word, channelName, Reply.bulk(text)));
+  /** Returns the push for subscribers of the channel. */
+  Reply toPush(Reply channelName) {
+    Reply kind = topic == Topic.SHARD_CHANNEL ? SMESSAGE : MESSAGE;
+    return new Reply.Push(List.of(kind, channelName, Reply.bulk(payload)));
   }
 
-  /** What those are told who have subscribed to the pattern. */
-  Reply told(Reply channelName, String pattern) {
+  /** Returns the push for subscribers of the pattern. */
+  Reply toPush(Reply channelName, String pattern) {
     return new Reply.Push(
-        List.of(OF_PATTERN, Reply.bulk(Ascii.bytes(pattern)), channelName, Reply.bulk(text)));
+        List.of(PMESSAGE, Reply.bulk(Ascii.bytes(pattern)), channelName, Reply.bulk(payload)));
   }
 }

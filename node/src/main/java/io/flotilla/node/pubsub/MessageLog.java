@@ -4,25 +4,26 @@ import java.util.Arrays;
 import java.util.TreeMap;
 
 /**
- * What was published at this node and some other node may not have heard yet, in order, by number.
+ * An ordered, numbered buffer of the messages published on this node that other nodes may not have
+ * received yet.
  *
- * <p>Long messages are in several parts, so that no frame between nodes is long. When all is too
- * much, the oldest goes first, but never a part of the newest message. One thread.
+ * <p>Long messages are split into parts to keep frames small. Above the size limit the oldest parts
+ * are dropped, but never a part of the newest message. Not thread-safe.
  */
 final class MessageLog {
-  /** The longest part: what passes between two nodes in a fraction of a millisecond. */
+  /** Maximum part size; transferred between two nodes in a fraction of a millisecond. */
   static final int PART_BYTES = 128 << 10;
 
-  /** What a part takes beside its bytes, about. */
+  /** Approximate memory per part, excluding its bytes. */
   private static final long OVERHEAD_BYTES = 200;
 
   /**
-   * A message, or a part of one.
+   * A message or a part of one.
    *
-   * @param begins whether a message begins with it
-   * @param ends whether one ends with it
-   * @param nanos when the message was published, {@code nanoTime}
-   * @param costBefore what all parts before it took, those that are gone too
+   * @param begins whether it is the first part of a message
+   * @param ends whether it is the last part
+   * @param nanos the {@code nanoTime} at which the message was published
+   * @param costBefore the total cost of all earlier parts, including dropped ones
    */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record Part(byte[] bytes, boolean begins, boolean ends, long nanos, long costBefore) {
@@ -32,24 +33,24 @@ final class MessageLog {
   }
 
   /**
-   * Where a node goes on.
+   * The position at which delivery to a node resumes.
    *
-   * @param lost whether something is gone that it should have heard
+   * @param lost whether parts that it should have received were dropped
    */
-  record Place(long number, boolean lost) {}
+  record ResumePoint(long number, boolean lost) {}
 
-  private final long mostBytes;
+  private final long maxBytes;
   private final TreeMap<Long, Part> parts = new TreeMap<>();
   private long end;
   private long cost;
   private boolean dropped;
   private long droppedNanos;
 
-  MessageLog(long mostBytes) {
-    this.mostBytes = mostBytes;
+  MessageLog(long maxBytes) {
+    this.maxBytes = maxBytes;
   }
 
-  /** What a message of this length will take. */
+  /** Returns the memory cost of a message of this length. */
   static long cost(int length) {
     return length + OVERHEAD_BYTES * Math.max(1, Math.ceilDiv(length, PART_BYTES));
   }
@@ -57,65 +58,67 @@ final class MessageLog {
   /** Adds a message. */
   void append(byte[] message, long nowNanos) {
     long begin = end;
-    int at = 0;
+    int offset = 0;
     do {
-      int to = Math.min(message.length, at + PART_BYTES);
-      byte[] bytes = to - at == message.length ? message : Arrays.copyOfRange(message, at, to);
-      Part part = new Part(bytes, at == 0, to == message.length, nowNanos, cost);
+      int to = Math.min(message.length, offset + PART_BYTES);
+      byte[] bytes =
+          to - offset == message.length ? message : Arrays.copyOfRange(message, offset, to);
+      Part part = new Part(bytes, offset == 0, to == message.length, nowNanos, cost);
       parts.put(end++, part);
       cost += part.cost();
-      at = to;
-    } while (at < message.length);
-    while (first() < begin && cost - costBefore(first()) > mostBytes) {
+      offset = to;
+    } while (offset < message.length);
+    while (first() < begin && cost - costBefore(first()) > maxBytes) {
       dropped = true;
       droppedNanos = part(first()).nanos();
       parts.remove(first());
     }
   }
 
-  /** The number of the oldest part that is there; {@link #end} if none is. */
+  /** Returns the number of the oldest retained part, or {@link #end} if there is none. */
   long first() {
     return parts.isEmpty() ? end : parts.firstKey();
   }
 
-  /** The number of the next part to come. */
+  /** Returns the number of the next part to be appended. */
   long end() {
     return end;
   }
 
-  /** What all parts before this one took, since the beginning. */
+  /** Returns the total cost of all parts ever appended before this one. */
   long costBefore(long number) {
     var part = parts.ceilingEntry(number);
     return part == null ? cost : part.getValue().costBefore();
   }
 
-  /** The part of this number, which must be there. */
+  /** Returns the part with this number, which must be retained. */
   Part part(long number) {
     Part part = parts.get(number);
     if (part == null) {
-      throw new IllegalArgumentException("part " + number + " of " + first() + " to " + end);
+      throw new IllegalArgumentException(
+          "part " + number + " is outside the range " + first() + " to " + end);
     }
     return part;
   }
 
-  /** All nodes have heard what is before this number. */
-  void forgetBefore(long number) {
+  /** Discards the parts before this number, which all nodes have received. */
+  void truncateBefore(long number) {
     parts.headMap(number).clear();
   }
 
   /**
-   * Where a node goes on that has heard what is before a number.
+   * Returns the resume position for a node that has received everything before {@code next}.
    *
-   * @param sinceNanos nobody has listened there since before that time, so older messages are
-   *     nobody's
+   * @param sinceNanos when the node's current subscribers first appeared; older messages are
+   *     skipped
    */
-  Place placeOf(long next, long sinceNanos) {
+  ResumePoint resumePoint(long next, long sinceNanos) {
     boolean lost = dropped && next < first() && droppedNanos - sinceNanos >= 0;
     for (var each : parts.tailMap(next).entrySet()) {
       if (each.getValue().nanos() - sinceNanos >= 0) {
-        return new Place(each.getKey(), lost);
+        return new ResumePoint(each.getKey(), lost);
       }
     }
-    return new Place(end, lost);
+    return new ResumePoint(end, lost);
   }
 }

@@ -1,9 +1,9 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.peer.FrameHandler.Back;
+import io.flotilla.node.peer.FrameHandler.Responder;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.PeerMesh;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -12,21 +12,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes in what is published at other nodes, once and in order: what comes again after a link broke
- * is known by its number. See {@link MessageSender}. On the mesh's loop.
+ * Receives the messages published on other nodes, once and in order. Parts resent after a reconnect
+ * are recognized by their numbers. See {@link MessageSender}. Confined to the mesh's event loop.
  */
 public final class MessageReceiver {
   private static final Logger log = LoggerFactory.getLogger(MessageReceiver.class);
 
-  /** What was heard of one process of another node. */
+  /** The receive state for one process of another node. */
   private static final class Publisher {
     private final long incarnation;
     private long next;
 
-    /** The parts so far of a message that has not ended. */
+    /** The parts received so far of an incomplete message. */
     private final ByteArrayOutputStream parts = new ByteArrayOutputStream(0);
 
-    /** Whether the message's beginning is among them. */
+    /** Whether they include the message's first part. */
     private boolean begun;
 
     Publisher(long incarnation) {
@@ -34,18 +34,18 @@ public final class MessageReceiver {
     }
   }
 
-  private final Exchange exchange;
+  private final PubSubBroker broker;
   private final Map<NodeId, Publisher> publishers = new HashMap<>();
 
-  private MessageReceiver(Exchange exchange) {
-    this.exchange = exchange;
+  private MessageReceiver(PubSubBroker broker) {
+    this.broker = broker;
   }
 
-  /** Passes on what comes over this mesh, which has no peers yet. */
-  public static void serve(PeerMesh mesh, Exchange exchange) {
-    MessageReceiver receiver = new MessageReceiver(exchange);
-    mesh.handle(FrameKind.PUBLISH_ASK, receiver::asked);
-    mesh.handle(FrameKind.PUBLISH, receiver::published);
+  /** Registers the frame handlers on a mesh, which must not have peers yet. */
+  public static void serve(PeerMesh mesh, PubSubBroker broker) {
+    MessageReceiver receiver = new MessageReceiver(broker);
+    mesh.handle(FrameKind.PUBLISH_POSITION_REQUEST, receiver::onPositionRequest);
+    mesh.handle(FrameKind.PUBLISH, receiver::onPublish);
   }
 
   private Publisher publisher(NodeId node, long incarnation) {
@@ -57,41 +57,41 @@ public final class MessageReceiver {
     return known;
   }
 
-  private void asked(NodeId from, ByteBuffer body, Back back) {
+  private void onPositionRequest(NodeId from, ByteBuffer body, Responder responder) {
     Publisher publisher = publisher(from, body.getLong());
-    back.send(
-        FrameKind.PUBLISH_STANDING,
-        MessageFrames.numbers(publisher.incarnation, publisher.next, exchange.listeningNanos()));
+    responder.send(
+        FrameKind.PUBLISH_POSITION,
+        MessageFrames.numbers(publisher.incarnation, publisher.next, broker.listeningNanos()));
   }
 
-  private void published(NodeId from, ByteBuffer body, Back back) {
+  private void onPublish(NodeId from, ByteBuffer body, Responder responder) {
     Publisher publisher = publisher(from, body.getLong());
     long number = body.getLong();
     if (body.get() != 0) {
       log.warn(
-          "messages of node {} are lost: it was away for too long. All subscriptions are closed.",
+          "Pub/Sub messages lost after a long disconnect, closing all subscriptions: node={}",
           from.brief());
-      exchange.missed();
+      broker.onMessagesLost();
     }
     while (body.hasRemaining()) {
       int length = body.getInt();
-      int marks = body.get();
+      int flags = body.get();
       byte[] part = MessageFrames.bytes(body, length);
       if (number >= publisher.next) {
         publisher.next = number + 1;
-        take(publisher, part, marks);
+        onPart(publisher, part, flags);
       }
       number++;
     }
-    byte[] heard = MessageFrames.numbers(publisher.incarnation, publisher.next);
-    exchange.whenRelieved(() -> back.send(FrameKind.PUBLISH_HEARD, heard));
+    byte[] ack = MessageFrames.numbers(publisher.incarnation, publisher.next);
+    broker.whenBelowLimit(() -> responder.send(FrameKind.PUBLISH_ACK, ack));
   }
 
-  private void take(Publisher publisher, byte[] part, int marks) {
-    boolean begins = (marks & MessageFrames.BEGINS) != 0;
-    boolean ends = (marks & MessageFrames.ENDS) != 0;
+  private void onPart(Publisher publisher, byte[] part, int flags) {
+    boolean begins = (flags & MessageFrames.BEGINS) != 0;
+    boolean ends = (flags & MessageFrames.ENDS) != 0;
     if (begins && ends) {
-      MessageFrames.passOn(part, exchange);
+      MessageFrames.deliver(part, broker);
       return;
     }
     if (begins) {
@@ -101,7 +101,7 @@ public final class MessageReceiver {
     publisher.parts.writeBytes(part);
     if (ends) {
       if (publisher.begun) {
-        MessageFrames.passOn(publisher.parts.toByteArray(), exchange);
+        MessageFrames.deliver(publisher.parts.toByteArray(), broker);
       }
       publisher.parts.reset();
       publisher.begun = false;

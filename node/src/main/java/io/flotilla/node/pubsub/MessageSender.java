@@ -3,8 +3,8 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerMesh;
-import io.flotilla.node.proposal.ConnectionLoop;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -18,123 +18,126 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings what is published here to all other nodes, each message once and in order, also over a
- * link that breaks.
+ * Sends the messages published on this node to all other nodes, once and in order, even across
+ * reconnects.
  *
- * <p>Messages stay in a {@link MessageLog} until every node has said that it heard them. When a
- * link comes up, the other node says where to go on. A node that is away for so long that the log
- * has dropped what it should have heard is told so, and closes its subscriptions. What a node has
- * not sent when it dies is gone with it.
+ * <p>Messages stay in a {@link MessageLog} until every node has acknowledged them. When a link
+ * comes up, the other node reports where to resume. If it was away so long that the log dropped
+ * messages that it should have received, it is notified and closes its subscriptions. Messages that
+ * a node has not sent when it dies are lost.
  *
- * <p>Only so many frames are under way to a node; what comes meanwhile goes together in the next
- * one. Publishers wait while a node that listens is far behind; one that is silent is soon taken
- * for gone, and nobody waits for it.
+ * <p>The number of frames in flight to a node is limited; messages published in the meantime are
+ * batched into the next frame. Publishers are throttled while a connected node is far behind. An
+ * unresponsive node is soon considered disconnected and no longer delays them.
  *
- * <p>Frames go over connections of their own, for a flood of messages must not hold up the rounds
- * that reads wait for. An older release skips them: it has no subscribers.
+ * <p>Frames use dedicated connections, so that a flood of messages cannot delay ReadIndex rounds.
+ * Older versions ignore the frames; they have no subscribers.
  */
-public final class MessageSender implements OtherNodes {
-  /** What other nodes may still have to hear: seconds of a flood, and a small part of the heap. */
+public final class MessageSender implements PubSubPeers {
+  /** Size of the resend buffer: seconds of heavy traffic, but a small part of the heap. */
   private static final long LOG_BYTES =
       Math.min(32L << 20, Math.max(4L << 20, Runtime.getRuntime().maxMemory() / 32));
 
-  /** Enough to keep a link of some milliseconds busy. */
-  private static final int FRAMES_UNDER_WAY = 16;
+  /** Enough to saturate a link with a few milliseconds of latency. */
+  private static final int MAX_FRAMES_IN_FLIGHT = 16;
 
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** Messages that are on their way to the loop of the links, or wait for there to be links. */
+  /** Messages waiting for the links' event loop, or for the links to be created. */
   private final Queue<byte[]> queue = new ConcurrentLinkedQueue<>();
 
   private final AtomicBoolean posted = new AtomicBoolean();
-  private final Backlog backlog;
+  private final PublishBacklog backlog;
   private final MessageLog log;
   private volatile @Nullable Links links;
 
-  /** Keeps messages until there are links. */
+  /** Creates a sender that buffers messages until it is connected. */
   public MessageSender() {
     this(LOG_BYTES);
   }
 
   /**
-   * Keeps messages until there are links.
+   * Creates a sender that buffers messages until it is connected.
    *
-   * @param logBytes what nodes that are away can hear later
+   * @param logBytes the size of the resend buffer for disconnected nodes
    */
   MessageSender(long logBytes) {
     this.log = new MessageLog(logBytes);
-    this.backlog = new Backlog(logBytes / 2);
+    this.backlog = new PublishBacklog(logBytes / 2);
   }
 
   @Override
-  public void publish(byte[] channel, byte[] text) {
-    byte[] message = MessageFrames.message(channel, text);
+  public void publish(byte[] channel, byte[] payload) {
+    byte[] message = MessageFrames.message(channel, payload);
     backlog.add(MessageLog.cost(message.length));
     queue.add(message);
-    Links here = links;
-    if (here != null) {
-      post(here);
+    Links current = links;
+    if (current != null) {
+      post(current);
     }
   }
 
   @Override
-  public void whenRelieved(Runnable task) {
-    backlog.whenRelieved(task);
+  public void whenBelowLimit(Runnable task) {
+    backlog.whenBelowLimit(task);
   }
 
-  private void post(Links to) {
+  private void post(Links target) {
     if (posted.compareAndSet(false, true)) {
-      to.loop.execute(to::takeAll);
+      target.loop.execute(target::drainQueue);
     }
   }
 
   /**
-   * Begins to send.
+   * Starts sending.
    *
-   * @param loop the loop of the mesh
-   * @param mesh connections that carry nothing else; they have no peers yet
-   * @param incarnation this process of the node
+   * @param loop the mesh's event loop
+   * @param mesh dedicated connections that have no peers yet
+   * @param incarnation identifies this process of the node
    */
   public void connect(ConnectionLoop loop, PeerMesh mesh, long incarnation) {
-    Links made = new Links(loop, mesh, incarnation);
-    mesh.onLinkUp(made::up);
-    mesh.onLinkDown(made::down);
-    mesh.handle(FrameKind.PUBLISH_STANDING, (from, body, back) -> made.goOn(from, body));
-    mesh.handle(FrameKind.PUBLISH_HEARD, (from, body, back) -> made.heard(from, body));
-    links = made;
-    post(made);
-    made.tickLater();
+    Links created = new Links(loop, mesh, incarnation);
+    mesh.onLinkUp(created::up);
+    mesh.onLinkDown(created::down);
+    mesh.handle(FrameKind.PUBLISH_POSITION, (from, body, back) -> created.onResume(from, body));
+    mesh.handle(FrameKind.PUBLISH_ACK, (from, body, back) -> created.acked(from, body));
+    links = created;
+    post(created);
+    created.tickLater();
   }
 
-  /** What another node has heard. */
-  private static final class Reader {
-    /** Whether it has said where to go on. */
-    private boolean listening;
+  /** The delivery progress of another node. */
+  private static final class PeerProgress {
+    /** Whether it has reported its resume position. */
+    private boolean connected;
 
-    private long askedNanos;
-    private long heard;
+    private long requestedNanos;
+    private long acked;
     private long next;
     private boolean lost;
 
-    /** Where each frame ends that is under way. */
-    private final ArrayDeque<Long> underWay = new ArrayDeque<>();
+    /** The end position of each frame in flight. */
+    private final ArrayDeque<Long> inFlight = new ArrayDeque<>();
   }
 
-  /** The links to all other nodes; on their loop. */
+  /** The links to all other nodes. Confined to their event loop. */
   private final class Links {
     private final ConnectionLoop loop;
     private final PeerMesh mesh;
     private final long incarnation;
-    private final Map<NodeId, Reader> readers = new HashMap<>();
+    private final Map<NodeId, PeerProgress> peers = new HashMap<>();
 
-    /** Whether {@link #readers} has all nodes; before, nothing is forgotten. */
+    /** Whether {@link #peers} contains all nodes; until then, the log is not truncated. */
     private boolean complete;
 
-    /** The last frame: mostly all nodes get the same. */
+    /** The last frame built, cached because all nodes usually get the same one. */
     private MessageFrames.Published last = new MessageFrames.Published(-1, -1, false, new byte[0]);
 
-    /** Up to where messages no longer count in the backlog, by {@link MessageLog#costBefore}. */
-    private long relieved;
+    /**
+     * The position, in {@link MessageLog#costBefore} units, up to which messages have been released
+     * from the backlog.
+     */
+    private long released;
 
     Links(ConnectionLoop loop, PeerMesh mesh, long incarnation) {
       this.loop = loop;
@@ -142,92 +145,96 @@ public final class MessageSender implements OtherNodes {
       this.incarnation = incarnation;
     }
 
-    void takeAll() {
+    void drainQueue() {
       posted.set(false);
       long now = System.nanoTime();
       for (byte[] message = queue.poll(); message != null; message = queue.poll()) {
         log.append(message, now);
       }
-      readers.forEach(this::send);
-      settle();
+      peers.forEach(this::send);
+      releaseAcked();
     }
 
-    private Reader reader(NodeId node) {
-      return readers.computeIfAbsent(node, any -> new Reader());
+    private PeerProgress progress(NodeId node) {
+      return peers.computeIfAbsent(node, any -> new PeerProgress());
     }
 
     void up(NodeId node) {
-      Reader reader = reader(node);
-      reader.listening = false;
-      reader.askedNanos = System.nanoTime();
-      mesh.send(node, FrameKind.PUBLISH_ASK, MessageFrames.numbers(incarnation));
+      PeerProgress progress = progress(node);
+      progress.connected = false;
+      progress.requestedNanos = System.nanoTime();
+      mesh.send(node, FrameKind.PUBLISH_POSITION_REQUEST, MessageFrames.numbers(incarnation));
     }
 
     void down(NodeId node) {
-      reader(node).listening = false;
-      settle();
+      progress(node).connected = false;
+      releaseAcked();
     }
 
-    /** A node has said what it has heard, and for how long somebody has been listening. */
-    void goOn(NodeId node, ByteBuffer body) {
-      Reader reader = reader(node);
+    /** Handles a node's report of what it has received and how long it has had subscribers. */
+    void onResume(NodeId node, ByteBuffer body) {
+      PeerProgress progress = progress(node);
       if (body.getLong() == incarnation) {
-        long heard = body.getLong();
-        MessageLog.Place place = log.placeOf(heard, reader.askedNanos - body.getLong());
-        reader.underWay.clear();
-        reader.next = place.number();
-        reader.heard = place.number();
-        reader.lost = place.lost();
-        reader.listening = true;
-        send(node, reader);
-        settle();
+        long acked = body.getLong();
+        MessageLog.ResumePoint resumePoint =
+            log.resumePoint(acked, progress.requestedNanos - body.getLong());
+        progress.inFlight.clear();
+        progress.next = resumePoint.number();
+        progress.acked = resumePoint.number();
+        progress.lost = resumePoint.lost();
+        progress.connected = true;
+        send(node, progress);
+        releaseAcked();
       }
     }
 
-    void heard(NodeId node, ByteBuffer body) {
-      Reader reader = reader(node);
-      if (body.getLong() == incarnation && reader.listening) {
-        reader.heard = Math.max(reader.heard, body.getLong());
-        while (!reader.underWay.isEmpty() && reader.underWay.element() <= reader.heard) {
-          reader.underWay.remove();
+    void acked(NodeId node, ByteBuffer body) {
+      PeerProgress progress = progress(node);
+      if (body.getLong() == incarnation && progress.connected) {
+        progress.acked = Math.max(progress.acked, body.getLong());
+        while (!progress.inFlight.isEmpty() && progress.inFlight.element() <= progress.acked) {
+          progress.inFlight.remove();
         }
-        send(node, reader);
-        settle();
+        send(node, progress);
+        releaseAcked();
       }
     }
 
-    private void send(NodeId node, Reader reader) {
-      while (reader.listening
-          && reader.next < log.end()
-          && reader.underWay.size() < FRAMES_UNDER_WAY) {
-        if (reader.next < log.first()) {
-          reader.next = log.first();
-          reader.lost = true;
+    private void send(NodeId node, PeerProgress progress) {
+      while (progress.connected
+          && progress.next < log.end()
+          && progress.inFlight.size() < MAX_FRAMES_IN_FLIGHT) {
+        if (progress.next < log.first()) {
+          progress.next = log.first();
+          progress.lost = true;
         }
-        if (last.first() != reader.next || last.lost() != reader.lost) {
-          last = MessageFrames.published(incarnation, log, reader.next, reader.lost);
+        if (last.first() != progress.next || last.lost() != progress.lost) {
+          last = MessageFrames.published(incarnation, log, progress.next, progress.lost);
         }
         mesh.send(node, FrameKind.PUBLISH, last.bytes());
-        reader.next = last.end();
-        reader.lost = false;
-        reader.underWay.add(reader.next);
+        progress.next = last.end();
+        progress.lost = false;
+        progress.inFlight.add(progress.next);
       }
     }
 
-    /** Forgets what all have heard, and lets those publish who waited for whoever listens. */
-    private void settle() {
-      long heardByAll = log.end();
-      long heardByListeners = log.end();
-      for (Reader each : readers.values()) {
-        heardByAll = Math.min(heardByAll, each.heard);
-        heardByListeners = Math.min(heardByListeners, each.listening ? each.heard : log.end());
+    /**
+     * Truncates what all nodes have acknowledged, and releases the publishers that waited for
+     * connected nodes.
+     */
+    private void releaseAcked() {
+      long ackedByAll = log.end();
+      long ackedByConnected = log.end();
+      for (PeerProgress each : peers.values()) {
+        ackedByAll = Math.min(ackedByAll, each.acked);
+        ackedByConnected = Math.min(ackedByConnected, each.connected ? each.acked : log.end());
       }
-      long before = relieved;
-      relieved = log.costBefore(heardByListeners);
+      long before = released;
+      released = log.costBefore(ackedByConnected);
       if (complete) {
-        log.forgetBefore(heardByAll);
+        log.truncateBefore(ackedByAll);
       }
-      backlog.add(before - relieved);
+      backlog.add(before - released);
     }
 
     void tickLater() {
@@ -236,10 +243,10 @@ public final class MessageSender implements OtherNodes {
 
     private void tick() {
       Set<NodeId> nodes = mesh.links().stream().map(LinkStatus::node).collect(Collectors.toSet());
-      readers.keySet().retainAll(nodes);
-      nodes.forEach(this::reader);
+      peers.keySet().retainAll(nodes);
+      nodes.forEach(this::progress);
       complete = true;
-      settle();
+      releaseAcked();
       tickLater();
     }
   }

@@ -1,52 +1,53 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.proposal.Subscribers;
+import io.flotilla.node.shard.hooks.Subscribers;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.keyspace.KeyEventChoice;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
 
 /**
- * What shards publish: key events and the messages of scripts.
+ * Publishes the messages that originate in shards: keyspace notifications and messages from
+ * scripts.
  *
- * <p>A client that publishes waits while the node's loops are behind; a shard must not. Where it
- * outruns them by far, subscribers are closed, as all are who miss a message.
+ * <p>A publishing client is throttled while the event loops are behind, but a shard must never
+ * wait. If it gets too far ahead, the subscribers are closed, like any that miss a message.
  */
 public final class ShardMessages implements Subscribers {
-  private final Exchange exchange;
-  private final OtherNodes others;
+  private final PubSubBroker broker;
+  private final PubSubPeers peers;
 
-  /** Publishes to this node's exchange and to the other nodes. */
-  public ShardMessages(Exchange exchange, OtherNodes others) {
-    this.exchange = exchange;
-    this.others = others;
+  /** Publishes to this node's broker and to the other nodes. */
+  public ShardMessages(PubSubBroker broker, PubSubPeers peers) {
+    this.broker = broker;
+    this.peers = peers;
   }
 
   @Override
-  public boolean anyListens() {
-    return exchange.count(Topic.CHANNEL) > 0 || exchange.count(Topic.PATTERN) > 0;
+  public boolean hasSubscribers() {
+    return broker.count(Topic.CHANNEL) > 0 || broker.count(Topic.PATTERN) > 0;
   }
 
   @Override
-  public void keyEvent(KeyEventChoice choice, String event, byte[] key) {
-    if (choice.byKey()) {
-      exchange.passOn(Ascii.bytes("__keyspace@0__:" + Ascii.text(key)), Ascii.bytes(event));
+  public void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key) {
+    if (config.byKey()) {
+      broker.publish(Ascii.bytes("__keyspace@0__:" + Ascii.text(key)), Ascii.bytes(event));
     }
-    if (choice.byEvent()) {
-      exchange.passOn(Ascii.bytes("__keyevent@0__:" + event), key);
+    if (config.byEvent()) {
+      broker.publish(Ascii.bytes("__keyevent@0__:" + event), key);
     }
   }
 
   @Override
   public void missedEvents() {
-    exchange.missed();
+    broker.onMessagesLost();
   }
 
   @Override
-  public void publish(byte[] channel, byte[] text, boolean inShard) {
+  public void publish(byte[] channel, byte[] payload, boolean inShard) {
     if (inShard) {
-      exchange.passOnInShard(channel, text);
+      broker.publishInShard(channel, payload);
     } else {
-      others.publish(channel, text);
-      exchange.passOn(channel, text);
+      peers.publish(channel, payload);
+      broker.publish(channel, payload);
     }
   }
 }

@@ -3,17 +3,17 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.ClientType;
-import io.flotilla.node.session.Gate;
+import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * In RESP2 a message looks like a reply, so a client that listens may do little else on the same
- * connection. RESP3 tells them apart.
+ * Restricts the commands of RESP2 subscribers, because in RESP2 a message is indistinguishable from
+ * a reply. RESP3 has no such restriction.
  */
-final class SubscribedMode implements Gate {
+final class SubscribedMode implements RequestGate {
   private static final Set<String> ALLOWED =
       Set.of(
           "subscribe",
@@ -27,12 +27,12 @@ final class SubscribedMode implements Gate {
           "reset");
 
   @Override
-  public Station station() {
-    return Station.MODE;
+  public Stage stage() {
+    return Stage.MODE;
   }
 
   @Override
-  public @Nullable Reply refusal(Session session, ClientRequest request) {
+  public @Nullable Reply rejection(Session session, ClientRequest request) {
     if (session.client().type() != ClientType.PUBSUB
         || session.client().protocol() != Protocol.RESP2) {
       return null;

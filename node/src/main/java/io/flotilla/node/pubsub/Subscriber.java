@@ -5,7 +5,7 @@ import io.flotilla.node.session.ClientMemory;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.EnumMap;
@@ -15,17 +15,17 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What one connection has subscribed to. While that is anything, the client is of the class {@code
- * pubsub}: it may be silent as long as it likes, and must take what it is told.
+ * The subscriptions of one connection. While it has any, the client is in the {@code pubsub} class:
+ * it has no idle timeout, but must keep reading its messages.
  *
- * <p>Threads: the connection's loop, but for {@link #describe}.
+ * <p>Confined to the connection's event loop, except for {@link #describe}.
  */
 final class Subscriber implements SessionFeature {
   private final Session session;
-  private final Exchange exchange;
+  private final PubSubBroker broker;
   private final Map<Topic, Set<String>> names = new EnumMap<>(Topic.class);
 
-  /** Whether it was told something that has not been flushed. */
+  /** Whether there are pushes that have not been flushed. */
   private boolean unflushed;
 
   private long heldBytes;
@@ -34,55 +34,55 @@ final class Subscriber implements SessionFeature {
   private volatile int patterns;
   private volatile int shardChannels;
 
-  private Subscriber(Session session, Exchange exchange) {
+  private Subscriber(Session session, PubSubBroker broker) {
     this.session = session;
-    this.exchange = exchange;
+    this.broker = broker;
   }
 
-  static Subscriber of(Session session, Exchange exchange) {
-    return session.feature(Subscriber.class, each -> new Subscriber(each, exchange));
+  static Subscriber of(Session session, PubSubBroker broker) {
+    return session.feature(Subscriber.class, each -> new Subscriber(each, broker));
   }
 
   Session session() {
     return session;
   }
 
-  /** Subscribes, if it has not yet; what the client is told. */
+  /** Subscribes unless already subscribed, and returns the confirmation. */
   Reply subscribe(Topic topic, byte[] argument) {
     String name = Ascii.text(argument);
     if (names.computeIfAbsent(topic, any -> new LinkedHashSet<>()).add(name)) {
-      exchange.add(topic, name, this);
-      heldBytes += name.length() + ClientMemory.AROUND_A_NAME_BYTES;
+      broker.add(topic, name, this);
+      heldBytes += name.length() + ClientMemory.NAME_OVERHEAD_BYTES;
       count();
     }
-    return told(topic.subscribed(), Reply.bulk(argument), topic);
+    return confirmation(topic.subscribed(), Reply.bulk(argument), topic);
   }
 
-  /** Ends a subscription, if there is one; what the client is told. */
+  /** Removes the subscription, if any, and returns the confirmation. */
   Reply unsubscribe(Topic topic, byte[] argument) {
     String name = Ascii.text(argument);
     Set<String> all = names.get(topic);
     if (all != null && all.remove(name)) {
-      exchange.remove(topic, name, this);
-      heldBytes -= name.length() + ClientMemory.AROUND_A_NAME_BYTES;
+      broker.remove(topic, name, this);
+      heldBytes -= name.length() + ClientMemory.NAME_OVERHEAD_BYTES;
       count();
     }
-    return told(topic.unsubscribed(), Reply.bulk(argument), topic);
+    return confirmation(topic.unsubscribed(), Reply.bulk(argument), topic);
   }
 
-  /** What the client is told that ends all subscriptions and has none. */
-  Reply toldOfNone(Topic topic) {
-    return told(topic.unsubscribed(), Reply.NIL, topic);
+  /** Returns the confirmation for unsubscribing from everything when there are no subscriptions. */
+  Reply emptyConfirmation(Topic topic) {
+    return confirmation(topic.unsubscribed(), Reply.NIL, topic);
   }
 
-  /** The names to which it has subscribed, the oldest first. */
+  /** Returns the subscribed names, oldest first. */
   List<String> names(Topic topic) {
     return List.copyOf(names.getOrDefault(topic, Set.of()));
   }
 
-  private Reply told(String word, Reply name, Topic topic) {
+  private Reply confirmation(String kind, Reply name, Topic topic) {
     int count = topic == Topic.SHARD_CHANNEL ? shardChannels : channels + patterns;
-    return new Reply.Push(List.of(Reply.bulk(word), name, Reply.integer(count)));
+    return new Reply.Push(List.of(Reply.bulk(kind), name, Reply.integer(count)));
   }
 
   private void count() {
@@ -94,14 +94,14 @@ final class Subscriber implements SessionFeature {
   }
 
   /**
-   * Tells it something, which leaves with {@link #flush}.
+   * Buffers a push until the next {@link #flush}.
    *
-   * @return whether it is the first thing since then
+   * @return whether it is the first push since the last flush
    */
-  boolean tell(Reply message) {
+  boolean push(Reply message) {
     boolean first = !unflushed;
     unflushed = true;
-    session.pushMore(message);
+    session.queuePush(message);
     return first;
   }
 
@@ -110,15 +110,16 @@ final class Subscriber implements SessionFeature {
     session.flushPushes();
   }
 
-  /** As in Redis, whoever hears what he may hear no more is closed. */
+  /** As in Redis, closes a subscriber that has lost permission for one of its subscriptions. */
   @Override
-  public void recheck(Rights rights) {
+  public void recheck(Permissions permissions) {
     boolean allowed =
         names.entrySet().stream()
             .allMatch(each ->
                 each.getValue().stream()
                     .allMatch(name ->
-                        rights.allowChannel(Ascii.bytes(name), each.getKey() == Topic.PATTERN)));
+                        permissions.allowChannel(
+                            Ascii.bytes(name), each.getKey() == Topic.PATTERN)));
     if (!allowed) {
       session.connection().abort();
     }
@@ -126,7 +127,7 @@ final class Subscriber implements SessionFeature {
 
   @Override
   public void reset() {
-    names.forEach((topic, all) -> all.forEach(name -> exchange.remove(topic, name, this)));
+    names.forEach((topic, all) -> all.forEach(name -> broker.remove(topic, name, this)));
     names.clear();
     heldBytes = 0;
     count();

@@ -1,27 +1,27 @@
 package io.flotilla.node.pubsub;
 
-/** What can be subscribed to; names are Latin-1 text, one char a byte. */
+/** The kinds of subscription. Names are Latin-1 strings, one char per byte. */
 enum Topic {
   CHANNEL("subscribe", "unsubscribe"),
-  /** All channels that a pattern matches, those that come later too. */
+  /** All current and future channels that match a pattern. */
   PATTERN("psubscribe", "punsubscribe"),
-  /** A channel that belongs to the shard of its slot, and is heard at that shard's leader. */
+  /** A channel that belongs to the shard of its slot and is served by that shard's leader. */
   SHARD_CHANNEL("ssubscribe", "sunsubscribe");
 
   private final String subscribed;
   private final String unsubscribed;
 
-  Topic(String begins, String ends) {
-    this.subscribed = begins;
-    this.unsubscribed = ends;
+  Topic(String subscribeKind, String unsubscribeKind) {
+    this.subscribed = subscribeKind;
+    this.unsubscribed = unsubscribeKind;
   }
 
-  /** The first word of what tells that a subscription has begun. */
+  /** Returns the first element of the subscribe confirmation. */
   String subscribed() {
     return subscribed;
   }
 
-  /** The first word of what tells that it has ended. */
+  /** Returns the first element of the unsubscribe confirmation. */
   String unsubscribed() {
     return unsubscribed;
   }

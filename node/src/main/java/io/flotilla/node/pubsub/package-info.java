@@ -1,4 +1,4 @@
-/** Messages from clients to clients: who hears what, on this node and on the others. */
+/** Pub/Sub: subscriptions, and message delivery on this node and between nodes. */
 @NullMarked
 package io.flotilla.node.pubsub;
 

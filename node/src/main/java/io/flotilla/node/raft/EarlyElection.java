@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -13,23 +13,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A follower stands without waiting for its time-out, because its leader's connection has closed: a
- * process that ends says so at once, a slow one never does.
+ * Makes a follower campaign before its election timeout when the leader's connection closes. A
+ * process that exits closes its connections immediately; a slow one does not.
  *
- * <p>It stands as after a time-out, asking first, so a leader that a majority still hears stays.
- * The first to ask is refused by those who still believe in that leader; the next finds one fewer
- * of them. They take turns by their ids, so that votes are not split.
+ * <p>The follower starts with a pre-vote, as after a timeout, so a leader that still reaches a
+ * quorum stays. The first to try is rejected by those that still consider the leader alive; each
+ * later one finds one fewer of them. Followers take turns in id order to avoid split votes.
  */
 final class EarlyElection implements Runnable {
   private static final Logger log = LoggerFactory.getLogger(EarlyElection.class);
 
-  /** About two rounds of messages and two votes on disk. */
+  /** About two round trips and two vote fsyncs. */
   private static final Duration TURN = Duration.ofMillis(70);
 
-  /** Of those who only ask in vain: one round of messages. */
+  /** For the first followers, whose pre-votes are bound to fail: one round trip. */
   private static final Duration FIRST_TURNS = Duration.ofMillis(25);
 
-  /** Then the ordinary time-outs are near. */
+  /** After this many rounds the regular election timeouts are about to expire. */
   private static final int ROUNDS = 3;
 
   private final Replica replica;
@@ -42,11 +42,11 @@ final class EarlyElection implements Runnable {
     this.lost = lost;
   }
 
-  /** Begins if that node leads the replica's group; does not block. */
-  static void maybeBegin(Replica replica, NodeId gone) {
+  /** Starts if the disconnected node leads the replica's group; does not block. */
+  static void maybeStart(Replica replica, NodeId disconnected) {
     LeaderHint leader = replica.leader();
     RaftServer.Division division = replica.division();
-    if (division != null && leader != null && leader.node().equals(gone)) {
+    if (division != null && leader != null && leader.node().equals(disconnected)) {
       Thread.ofVirtual()
           .name("flotilla-early-election")
           .start(new EarlyElection(replica, division, leader));
@@ -64,31 +64,32 @@ final class EarlyElection implements Runnable {
     try {
       for (int turn = 0; turn < ROUNDS * others.size(); turn++) {
         if (others.get(turn % others.size()).equals(replica.self())) {
-          maybeStand(TURN.plusNanos(System.nanoTime() - beginNanos));
+          maybeCampaign(TURN.plusNanos(System.nanoTime() - beginNanos));
         }
         Thread.sleep(turn < others.size() / 2 ? FIRST_TURNS : TURN);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException e) {
-      log.warn("group {}: waits for its time-out to stand for election", replica.group(), e);
+      log.warn(
+          "group {}: early election failed; waiting for the election timeout", replica.group(), e);
     }
   }
 
-  private void maybeStand(Duration silence) throws IOException {
+  private void maybeCampaign(Duration silence) throws IOException {
     // Ratis's lock for the replica, so that no vote or append intervenes after the check.
     synchronized (division) {
       DivisionInfo info = division.getInfo();
       if (!replica.isClosing()
           && info.getLifeCycleState() == LifeCycle.State.RUNNING
           && info.isFollower()
-          && backsNobody(info, silence)) {
+          && supportsNoOtherNode(info, silence)) {
         ElectionHooks.campaign(division);
       }
     }
   }
 
-  private boolean backsNobody(DivisionInfo info, Duration silence) throws IOException {
+  private boolean supportsNoOtherNode(DivisionInfo info, Duration silence) throws IOException {
     if (info.getCurrentTerm() == lost.term()) {
       return info.getLeaderId() == null
           || info.getRoleInfoProto().getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs()

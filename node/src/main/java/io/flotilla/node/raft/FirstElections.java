@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;

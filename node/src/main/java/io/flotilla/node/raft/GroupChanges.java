@@ -1,10 +1,14 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.MembershipException.Reason;
 import io.flotilla.node.raft.RaftHost.Members;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.raft.storage.GroupDirectories;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.LogPreflight;
+import io.flotilla.node.raft.transport.LinkedServerRpc;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -33,44 +37,41 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How the groups of a node come, change their members and leaders, and go: what {@link RaftHost}
- * promises of them.
+ * Implements {@link RaftHost}'s group operations: creation, removal, membership changes and
+ * leadership transfers.
  */
 final class GroupChanges {
   private static final Logger log = LoggerFactory.getLogger(GroupChanges.class);
 
-  /**
-   * How long a transfer of leadership may take. While it is under way the leader refuses writes, so
-   * it is short.
-   */
+  /** Timeout of a leadership transfer; short, because the leader rejects writes meanwhile. */
   static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
-  /** How long a step down may take: it waits for nobody. */
+  /** Timeout of a step-down, which does not depend on other nodes. */
   private static final Duration STEP_DOWN_TIMEOUT = Duration.ofSeconds(3);
 
-  /** How long Ratis may take to close a replica that is removed, for example on a hung disk. */
-  private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(10);
+  /** How long Ratis may take to close a removed replica, for example on a hung disk. */
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
   private final RaftHost host;
   private final RaftServer server;
   private final RatisRequests requests;
-  private final GroupFolders folders;
+  private final GroupDirectories directories;
   private final RaftSettings settings;
 
   GroupChanges(
       RaftHost host,
       RaftServer server,
       RatisRequests requests,
-      GroupFolders folders,
+      GroupDirectories directories,
       RaftSettings settings) {
     this.host = host;
     this.server = server;
     this.requests = requests;
-    this.folders = folders;
+    this.directories = directories;
     this.settings = settings;
   }
 
-  // ----------------------------------------------------------------------------------------------------------- groups come and go
+  // ------------------------------------------------------------ creation and removal
 
   CompletableFuture<Void> create(
       GroupId group, Collection<Peer> voters, Collection<Peer> listeners) {
@@ -81,7 +82,7 @@ final class GroupChanges {
             .toList();
     if (voters.isEmpty() || members.stream().noneMatch(p -> p.getId().equals(requests.peerId()))) {
       throw new IllegalArgumentException(
-          "group " + group + " would have no voters, or not this node as a member");
+          "group " + group + " must have a voter and include this node");
     }
     return add(group, RaftGroup.valueOf(RatisRequests.id(group), members));
   }
@@ -92,18 +93,18 @@ final class GroupChanges {
 
   private CompletableFuture<Void> add(GroupId group, RaftGroup members) {
     if (host.replica(group) != null) {
-      return RatisRequests.failed(group, Reason.GROUP_EXISTS, "this node has a replica already");
+      return RatisRequests.failed(group, Reason.GROUP_EXISTS, "this node already has a replica");
     }
     try {
-      GroupFolder folder = folders.of(group);
-      LogPreflight.inspect(folder, settings.entryBytesMax());
-      Files.createDirectories(folder.root());
-      folder.create();
+      GroupDirectory directory = directories.of(group);
+      LogPreflight.inspect(directory, settings.entryBytesMax());
+      Files.createDirectories(directory.root());
+      directory.create();
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
-    // RECOVER, not FORMAT: a folder whose making was interrupted is taken up where it was.
-    return RatisRequests.answer(
+    // RECOVER, not FORMAT: resumes an interrupted creation of the directory.
+    return RatisRequests.outcome(
             group,
             server.groupManagementAsync(
                 GroupManagementRequest.newAdd(
@@ -130,13 +131,13 @@ final class GroupChanges {
     }
   }
 
-  CompletableFuture<Void> joinAgain(GroupId group, LogPosition floor) {
+  CompletableFuture<Void> rejoin(GroupId group, LogPosition fence) {
     if (host.replica(group) != null) {
       return reopen(group);
     }
     try {
-      folders.of(group).create();
-      folders.of(group).floor().write(floor);
+      directories.of(group).create();
+      directories.of(group).rejoinFence().write(fence);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -153,7 +154,7 @@ final class GroupChanges {
   private CompletableFuture<Void> reopen(GroupId group) {
     return close(group)
         .thenCompose(closed -> {
-          folders.forget(group);
+          directories.forget(group);
           return joinEmpty(group);
         });
   }
@@ -164,16 +165,16 @@ final class GroupChanges {
             () -> {
               try {
                 if (wipe) {
-                  folders.takeAway(group);
+                  directories.markForDeletion(group);
                 } else {
-                  folders.setAside(group);
+                  directories.archive(group);
                 }
               } catch (IOException e) {
                 throw new CompletionException(e);
               }
-              requests.chores().execute(host::finishRemovals);
+              requests.backgroundExecutor().execute(host::finishRemovals);
             },
-            requests.chores());
+            requests.backgroundExecutor());
   }
 
   private CompletableFuture<Void> close(GroupId group) {
@@ -182,9 +183,9 @@ final class GroupChanges {
       return noReplica(group);
     }
     replica.closing();
-    folders.of(group).marker().retire();
+    directories.of(group).marker().retire();
     return requests
-        .ask(
+        .submit(
             group,
             () ->
                 server.groupManagementAsync(
@@ -195,13 +196,13 @@ final class GroupChanges {
                         RatisRequests.id(group),
                         false,
                         false)))
-        .orTimeout(CLOSE_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+        .orTimeout(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
         .exceptionally(e -> {
           if (e instanceof TimeoutException) {
             log.error(
-                "group {}: Ratis has not closed it within {} s and is left to itself",
+                "group {}: Ratis did not close the replica within {} s; no longer waiting",
                 group,
-                CLOSE_PATIENCE.toSeconds());
+                CLOSE_TIMEOUT.toSeconds());
             return null;
           }
           throw e instanceof CompletionException c ? c : new CompletionException(e);
@@ -214,10 +215,10 @@ final class GroupChanges {
                 linked.forgetClosed();
               }
             },
-            requests.chores());
+            requests.backgroundExecutor());
   }
 
-  // -------------------------------------------------------------------------------------------------------------------- members
+  // ------------------------------------------------------------ membership
 
   CompletableFuture<Void> addMembers(
       GroupId group, Collection<Peer> voters, Collection<Peer> listeners) {
@@ -225,7 +226,7 @@ final class GroupChanges {
     if (now == null) {
       return noReplica(group);
     }
-    // Not by the mode of Ratis that adds: it forgets the listeners that are there.
+    // Ratis's ADD mode is not used because it drops the existing listeners.
     Members members = new Members(now.voters(), now.listeners());
     return changeMembers(group, members, members.with(voters, listeners));
   }
@@ -236,11 +237,11 @@ final class GroupChanges {
     if (replica == null || d == null) {
       return noReplica(group);
     }
-    MemberChange change = new MemberChange(replica, expected, wanted, settings);
+    MembershipChange change = new MembershipChange(replica, expected, wanted, settings);
     Members next = change.firstStep(d);
 
     CompletableFuture<Void> step =
-        requests.ask(
+        requests.submit(
             group,
             () -> {
               change.check(d);
@@ -272,10 +273,10 @@ final class GroupChanges {
   }
 
   /**
-   * Has another voter lead, or this one again, because this leader cannot add members safely
+   * Transfers leadership or forces a re-election, because this leader cannot add members safely
    * ({@link NewMembers}).
    *
-   * @throws MembershipException always: the next leader must be asked
+   * @throws MembershipException always: the caller must retry on the next leader
    */
   private void renewLeader(Replica replica, RaftServer.Division d) {
     Set<NodeId> voters = replica.voters().current();
@@ -286,7 +287,7 @@ final class GroupChanges {
                     && f.silentMillis() <= settings.electionTimeoutMax().toMillis())
             .max(Comparator.comparingLong(GroupStatus.Follower::matched))
             .map(GroupStatus.Follower::node);
-    log.info("group {}: has a new leader before members are added", replica.group());
+    log.info("group {}: changing leader before adding members", replica.group());
     if (next.isPresent()) {
       transferLeadership(replica.group(), next.get()).join();
     } else {
@@ -295,7 +296,7 @@ final class GroupChanges {
     throw new MembershipException(
         replica.group(),
         Reason.NOT_LEADER,
-        "the group's leadership has just changed, so that members can be added",
+        "leadership was changed so that members can be added; retry on the new leader",
         null);
   }
 
@@ -311,7 +312,7 @@ final class GroupChanges {
         .build();
   }
 
-  // -------------------------------------------------------------------------------------------------------------------- leaders
+  // ------------------------------------------------------------ leadership
 
   CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
     Replica replica = host.replica(group);
@@ -320,34 +321,31 @@ final class GroupChanges {
       return noReplica(group);
     }
     RaftPeerId to = RaftPeerId.valueOf(target.hex());
-    return requests.ask(
+    return requests.submit(
         group,
         () -> {
           if (replica.isLeader() && !target.equals(host.self())) {
             checkTransfer(replica, d, to);
-            replica.spares().needAll(TRANSFER_TIMEOUT);
+            replica.deferredFollowers().needAll(TRANSFER_TIMEOUT);
           }
           return transfer(group, to, TRANSFER_TIMEOUT);
         });
   }
 
   /**
-   * Ratis refuses what cannot be in words of its own, and where it has lost its way to the target
-   * it throws, and refuses writes from then on.
+   * Rejects impossible transfers early. Ratis reports them with its own messages, and if it has no
+   * appender for the target it throws and rejects all later writes.
    */
   private static void checkTransfer(Replica replica, RaftServer.Division d, RaftPeerId to) {
-    if (!d.getRaftConf().getPreviousPeers().isEmpty() || replica.newMembers().areFilled(d)) {
+    if (!d.getRaftConf().getPreviousPeers().isEmpty() || replica.newMembers().hasBootstrapping(d)) {
       throw new MembershipException(
-          replica.group(),
-          Reason.CHANGE_UNDER_WAY,
-          "a change of the group's members is under way",
-          null);
+          replica.group(), Reason.CHANGE_UNDER_WAY, "a membership change is in progress", null);
     }
     if (d.getRaftConf().getPeer(to) == null) {
       throw new MembershipException(
-          replica.group(), Reason.NOT_ALLOWED, "node " + to + " has no vote in the group", null);
+          replica.group(), Reason.NOT_ALLOWED, "node " + to + " is not a voter in the group", null);
     }
-    if (!NewMembers.sentTo(d).contains(to)) {
+    if (!NewMembers.appenderTargets(d).contains(to)) {
       throw new MembershipException(
           replica.group(),
           Reason.CHANGE_UNDER_WAY,
@@ -359,7 +357,7 @@ final class GroupChanges {
   CompletableFuture<Void> stepDown(GroupId group) {
     return host.replica(group) == null
         ? noReplica(group)
-        : requests.ask(group, () -> transfer(group, null, STEP_DOWN_TIMEOUT));
+        : requests.submit(group, () -> transfer(group, null, STEP_DOWN_TIMEOUT));
   }
 
   private CompletableFuture<RaftClientReply> transfer(

@@ -1,26 +1,26 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a group stands on one node, for people and metrics; each field is read for itself, so they
- * may not fit together to the entry.
+ * Status of one group on one node, for display and metrics. The fields are read separately, so they
+ * may be slightly inconsistent.
  *
- * @param roleMillis for how long it has been that
+ * @param roleMillis time spent in the current role
  * @param leader the leader as known here, or null
  * @param committed the highest index known here to be committed
- * @param logFirst the first entry that the log still holds; -1 for none
- * @param logLast the last entry of the log, committed or not
- * @param flushed the last entry that is on disk
- * @param waitsMillis a leader's: for how long entries of its log have waited while none was
- *     committed; 0 if none waits
- * @param snapshot the last entry that the newest reported snapshot holds; -1 for none
- * @param followers what a leader knows of the others; else empty
+ * @param logFirst the first index still in the log; -1 for none
+ * @param logLast the last index in the log, committed or not
+ * @param flushed the last index on disk
+ * @param pendingMillis on a leader, how long entries have been pending without any commit; 0 if
+ *     none is pending
+ * @param snapshot the last index in the latest reported snapshot; -1 for none
+ * @param followers the leader's view of the other members; empty on non-leaders
  */
 public record GroupStatus(
     GroupId group,
@@ -33,7 +33,7 @@ public record GroupStatus(
     long logFirst,
     long logLast,
     long flushed,
-    long waitsMillis,
+    long pendingMillis,
     long snapshot,
     List<Peer> voters,
     List<Peer> listeners,
@@ -44,7 +44,7 @@ public record GroupStatus(
     followers = List.copyOf(followers);
   }
 
-  /** What this node is in the group. */
+  /** This node's role in the group. */
   public enum Role {
     LEADER,
     CANDIDATE,
@@ -53,11 +53,11 @@ public record GroupStatus(
   }
 
   /**
-   * A follower as its leader sees it.
+   * The leader's view of a follower.
    *
-   * @param matched the last entry that it is known to hold
-   * @param silentMillis the time since its last answer
-   * @param failing whether the last call to it has failed; not known with Raft over gRPC
+   * @param matched its match index
+   * @param silentMillis time since its last response
+   * @param failing whether the last RPC to it failed; not known with the gRPC transport
    */
   public record Follower(NodeId node, long matched, long silentMillis, boolean failing) {}
 }

@@ -5,32 +5,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The end of the process for a reason after which this node must not go on: a machine that threw at
- * apply, a log that cannot be written, a Raft server that closed itself.
+ * Terminates the process after a fatal error: the state machine threw during apply, the log cannot
+ * be written, or the Raft server closed itself.
  *
- * <p>Going on would be worse: an {@code Error} at apply leaves a half-changed state that disagrees
- * with the other replicas, and fsync that failed once must never be believed again (ARCHITECTURE
- * §11). A supervisor restarts the process, which then replays its log or refuses. A seam only
- * because tests must outlive what they observe; after it returned, the group in question takes no
- * further step.
+ * <p>Continuing would be worse: an {@code Error} during apply leaves partially updated state that
+ * diverges from the other replicas, and fsync cannot be trusted after it has failed once
+ * (docs/architecture.md#resource-limits). A supervisor restarts the process, which then replays its
+ * log or refuses to start. This is an interface only so that tests can survive a halt; if the call
+ * returns, the affected group makes no further progress.
  */
 @FunctionalInterface
 public interface Halt {
   /** Exit status of a node that halted itself: EX_SOFTWARE of sysexits.h. */
   int EXIT_STATUS = 70;
 
-  /** Ends the process; any thread; says why first. */
-  void halt(String why, @Nullable Throwable cause);
+  /** Logs the reason and terminates the process. May be called from any thread. */
+  void halt(String reason, @Nullable Throwable cause);
 
   /**
-   * The real end: logs, then stops the virtual machine without shutdown hooks, which could wait for
-   * what is broken.
+   * The production implementation: logs, then halts the JVM without shutdown hooks, which could
+   * block on the broken component.
    */
   static Halt ofProcess() {
     Logger log = LoggerFactory.getLogger(Halt.class);
-    return (why, cause) -> {
-      log.error("halting this node: {}", why, cause);
-      System.err.println("flotilla: halting this node: " + why);
+    return (reason, cause) -> {
+      log.error("halting this node: {}", reason, cause);
+      System.err.println("flotilla: halting this node: " + reason);
       Runtime.getRuntime().halt(EXIT_STATUS);
     };
   }

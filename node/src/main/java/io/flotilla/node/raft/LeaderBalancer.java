@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,74 +16,76 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings leaders to the nodes that should lead, gently: at the start, and again after a failure.
+ * Gradually transfers leadership to each group's preferred leader, after startup and after
+ * failures.
  *
- * <p>Who should lead is given: the metadata group spreads the shards evenly over the nodes that
- * live, and changes as little as it can. Each node looks after the groups that it leads itself, so
- * no two nodes move the same one. It hands a group over only when the preferred node is a follower
- * that answers and has nearly all of the log, when it has led the group for a while (an election
- * settles first), one group at a time with a pause in between, and after a failed try the group is
- * left alone for longer. A transfer refuses writes for a fraction of a second, so moving seldom
- * matters more than being even at once.
+ * <p>The metadata group chooses the preferred leaders: it spreads the shards evenly over the live
+ * nodes with as few changes as possible. Each node handles only the groups that it leads, so no two
+ * nodes move the same group. It transfers leadership only if the preferred node is a responsive
+ * follower with nearly all of the log, and only after leading for a while, so that an election
+ * settles first. It moves one group at a time with a pause in between, and backs off for longer
+ * after a failure. A transfer rejects writes for a fraction of a second, so few transfers matter
+ * more than immediate balance.
  *
- * <p>Priorities of Ratis are not used: with an unreachable peer of higher priority each candidate
- * waits a whole timeout (ARCHITECTURE §6).
+ * <p>Ratis's priorities are not used: if a peer with higher priority is unreachable, every
+ * candidate waits a full timeout (docs/internals/ratis.md).
  */
 public final class LeaderBalancer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(LeaderBalancer.class);
 
-  /** How often it looks. */
+  /** Interval between checks. */
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
   /**
-   * How long after its start a node is quick: nobody is served yet, or everybody has just been
-   * interrupted, so leaders had better be where they belong before clients learn where they are.
+   * How long after startup balancing is faster. No clients are being served yet, or all were just
+   * interrupted, so leaders should move before clients learn their location.
    */
   static final Duration START = Duration.ofSeconds(20);
 
-  /** How often it looks then, how long a group stays, and the pause between two transfers. */
+  /** The check interval, settle time and pause between transfers during startup. */
   private static final Duration START_PERIOD = Duration.ofMillis(200);
 
   static final Duration START_SETTLED = Duration.ofMillis(500);
   static final Duration START_PAUSE = Duration.ofMillis(300);
 
-  /** How long a group stays where it was elected before it is moved. */
+  /** How long a newly elected leader stays before it is moved. */
   static final Duration SETTLED = Duration.ofSeconds(3);
 
-  /** The pause between two transfers that a node begins. */
+  /** Pause between two transfers started by this node. */
   static final Duration PAUSE = Duration.ofSeconds(2);
 
-  /** How long a group is left alone after a transfer of it failed. */
-  static final Duration AFTER_FAILURE = Duration.ofSeconds(30);
+  /** Backoff for a group after a failed transfer. */
+  static final Duration FAILURE_BACKOFF = Duration.ofSeconds(30);
 
-  /** How far the preferred node may be behind: what a transfer can wait for. */
+  /** How far the preferred node may lag and still catch up within a transfer. */
   static final long LAG_ENTRIES_MAX = 100;
 
   private final RaftHost host;
   private final Supplier<Map<GroupId, NodeId>> preferred;
   private final Plan plan;
   private final ScheduledExecutorService thread;
-  private final long startEnds;
-  private long lookedAt;
+  private final long startupEndMillis;
+  private long lastCheckMillis;
 
-  /** What a node knows of a group that it leads. */
-  record Led(GroupId group, List<GroupStatus.Follower> followers, long committed, long ledMillis) {}
+  /** This node's view of a group that it leads. */
+  record LedGroup(
+      GroupId group, List<GroupStatus.Follower> followers, long committed, long ledMillis) {}
 
-  /** A transfer to begin. */
-  record Move(GroupId group, NodeId to) {}
+  /** A transfer to start. */
+  record Transfer(GroupId group, NodeId to) {}
 
   /**
-   * Begins to balance.
+   * Starts balancing.
    *
-   * @param preferred who should lead each group, as known now; asked each time, may be empty;
-   *     groups that this node does not lead may stand in it
+   * @param preferred the current preferred leader of each group; queried on every check, may be
+   *     empty, and may include groups that this node does not lead
    */
   public LeaderBalancer(
       RaftHost host, RaftSettings settings, Supplier<Map<GroupId, NodeId>> preferred) {
     this.host = host;
     this.preferred = preferred;
-    this.startEnds = nowMillis() + START.toMillis();
-    this.plan = new Plan(host.self(), settings.electionTimeoutMax().toMillis(), startEnds);
+    this.startupEndMillis = nowMillis() + START.toMillis();
+    this.plan = new Plan(host.self(), settings.electionTimeoutMax().toMillis(), startupEndMillis);
     this.thread =
         Executors.newSingleThreadScheduledExecutor(task -> {
           Thread t = new Thread(task, "flotilla-leader-balancer-" + host.self().brief());
@@ -92,31 +94,31 @@ public final class LeaderBalancer implements AutoCloseable {
         });
     var unused =
         thread.scheduleWithFixedDelay(
-            this::maybeLook,
+            this::maybeBalance,
             START_PERIOD.toMillis(),
             START_PERIOD.toMillis(),
             TimeUnit.MILLISECONDS);
   }
 
-  private void maybeLook() {
+  private void maybeBalance() {
     long now = nowMillis();
-    if (now < startEnds || now - lookedAt >= PERIOD.toMillis()) {
-      lookedAt = now;
-      look();
+    if (now < startupEndMillis || now - lastCheckMillis >= PERIOD.toMillis()) {
+      lastCheckMillis = now;
+      balance();
     }
   }
 
-  private void look() {
+  private void balance() {
     try {
       Map<GroupId, NodeId> wanted = preferred.get();
-      List<Led> led = new ArrayList<>();
+      List<LedGroup> led = new ArrayList<>();
       for (GroupId group : host.groups()) {
         GroupStatus status = wanted.containsKey(group) ? host.status(group) : null;
         if (status != null && status.role() == GroupStatus.Role.LEADER) {
-          led.add(new Led(group, status.followers(), status.committed(), status.roleMillis()));
+          led.add(new LedGroup(group, status.followers(), status.committed(), status.roleMillis()));
         }
       }
-      plan.next(wanted, led, nowMillis()).ifPresent(this::begin);
+      plan.next(wanted, led, nowMillis()).ifPresent(this::startTransfer);
     } catch (RuntimeException e) {
       log.error("the leader balancer of node {} failed", host.self().brief(), e);
     }
@@ -126,15 +128,17 @@ public final class LeaderBalancer implements AutoCloseable {
     return System.nanoTime() / 1_000_000;
   }
 
-  private void begin(Move move) {
+  private void startTransfer(Transfer transfer) {
     log.info(
-        "group {}: hands its leadership to {}, who should lead it", move.group, move.to.brief());
+        "group {}: transferring leadership to preferred leader {}",
+        transfer.group,
+        transfer.to.brief());
     host.counters().balancingTransfers.increment();
     var unused =
-        host.transferLeadership(move.group, move.to)
+        host.transferLeadership(transfer.group, transfer.to)
             .exceptionally(e -> {
-              log.info("group {}: was not handed over: {}", move.group, e.getMessage());
-              plan.failed(move.group, nowMillis());
+              log.info("group {}: leadership transfer failed: {}", transfer.group, e.getMessage());
+              plan.failed(transfer.group, nowMillis());
               return null;
             });
   }
@@ -145,55 +149,56 @@ public final class LeaderBalancer implements AutoCloseable {
   }
 
   /**
-   * The decisions, without clock or cluster: facts and the time come in, at most one move goes out.
+   * The decision logic, without clock or I/O: takes the state and the time, and returns at most one
+   * transfer.
    */
   static final class Plan {
     private final NodeId self;
     private final long silenceMillisMax;
-    private final long startEnds;
-    private final Map<GroupId, Long> leaveAloneUntil = new HashMap<>();
+    private final long startupEndMillis;
+    private final Map<GroupId, Long> backoffUntil = new HashMap<>();
     private long pauseUntil = Long.MIN_VALUE;
 
-    Plan(NodeId self, long silenceMillisMax, long startEnds) {
+    Plan(NodeId self, long silenceMillisMax, long startupEndMillis) {
       this.self = self;
       this.silenceMillisMax = silenceMillisMax;
-      this.startEnds = startEnds;
+      this.startupEndMillis = startupEndMillis;
     }
 
-    /** The transfer to begin now, if any; the caller begins it. */
-    synchronized Optional<Move> next(
-        Map<GroupId, NodeId> preferred, List<Led> led, long nowMillis) {
+    /** The transfer that the caller should start now, if any. */
+    synchronized Optional<Transfer> next(
+        Map<GroupId, NodeId> preferred, List<LedGroup> led, long nowMillis) {
       if (nowMillis < pauseUntil) {
         return Optional.empty();
       }
-      boolean starting = nowMillis < startEnds;
+      boolean starting = nowMillis < startupEndMillis;
       Duration settled = starting ? START_SETTLED : SETTLED;
-      for (Led one : led) {
-        NodeId to = preferred.get(one.group);
+      for (LedGroup ledGroup : led) {
+        NodeId to = preferred.get(ledGroup.group);
         if (to != null
             && !to.equals(self)
-            && one.ledMillis >= settled.toMillis()
-            && nowMillis >= leaveAloneUntil.getOrDefault(one.group, Long.MIN_VALUE)
-            && isReady(one, to)) {
+            && ledGroup.ledMillis >= settled.toMillis()
+            && nowMillis >= backoffUntil.getOrDefault(ledGroup.group, Long.MIN_VALUE)
+            && isReady(ledGroup, to)) {
           pauseUntil = nowMillis + (starting ? START_PAUSE : PAUSE).toMillis();
-          return Optional.of(new Move(one.group, to));
+          return Optional.of(new Transfer(ledGroup.group, to));
         }
       }
       return Optional.empty();
     }
 
-    private boolean isReady(Led one, NodeId to) {
-      return one.followers.stream()
+    private boolean isReady(LedGroup ledGroup, NodeId to) {
+      return ledGroup.followers.stream()
           .anyMatch(f ->
               f.node().equals(to)
                   && !f.failing()
                   && f.silentMillis() <= silenceMillisMax
-                  && f.matched() >= one.committed - LAG_ENTRIES_MAX);
+                  && f.matched() >= ledGroup.committed - LAG_ENTRIES_MAX);
     }
 
-    /** A transfer did not work out. */
+    /** Records a failed transfer. */
     synchronized void failed(GroupId group, long nowMillis) {
-      leaveAloneUntil.put(group, nowMillis + AFTER_FAILURE.toMillis());
+      backoffUntil.put(group, nowMillis + FAILURE_BACKOFF.toMillis());
     }
   }
 }

@@ -1,16 +1,15 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardLoop;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLoop;
 
 /**
- * Makes the machine of a group when its replica opens on this node.
+ * Creates a group's state machine when its replica opens on this node.
  *
- * <p>Called once per opening, before anything is restored or applied, on a thread of Ratis; must
- * not touch the log yet. The log and the loop are the replica's own, and live as long as it is
- * open.
+ * <p>Called once per opening, on a Ratis thread, before anything is restored or applied; must not
+ * use the log yet. The log and the loop belong to the replica and are valid while it is open.
  */
 @FunctionalInterface
 public interface MachineFactory {

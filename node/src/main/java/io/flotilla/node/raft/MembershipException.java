@@ -1,53 +1,52 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A change of a group, of its members or of its leader did not happen, or is not known to have
- * happened.
- */
+/** Thrown when a change to a group, its members or its leader failed or has an unknown outcome. */
 public final class MembershipException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
-  /** What came in between. */
+  /** The cause of the failure. */
   public enum Reason {
     /** This node has no replica of the group. */
     NO_SUCH_GROUP,
-    /** This node has a replica of the group already. */
+    /** This node already has a replica of the group. */
     GROUP_EXISTS,
-    /** Only the leader can do it, and this replica does not lead; nothing was changed. */
+    /**
+     * The operation requires the leader, and this replica is not the leader; nothing was changed.
+     */
     NOT_LEADER,
-    /** Another change is under way; nothing was changed. */
+    /** Another change is in progress; nothing was changed. */
     CHANGE_UNDER_WAY,
-    /** The members are not those that the caller compared with; nothing was changed. */
+    /** The members differ from those that the caller expected; nothing was changed. */
     DIFFERENT_MEMBERS,
     /** A new member made no progress in time; nothing was changed. */
     NEW_MEMBER_TOO_SLOW,
-    /** What was asked is never done; nothing was changed. */
+    /** The operation is never allowed; nothing was changed. */
     NOT_ALLOWED,
-    /** It did not work out in time; ask for the state before trying again. */
+    /** The operation timed out; check the state before retrying. */
     TIMED_OUT,
-    /** It may or may not have happened; ask for the state before trying again. */
+    /** The outcome is unknown; check the state before retrying. */
     UNKNOWN
   }
 
   private final Reason reason;
-  private final String what;
+  private final String detail;
 
-  MembershipException(GroupId group, Reason reason, String what, @Nullable Throwable cause) {
-    super("group " + group + ": " + what, cause);
+  MembershipException(GroupId group, Reason reason, String detail, @Nullable Throwable cause) {
+    super("group " + group + ": " + detail, cause);
     this.reason = reason;
-    this.what = what;
+    this.detail = detail;
   }
 
-  /** What came in between. */
+  /** The cause of the failure. */
   public Reason reason() {
     return reason;
   }
 
-  /** The same in words, for whoever knows which group it is about. */
-  public String what() {
-    return what;
+  /** The message without the group id. */
+  public String detail() {
+    return detail;
   }
 }

@@ -15,43 +15,47 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whom a leader of Ratis counts as new, and what it forgets of them.
+ * Tracks the members that a Ratis leader is bootstrapping, to work around its handling of them.
  *
- * <p>Ratis fills a new member before it counts it. This goes wrong there (C: {@code
- * LeaderStateImpl}):
+ * <p>Ratis lets a new member catch up before it counts it. {@code LeaderStateImpl} has these
+ * problems (from reading its code):
  *
  * <ul>
- *   <li>It looks at the new ones when one of them answers, or when nothing else has happened for an
- *       election timeout. One that is lost never answers, and a busy group is never quiet: the
- *       change does not fail, and no other can begin. So {@link #lookAgain} has it look.
- *   <li>It marks those that have caught up only if they became voters. A listener, and one that was
- *       promoted, is new for as long as this leader leads, and so is a member whose appender was
- *       made again. When a later change fails, Ratis stops the appenders of all that are new: such
- *       a member hears nothing any more. A fresh leader counts all members as old, so before
- *       somebody is added, {@link #needFreshLeader} tells whether there should be one.
- *   <li>An appender that ends in an error while its follower leaves the group is made again, and
- *       stays: to be sent something makes nobody new.
+ *   <li>It checks new members only when one responds or the leader has been idle for an election
+ *       timeout. An unreachable member never responds and a busy group is never idle, so the change
+ *       never fails and blocks all others. {@link #recheck} triggers the check.
+ *   <li>It marks a member as caught up only if it became a voter. A listener, a promoted listener
+ *       and a member whose appender was recreated stay new for the rest of this leadership. When a
+ *       later change fails, Ratis stops the appenders of all new members, which then receive
+ *       nothing. A fresh leader considers all members caught up, so {@link #needFreshLeader} checks
+ *       whether one is needed before adding a member.
+ *   <li>An appender that fails while its follower is leaving the group is recreated and keeps
+ *       running, so having an appender does not imply being a new member.
  * </ul>
  *
- * <p>Any thread.
+ * <p>Thread-safe.
  */
-final class NewMembers {
+public final class NewMembers {
   private final Map<RaftPeerId, FollowerInfo> followers = new HashMap<>();
 
-  /** Those of them that were members when their appenders were made: nobody fills them. */
+  /**
+   * Followers that were already members when their appenders were created, and so are not being
+   * bootstrapped.
+   */
   private final Set<RaftPeerId> old = new HashSet<>();
 
   private @Nullable LeaderState leader;
 
-  /** A transport makes an appender for a follower: called for each, by whatever transport. */
-  static void met(RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
-    if (division.getStateMachine() instanceof RatisMachine machine) {
+  /** Every transport must call this when it creates an appender for a follower. */
+  public static void onAppenderCreated(
+      RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
+    if (division.getStateMachine() instanceof RatisStateMachine machine) {
       boolean isMember = isMember(division.getRaftConf(), follower);
       machine.replica().newMembers().add(leader, follower, isMember);
     }
   }
 
-  @SuppressWarnings("ReferenceEquality") // each leadership has a state of its own
+  @SuppressWarnings("ReferenceEquality") // each leadership has its own state object
   synchronized void add(LeaderState now, FollowerInfo follower, boolean isMember) {
     if (now != leader) {
       followers.clear();
@@ -66,58 +70,59 @@ final class NewMembers {
     }
   }
 
-  /** Has Ratis look whether those that are being filled have caught up, or are lost. */
-  void lookAgain(RaftServer.Division d) {
+  /** Makes Ratis check whether the bootstrapping members have caught up or are unreachable. */
+  void recheck(RaftServer.Division d) {
     LeaderState now;
-    Optional<FollowerInfo> filled;
+    Optional<FollowerInfo> bootstrapping;
     synchronized (this) {
       now = leader;
-      filled = filled(d);
+      bootstrapping = bootstrapping(d);
     }
-    // It looks at all of them then. Not under the lock: Ratis takes its own.
-    if (now != null && filled.isPresent()) {
-      now.onFollowerSuccessAppendEntries(filled.get());
+    // This checks all of them. Called outside the lock because Ratis takes its own.
+    if (now != null && bootstrapping.isPresent()) {
+      now.onFollowerSuccessAppendEntries(bootstrapping.get());
     }
   }
 
-  /** Whether the leader fills members that it does not count yet. */
-  synchronized boolean areFilled(RaftServer.Division d) {
-    return filled(d).isPresent();
+  /** Whether the leader is bootstrapping members that it does not count yet. */
+  synchronized boolean hasBootstrapping(RaftServer.Division d) {
+    return bootstrapping(d).isPresent();
   }
 
-  /** One of those. After a change that failed their appenders are gone. */
-  private Optional<FollowerInfo> filled(RaftServer.Division d) {
-    Set<RaftPeerId> sentTo = sentTo(d);
+  /** Any bootstrapping follower. After a failed change their appenders no longer exist. */
+  private Optional<FollowerInfo> bootstrapping(RaftServer.Division d) {
+    Set<RaftPeerId> appenderTargets = appenderTargets(d);
     RaftConfiguration members = d.getRaftConf();
     return followers.values().stream()
         .filter(f -> !old.contains(f.getId()))
-        .filter(f -> !isMember(members, f) && sentTo.contains(f.getId()))
+        .filter(f -> !isMember(members, f) && appenderTargets.contains(f.getId()))
         .findAny();
   }
 
-  /** To whom a leader sends. */
-  static Set<RaftPeerId> sentTo(RaftServer.Division d) {
+  /** The followers for which the leader has an appender. */
+  static Set<RaftPeerId> appenderTargets(RaftServer.Division d) {
     return d.getInfo().getRoleInfoProto().getLeaderInfo().getFollowerInfoList().stream()
         .map(follower -> RaftPeerId.valueOf(follower.getId().getId()))
         .collect(Collectors.toSet());
   }
 
-  /** Whether this leader must add nobody; asked while it fills nobody. */
+  /** Whether this leader cannot add members safely. Call only while no member is bootstrapping. */
   boolean needFreshLeader(RaftServer.Division d) {
     RaftConfiguration members = d.getRaftConf();
-    return holdMembers(members) || sentTo(d).stream().anyMatch(id -> !isMember(members, id));
+    return treatsMembersAsNew(members)
+        || appenderTargets(d).stream().anyMatch(id -> !isMember(members, id));
   }
 
   /** Whether the leader still counts some members of this configuration as new. */
-  private synchronized boolean holdMembers(RaftConfiguration members) {
+  private synchronized boolean treatsMembersAsNew(RaftConfiguration members) {
     LeaderState now = leader;
     return now != null
         && followers.values().stream()
             .anyMatch(f -> isMember(members, f) && now.isFollowerBootstrapping(f));
   }
 
-  /** Whether a follower is no member yet. */
-  static boolean isFilled(RaftServer.Division d, FollowerInfo follower) {
+  /** Whether a follower is not a member yet. */
+  public static boolean isBootstrapping(RaftServer.Division d, FollowerInfo follower) {
     return !isMember(d.getRaftConf(), follower);
   }
 

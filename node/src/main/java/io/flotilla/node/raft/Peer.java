@@ -1,13 +1,10 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 
-/**
- * A member of a Raft group: the node, and the address on which its Raft server listens to the other
- * members.
- */
+/** A member of a Raft group: the node and the address of its Raft server. */
 public record Peer(NodeId node, String host, int port) {
-  /** Host and port as Ratis takes them. */
+  /** The address in Ratis's host:port form. */
   String address() {
     return host + ":" + port;
   }

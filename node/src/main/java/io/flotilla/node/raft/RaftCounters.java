@@ -1,59 +1,58 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.metrics.Durations;
+import io.flotilla.node.metrics.DurationHistogram;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * What a node's Raft groups have done since the process began, all groups together; read by {@code
- * node.metrics}.
+ * Counters for all Raft groups of a node since the process started; read by {@code node.metrics}.
  *
- * <p>Most are plain adders: cheap to raise from any thread, exact when nothing runs, monotonic but
- * for what is under way.
+ * <p>Most are plain adders: cheap to increment from any thread, exact when idle, and monotonic
+ * except for the in-flight gauges.
  */
 public final class RaftCounters {
-  /** Entries that machines applied. */
+  /** Entries applied by state machines. */
   public final LongAdder entriesApplied = new LongAdder();
 
-  /** Raft's own entries that machines passed. */
+  /** Raft-internal entries that state machines advanced past. */
   public final LongAdder entriesPassed = new LongAdder();
 
-  /** Bytes of the entries that machines applied. */
+  /** Bytes of the applied entries. */
   public final LongAdder bytesApplied = new LongAdder();
 
-  /** Entries that were applied by the thread that brought them, without a change of thread. */
+  /** Entries applied by the thread that delivered them, without a context switch. */
   public final LongAdder appliedWithoutHandOff = new LongAdder();
 
-  /** Entries handed to Raft by this node. */
+  /** Entries proposed by this node. */
   public final LongAdder proposals = new LongAdder();
 
-  /** Entries handed to Raft whose outcome has not been told. */
+  /** Proposals whose outcome has not been reported yet. */
   public final LongAdder proposalsInFlight = new LongAdder();
 
-  /** Proposals refused: certainly not done. */
-  public final LongAdder proposalsRefused = new LongAdder();
+  /** Proposals that were rejected and definitely not applied. */
+  public final LongAdder proposalsRejected = new LongAdder();
 
-  /** Proposals whose outcome was told to be unknown. */
+  /** Proposals reported as having an unknown outcome. */
   public final LongAdder proposalsUnknown = new LongAdder();
 
   /** Times that a replica of this node became leader. */
   public final LongAdder elections = new LongAdder();
 
-  /** Times that a replica of this node ceased to be leader. */
+  /** Times that a replica of this node lost leadership. */
   public final LongAdder leadershipsLost = new LongAdder();
 
   /** Times that the watchdog made a leader step down. */
   public final LongAdder watchdogStepDowns = new LongAdder();
 
-  /** How long logs took to reach the disk. */
-  public final Durations fsyncs = new Durations();
+  /** Log fsync latencies. */
+  public final DurationHistogram fsyncs = new DurationHistogram();
 
   /** Snapshots that are being written. */
-  public final LongAdder snapshotsUnderWay = new LongAdder();
+  public final LongAdder snapshotsInProgress = new LongAdder();
 
   /** How long the last snapshot took to write; -1 before the first. */
   public volatile long lastSnapshotMillis = -1;
 
-  /** Whether the last attempt at a snapshot has failed. */
+  /** Whether the last snapshot attempt failed. */
   public volatile boolean lastSnapshotFailed;
 
   /** Snapshots written here. */
@@ -65,9 +64,9 @@ public final class RaftCounters {
   /** Snapshots received from a leader and loaded. */
   public final LongAdder snapshotsInstalled = new LongAdder();
 
-  /** Transfers of leadership begun by the balancer. */
+  /** Leadership transfers started by the balancer. */
   public final LongAdder balancingTransfers = new LongAdder();
 
-  /** Tasks posted to a loop that threw. */
+  /** Loop tasks that threw. */
   public final LongAdder loopTaskFailures = new LongAdder();
 }

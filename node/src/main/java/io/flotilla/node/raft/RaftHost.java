@@ -1,10 +1,17 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardLoop;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.raft.storage.DurabilityMarker;
+import io.flotilla.node.raft.storage.GroupDirectories;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.GroupDiskUsage;
+import io.flotilla.node.raft.transport.GrpcAuthentication;
+import io.flotilla.node.raft.transport.LinkedTransport;
+import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -45,34 +52,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's Raft server: one Ratis server with a replica per group, shards and metadata alike.
+ * A node's Raft server: one Ratis server with a replica per group, for shards and metadata alike.
  *
- * <p>Life: {@link #open} inspects what is on disk ({@link LogPreflight}), opens every group that it
- * finds and begins to take part in Raft; {@link #createGroup} makes a group's first replicas,
- * {@link #joinEmpty} an empty one that a leader will fill once it was added by {@link
- * #changeMembers}; {@link #close} ends all in order. Nothing else ever makes a group: an empty
- * directory stays empty until somebody who knows the cluster says otherwise.
+ * <p>Life cycle: {@link #open} validates the files on disk ({@code LogPreflight}), opens every
+ * group that it finds and starts participating in Raft. {@link #createGroup} creates a group's
+ * initial replicas, and {@link #joinEmpty} an empty replica that the leader brings up to date once
+ * {@link #changeMembers} adds it. {@link #close} shuts everything down in order. Groups are never
+ * created implicitly: an empty directory stays empty until a caller that knows the cluster creates
+ * one.
  *
- * <p>Changes of members and of leaders answer by futures, which fail with {@link
- * MembershipException}; they may complete on threads of Ratis, so whoever goes on from them must
- * not block there. All methods may be called from any thread.
+ * <p>Membership and leadership changes return futures, which fail with {@link MembershipException}.
+ * They may complete on Ratis threads, so callbacks must not block. Thread-safe.
  */
 public final class RaftHost implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RaftHost.class);
 
-  /** How long Ratis' apply thread may take to notice that a snapshot is durable. */
+  /** How long Ratis's apply thread may take to notice that a snapshot is durable. */
   private static final Duration SNAPSHOT_REPORT_TIMEOUT = Duration.ofSeconds(30);
 
-  /** How long the log's thread may take to delete the segments that a snapshot made superfluous. */
-  private static final Duration PURGE_PATIENCE = Duration.ofSeconds(10);
+  /** How long the log's thread may take to delete the segments that a snapshot made obsolete. */
+  private static final Duration PURGE_TIMEOUT = Duration.ofSeconds(10);
 
-  /** Between two files whose room is given back, each some ten milliseconds of work. */
-  private static final Duration REST_BETWEEN_FILES = Duration.ofMillis(50);
+  /** Pause between file deletions, each of which takes tens of milliseconds. */
+  private static final Duration PAUSE_BETWEEN_FILES = Duration.ofMillis(50);
 
   /** How long closing waits for a snapshot that is being written. */
   private static final Duration SNAPSHOT_CLOSE_WAIT = Duration.ofSeconds(5);
 
-  /** Ratis applies what is committed before it closes, which takes seconds on a busy machine. */
+  /** Ratis applies committed entries before it closes, which takes seconds on a busy host. */
   private static final Duration RATIS_CLOSE_WAIT = Duration.ofSeconds(30);
 
   private final NodeId self;
@@ -81,9 +88,9 @@ public final class RaftHost implements AutoCloseable {
   private final Halt halt;
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
-  private final GroupFolders folders;
+  private final GroupDirectories directories;
   private final ExecutorService snapshotWriter;
-  private final ExecutorService chores;
+  private final ExecutorService backgroundExecutor;
   private final RatisRequests requests;
   private final FirstElections firstElections;
   private final RaftServer server;
@@ -92,9 +99,9 @@ public final class RaftHost implements AutoCloseable {
   private volatile boolean closing;
 
   /**
-   * Opens the server with all groups that its directory holds.
+   * Opens the server with all groups in its directory.
    *
-   * @throws UntrustedDataException if a replica's files are not what this node once acknowledged
+   * @throws UntrustedDataException if a replica's files do not match what this node acknowledged
    * @throws IOException if the directory or the address cannot be used
    */
   public static RaftHost open(RaftHostOptions options, MachineFactory machines, Halt halt)
@@ -120,24 +127,25 @@ public final class RaftHost implements AutoCloseable {
     if (links == null) {
       probe(options);
     }
-    this.folders = new GroupFolders(options.dir(), change -> {});
+    this.directories = new GroupDirectories(options.dir(), change -> {});
     for (GroupId leaving : options.leaving()) {
-      folders.takeAway(leaving);
+      directories.markForDeletion(leaving);
     }
-    folders.inspect(settings.entryBytesMax());
-    folders.keepVotes(links != null);
+    directories.inspect(settings.entryBytesMax());
+    directories.backUpVotes(links != null);
     this.snapshotWriter =
         Executors.newSingleThreadExecutor(threads("flotilla-snapshots-" + self.brief()));
-    this.chores = Executors.newCachedThreadPool(threads("flotilla-raft-chores-" + self.brief()));
-    this.requests = new RatisRequests(RaftPeerId.valueOf(self.hex()), chores);
+    this.backgroundExecutor =
+        Executors.newCachedThreadPool(threads("flotilla-raft-chores-" + self.brief()));
+    this.requests = new RatisRequests(RaftPeerId.valueOf(self.hex()), backgroundExecutor);
     this.firstElections =
-        new FirstElections(settings, self, options.firstLeaders(), folders.isEmpty());
+        new FirstElections(settings, self, options.firstLeaders(), directories.isEmpty());
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
             .setParameters(
                 links == null
-                    ? GrpcProof.install(options.secret())
+                    ? GrpcAuthentication.install(options.secret())
                     : LinkedTransport.parameters(links, address))
             .setProperties(
                 RatisSettings.properties(
@@ -145,7 +153,7 @@ public final class RaftHost implements AutoCloseable {
             .setStateMachineRegistry(this::machine)
             .setOption(RaftStorage.StartupOption.RECOVER)
             .build();
-    this.changes = new GroupChanges(this, server, requests, folders, settings);
+    this.changes = new GroupChanges(this, server, requests, directories, settings);
     this.watchdog = new Watchdog(this, settings);
   }
 
@@ -158,7 +166,7 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Fails with the plain words of the platform if the address cannot be had, before anything is
+   * Fails with the operating system's message if the address cannot be bound, before anything is
    * opened.
    */
   private static void probe(RaftHostOptions options) throws IOException {
@@ -170,14 +178,14 @@ public final class RaftHost implements AutoCloseable {
   }
 
   private static IOException cannotListen(
-      RaftHostOptions options, @Nullable Object why, Throwable cause) {
+      RaftHostOptions options, @Nullable Object reason, Throwable cause) {
     return new IOException(
-        "the Raft server cannot listen on " + options.host() + ":" + options.port() + ": " + why,
+        "the Raft server cannot listen on " + options.host() + ":" + options.port() + ": " + reason,
         cause);
   }
 
   private void start(RaftHostOptions options) throws IOException {
-    // Else Ratis ends the process without a word of ours if it cannot listen.
+    // Otherwise Ratis exits the process, without a message from Flotilla, if it cannot listen.
     ExitUtils.disableSystemExit();
     try {
       server.start();
@@ -193,22 +201,22 @@ public final class RaftHost implements AutoCloseable {
     RaftLinks links = options.links();
     if (links != null) {
       links.onLost(
-          node -> replicas.values().forEach(replica -> EarlyElection.maybeBegin(replica, node)));
+          node -> replicas.values().forEach(replica -> EarlyElection.maybeStart(replica, node)));
     }
-    chores.execute(this::finishRemovals);
+    backgroundExecutor.execute(this::finishRemovals);
     log.info("node {}: {} groups open", self.brief(), replicas.size());
   }
 
-  /** Deletes what was taken away of removed groups; takes as long as its files are large. */
+  /** Deletes the files of removed groups; takes time proportional to their size. */
   void finishRemovals() {
     try {
-      folders.finishRemovals();
+      directories.finishRemovals();
     } catch (IOException e) {
-      log.warn("node {}: what is left of removed groups stays for a while", self.brief(), e);
+      log.warn("node {}: cannot delete the files of removed groups yet", self.brief(), e);
     }
   }
 
-  /** What first went wrong. */
+  /** Returns the root cause. */
   public static Throwable rootOf(Throwable e) {
     Throwable root = e;
     while (root.getCause() != null) {
@@ -217,10 +225,10 @@ public final class RaftHost implements AutoCloseable {
     return root;
   }
 
-  /** Ratis opens a group: makes its replica. */
+  /** Creates the replica when Ratis opens a group. */
   private StateMachine machine(RaftGroupId id) {
     GroupId group = new GroupId(id.getUuid());
-    GroupFolder folder = folders.of(group);
+    GroupDirectory directory = directories.of(group);
     Replica replica =
         new Replica(
             group,
@@ -229,16 +237,16 @@ public final class RaftHost implements AutoCloseable {
             settings,
             machines,
             new Reporter(),
-            folder.snapshots(),
+            directory.snapshots(),
             counters,
             halt);
     replicas.put(group, replica);
-    return new RatisMachine(replica, folder, folder.snapshots(), firstElections);
+    return new RatisStateMachine(replica, directory, directory.snapshots(), firstElections);
   }
 
-  // ------------------------------------------------------------------------------------------------------------------- reading
+  // ------------------------------------------------------------ queries
 
-  /** The longest message that links must carry. */
+  /** The largest message that the links must carry. */
   public static int messageBytesMax(RaftSettings settings) {
     return RatisSettings.messageBytesMax(settings);
   }
@@ -264,19 +272,21 @@ public final class RaftHost implements AutoCloseable {
     return replica == null ? null : replica.loop();
   }
 
-  /** What the groups of this node have done since it was opened. */
+  /** Counters for this node's groups since it was opened. */
   public RaftCounters counters() {
     return counters;
   }
 
-  /** What a group has on this node's disk, which is asked: it may block. */
-  public GroupFiles files(GroupId group) {
-    return replicas.containsKey(group) ? GroupFiles.of(folders.of(group)) : GroupFiles.NONE;
+  /** A group's disk usage on this node. Accesses the file system, so it may block. */
+  public GroupDiskUsage files(GroupId group) {
+    return replicas.containsKey(group)
+        ? GroupDiskUsage.of(directories.of(group))
+        : GroupDiskUsage.NONE;
   }
 
   /**
-   * How a group stands on this node, or null if it holds no replica of it, or one that is being
-   * closed: of a closed log Ratis says nothing.
+   * A group's status on this node, or null if it has no replica or the replica is closing (Ratis
+   * cannot query a closed log).
    */
   public @Nullable GroupStatus status(GroupId group) {
     Replica replica = replicas.get(group);
@@ -287,18 +297,18 @@ public final class RaftHost implements AutoCloseable {
     try {
       return status(replica, d);
     } catch (IllegalStateException e) {
-      return null; // Its log was closed since.
+      return null; // The log was closed in the meantime.
     }
   }
 
   /**
-   * For how long entries of a group that this node leads have waited while none was committed, in
-   * milliseconds; 0 if none waits, or another leads. A majority takes them in a moment, so seconds
-   * mean that there is none, or that something is wrong.
+   * How long entries of a group led by this node have been pending without any commit, in
+   * milliseconds; 0 if none is pending or this node is not the leader. A quorum commits almost
+   * immediately, so seconds indicate a lost quorum or another fault.
    */
-  public long waitsMillis(GroupId group) {
+  public long pendingMillis(GroupId group) {
     Replica replica = replicas.get(group);
-    return replica == null ? 0 : watchdog.waitsMillis(replica);
+    return replica == null ? 0 : watchdog.pendingMillis(replica);
   }
 
   private GroupStatus status(Replica replica, RaftServer.Division d) {
@@ -323,8 +333,8 @@ public final class RaftHost implements AutoCloseable {
         raftLog.getStartIndex(),
         raftLog.getNextIndex() - 1,
         raftLog.getFlushIndex(),
-        watchdog.waitsMillis(replica),
-        folders.of(group).snapshots().latestIndex(),
+        watchdog.pendingMillis(replica),
+        directories.of(group).snapshots().latestIndex(),
         peers(members, RaftPeerRole.FOLLOWER),
         peers(members, RaftPeerRole.LISTENER),
         followers);
@@ -343,13 +353,13 @@ public final class RaftHost implements AutoCloseable {
         Integer.parseInt(address.substring(colon + 1)));
   }
 
-  // ----------------------------------------------------------------------------------------------------------- groups come and go
+  // ------------------------------------------------------------ creation and removal
 
   /**
-   * Makes the first replica of a new group here; every first member must be told the same.
+   * Creates this node's replica of a new group; all initial members must pass the same arguments.
    *
-   * @param voters the members that vote, this node among the members
-   * @param listeners the members that only follow
+   * @param voters the voting members; this node must be a voter or a listener
+   * @param listeners the non-voting members
    */
   public CompletableFuture<Void> createGroup(
       GroupId group, Collection<Peer> voters, Collection<Peer> listeners) {
@@ -357,41 +367,47 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Makes an empty replica of an existing group here, which votes for nobody until the group's
-   * leader has made it a member.
+   * Creates an empty replica of an existing group. It does not vote until the leader has made it a
+   * member.
    */
   public CompletableFuture<Void> joinEmpty(GroupId group) {
     return changes.joinEmpty(group);
   }
 
   /**
-   * The same where this node may have been a member before, behind a {@link Floor}. A replica that
-   * is still here is opened anew, with all that it has.
+   * Like {@link #joinEmpty}, but with a {@code RejoinFence}, for a node that may have been a member
+   * before. An existing replica is reopened with all its data.
    */
-  public CompletableFuture<Void> joinAgain(GroupId group, LogPosition floor) {
-    return changes.joinAgain(group, floor);
+  public CompletableFuture<Void> rejoin(GroupId group, LogPosition fence) {
+    return changes.rejoin(group, fence);
   }
 
   /**
-   * Restarts a replica, with its data, if it has shut down on learning that it is no member. Until
-   * then no leader can add it again.
+   * Restarts a replica, with its data, if it shut down on learning that it is not a member. No
+   * leader can add it again until then.
    */
   public CompletableFuture<Void> reopenIfRemoved(GroupId group) {
     return changes.reopenIfRemoved(group);
   }
 
-  /** Whether the replica has its {@link Floor} on disk, and so outlives a restart. */
-  public boolean isFilled(GroupId group) throws IOException {
+  /**
+   * Whether the replica's durable state has reached its {@code RejoinFence}, so that it survives a
+   * restart.
+   */
+  public boolean hasReachedFence(GroupId group) throws IOException {
     GroupStatus status = status(group);
     return status != null
-        && folders.of(group).floor().isReachedBy(Math.max(status.flushed(), status.snapshot()));
+        && directories
+            .of(group)
+            .rejoinFence()
+            .isReachedBy(Math.max(status.flushed(), status.snapshot()));
   }
 
   /**
-   * Closes this node's replica of a group, after the group has committed that this node is no
-   * member any more.
+   * Closes this node's replica of a group, after the group has committed this node's removal.
    *
-   * @param wipe whether its data is deleted; else it is moved to the folder of removed groups
+   * @param wipe whether to delete its data; otherwise it is moved to the directory of removed
+   *     groups
    */
   public CompletableFuture<Void> removeGroup(GroupId group, boolean wipe) {
     return changes.remove(group, wipe);
@@ -399,14 +415,14 @@ public final class RaftHost implements AutoCloseable {
 
   // -------------------------------------------------------------------------------------------------------------------- members
 
-  /** The members of a group: those that vote, and those that only follow. */
+  /** The voting and non-voting members of a group. */
   public record Members(List<Peer> voters, List<Peer> listeners) {
     public Members {
       voters = List.copyOf(voters);
       listeners = List.copyOf(listeners);
     }
 
-    /** These and more; whoever is a member already gets the part that is given here. */
+    /** Returns these members plus the given ones; an existing member takes the role given here. */
     public Members with(Collection<Peer> moreVoters, Collection<Peer> moreListeners) {
       Set<NodeId> given =
           Stream.concat(moreVoters.stream(), moreListeners.stream())
@@ -423,11 +439,11 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Adds members, on the leader only. A new member must have joined empty; the change waits until
-   * it has caught up.
+   * Adds members; leader only. A new member must have joined empty, and the change waits until it
+   * has caught up.
    *
-   * @param voters members to add that vote; a listener among them becomes a voter
-   * @param listeners members to add that only follow
+   * @param voters voting members to add; a listener among them is promoted
+   * @param listeners non-voting members to add
    */
   public CompletableFuture<Void> addMembers(
       GroupId group, Collection<Peer> voters, Collection<Peer> listeners) {
@@ -435,15 +451,15 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Changes the members if they are those that the caller knows, on the leader only. One change at
-   * a time; the leader itself must stay a voter: transfer the leadership first. Voters come and go
-   * one by one, so a change that fails may be half done.
+   * Changes the members if they match {@code expected}; leader only, one change at a time. The
+   * leader must remain a voter, so transfer leadership before removing it. Voters are added and
+   * removed one at a time, so a failed change may be partially applied.
    */
   public CompletableFuture<Void> changeMembers(GroupId group, Members expected, Members wanted) {
     return changes.changeMembers(group, expected, wanted);
   }
 
-  /** Hands leadership over to a voter, on the leader only; completes when it leads. */
+  /** Transfers leadership to a voter; leader only. Completes when the target is the leader. */
   public CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
     return changes.transferLeadership(group, target);
   }
@@ -456,7 +472,7 @@ public final class RaftHost implements AutoCloseable {
   /**
    * Takes a snapshot of the local replica now.
    *
-   * @return its position, when it is durable
+   * @return its position, once it is durable
    */
   public CompletableFuture<LogPosition> takeSnapshot(GroupId group) {
     Replica replica = replicas.get(group);
@@ -464,22 +480,20 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Appoints a snapshot of this node's replica that begins at exactly one entry to come.
+   * Schedules a snapshot of this node's replica at exactly one future entry.
    *
-   * @param due whether the entry that was applied last is that one; asked on the replica's loop
-   * @param patience how long it may be until the entry comes
+   * @param due whether the last applied entry is that entry; called on the replica's loop
+   * @param timeout how long to wait for the entry
    */
-  public SnapshotAppointment appointSnapshot(
-      GroupId group, BooleanSupplier due, Duration patience) {
-    SnapshotAppointment appointment =
-        new SnapshotAppointment(due, System.nanoTime() + patience.toNanos());
+  public ScheduledSnapshot scheduleSnapshot(GroupId group, BooleanSupplier due, Duration timeout) {
+    ScheduledSnapshot scheduled = new ScheduledSnapshot(due, System.nanoTime() + timeout.toNanos());
     Replica replica = replicas.get(group);
     if (replica == null) {
-      appointment.fail(new IOException("this node has no replica of group " + group));
+      scheduled.fail(new IOException("this node has no replica of group " + group));
     } else {
-      replica.snapshots().appoint(appointment);
+      replica.snapshots().schedule(scheduled);
     }
-    return appointment;
+    return scheduled;
   }
 
   // ---------------------------------------------------------------------------------------------------- for watchdog and replicas
@@ -492,17 +506,17 @@ public final class RaftHost implements AutoCloseable {
     return replicas.get(group);
   }
 
-  /** The replica is no longer this node's; returns it, if there was one. */
+  /** Unregisters the replica and returns it, if there was one. */
   @Nullable Replica forget(GroupId group) {
     return replicas.remove(group);
   }
 
   DurabilityMarker marker(Replica replica) {
-    return folders.of(replica.group()).marker();
+    return directories.of(replica.group()).marker();
   }
 
-  Path logFolder(Replica replica) {
-    return folders.of(replica.group()).log();
+  Path logDirectory(Replica replica) {
+    return directories.of(replica.group()).log();
   }
 
   LifeCycle.State serverState() {
@@ -517,11 +531,11 @@ public final class RaftHost implements AutoCloseable {
     return halt;
   }
 
-  Executor chores() {
-    return chores;
+  Executor backgroundExecutor() {
+    return backgroundExecutor;
   }
 
-  private final class Reporter implements Snapshots.Reporter {
+  private final class Reporter implements SnapshotManager.Reporter {
     @Override
     public void snapshotWritten(Replica replica, long index) {
       if (closing || replica.isClosing()) {
@@ -529,12 +543,13 @@ public final class RaftHost implements AutoCloseable {
       }
       RaftServer.Division division = replica.division();
       if (division != null && division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING) {
-        removeSpent(replica); // Ratis purges no log of a replica that it takes for being filled.
+        deleteObsolete(
+            replica); // Ratis does not purge the log of a replica that is still bootstrapping.
         return;
       }
-      keepSpentSegments(replica, index);
-      CompletableFuture<Void> told =
-          RatisRequests.answer(
+      linkObsoleteSegments(replica, index);
+      CompletableFuture<Void> reported =
+          RatisRequests.outcome(
               replica.group(),
               server.snapshotManagementAsync(
                   SnapshotManagementRequest.newCreate(
@@ -545,50 +560,50 @@ public final class RaftHost implements AutoCloseable {
                       SNAPSHOT_REPORT_TIMEOUT.toMillis(),
                       1)));
       try {
-        told.join();
+        reported.join();
       } catch (CompletionException e) {
-        // The snapshot is whole and is told with the next one; only the log stays longer.
-        log.warn("group {}: Ratis was not told of a snapshot", replica.group(), e.getCause());
+        // The snapshot is intact and the next report covers it; only the purge is delayed.
+        log.warn("group {}: failed to report a snapshot to Ratis", replica.group(), e.getCause());
       }
-      removeSpent(replica);
+      deleteObsolete(replica);
     }
 
     @Override
-    public void removeSpent(Replica replica) {
+    public void deleteObsolete(Replica replica) {
       try {
-        chores.execute(() -> removeSpentFiles(replica));
+        backgroundExecutor.execute(() -> deleteObsoleteFiles(replica));
       } catch (RejectedExecutionException e) {
-        return; // the node closes: the next one to open the group does it
+        return; // the node is closing; the files are deleted when the group is next opened
       }
     }
 
-    private void keepSpentSegments(Replica replica, long index) {
+    private void linkObsoleteSegments(Replica replica, long index) {
       RaftServer.Division division = replica.division();
       if (division == null) {
         return;
       }
-      long lastSpent =
+      long lastObsolete =
           Math.min(index, division.getRaftLog().getNextIndex() - 1 - settings.preservedEntries());
       try {
-        folders.of(replica.group()).spentSegments().keep(lastSpent);
+        directories.of(replica.group()).fileDeleter().linkUpTo(lastObsolete);
       } catch (IOException e) {
-        log.warn("group {}: spent log segments get no second name", replica.group(), e);
+        log.warn("group {}: cannot hard-link obsolete log segments", replica.group(), e);
       }
     }
 
-    private void removeSpentFiles(Replica replica) {
-      GroupFolder folder = folders.of(replica.group());
+    private void deleteObsoleteFiles(Replica replica) {
+      GroupDirectory directory = directories.of(replica.group());
       try {
-        folder.snapshots().removeOld();
-        folder
-            .spentSegments()
-            .remove(
-                PURGE_PATIENCE,
-                REST_BETWEEN_FILES,
+        directory.snapshots().removeOld();
+        directory
+            .fileDeleter()
+            .deleteLinks(
+                PURGE_TIMEOUT,
+                PAUSE_BETWEEN_FILES,
                 () -> closing || replica.isClosing(),
                 Thread::sleep);
       } catch (IOException e) {
-        log.warn("group {}: spent files stay for a while", replica.group(), e);
+        log.warn("group {}: cannot delete obsolete files yet", replica.group(), e);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -605,7 +620,7 @@ public final class RaftHost implements AutoCloseable {
         return;
       }
       log.info(
-          "group {}: steps down at term {}: {}", replica.group(), replica.currentTerm(), reason);
+          "group {}: stepping down in term {}: {}", replica.group(), replica.currentTerm(), reason);
       CompletableFuture<Void> down = RaftHost.this.stepDown(replica.group());
       var unused =
           down.exceptionally(e -> {
@@ -618,9 +633,9 @@ public final class RaftHost implements AutoCloseable {
   // ---------------------------------------------------------------------------------------------------------------------- close
 
   /**
-   * Ends all replicas: no more proposals; snapshots under way are finished or dropped; Ratis
-   * applies what is committed and closes its logs; the durability markers are raised to their ends;
-   * the loops run what is queued.
+   * Closes all replicas: stops proposals, finishes or drops snapshots in progress, lets Ratis apply
+   * committed entries and close its logs, raises the durability markers to the log ends, and drains
+   * the loops.
    */
   @Override
   public void close() {
@@ -637,8 +652,8 @@ public final class RaftHost implements AutoCloseable {
       replicas.values().forEach(watchdog::raiseMarker);
     }
     replicas.values().forEach(Replica::close);
-    chores.shutdown();
-    awaitQuietly(chores, SNAPSHOT_CLOSE_WAIT);
+    backgroundExecutor.shutdown();
+    awaitQuietly(backgroundExecutor, SNAPSHOT_CLOSE_WAIT);
     log.info("node {}: closed", self.brief());
   }
 
@@ -653,7 +668,7 @@ public final class RaftHost implements AutoCloseable {
               try {
                 server.close();
               } catch (IOException e) {
-                log.warn("node {}: closing Ratis", self.brief(), e);
+                log.warn("node {}: failed to close Ratis", self.brief(), e);
               }
             },
             "flotilla-raft-close-" + self.brief());
@@ -664,7 +679,7 @@ public final class RaftHost implements AutoCloseable {
         return true;
       }
       log.error(
-          "node {}: Ratis has not closed within {} s and is left to itself",
+          "node {}: Ratis did not close within {} s; no longer waiting",
           self.brief(),
           RATIS_CLOSE_WAIT.toSeconds());
     } catch (InterruptedException e) {

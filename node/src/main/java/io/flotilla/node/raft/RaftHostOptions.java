@@ -1,26 +1,28 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.tls.ClusterSecret;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a node's Raft server stands, how it talks, and what is known of its groups before it opens.
+ * Options for opening a node's Raft server: its address, its transport, and what is known about its
+ * groups.
  *
- * @param self this node, under the id that it has had since its directory was made
+ * @param self this node's id, fixed since its directory was created
  * @param host the address to listen on for the other members
- * @param port the port; 0 is not allowed, for the other members must know it
- * @param dir the node's Raft directory; made if it is missing
- * @param links what carries the messages, listening there; null where Ratis' own gRPC does
- * @param firstLeaders who stands at once in a group's first election after the start; the others of
- *     the group wait longer for it. Groups that are not there draw lots
- * @param leaving groups that count this node no more, and whose replicas it had begun to remove:
- *     what is left of them is removed unread
- * @param secret for Ratis' own gRPC; links see to it themselves
+ * @param port the port; must not be 0, because the other members must know it
+ * @param dir the node's Raft directory; created if missing
+ * @param links the transport, which listens on that address; null when Ratis's gRPC is used
+ * @param firstLeaders the node that campaigns immediately in each group's first election after
+ *     startup, while the others wait longer; unlisted groups use random timeouts
+ * @param leaving groups that this node has left and whose replicas it had started to remove; their
+ *     remaining files are deleted unread
+ * @param secret for Ratis's gRPC; the links authenticate on their own
  */
 public record RaftHostOptions(
     NodeId self,
@@ -34,16 +36,17 @@ public record RaftHostOptions(
     ClusterSecret secret) {
   public RaftHostOptions {
     if (port == 0) {
-      throw new IllegalArgumentException("a Raft server needs a port that others know");
+      throw new IllegalArgumentException("the Raft server port must not be 0");
     }
     if ((links == null) != (settings.transport() == RaftSettings.Transport.GRPC)) {
-      throw new IllegalArgumentException("links for a Raft server over " + settings.transport());
+      throw new IllegalArgumentException(
+          "links must be set unless the transport is GRPC: transport=" + settings.transport());
     }
     firstLeaders = Map.copyOf(firstLeaders);
     leaving = Set.copyOf(leaving);
   }
 
-  /** Options of a node that knows nothing of its groups. */
+  /** Options without any prior knowledge of the node's groups. */
   public static RaftHostOptions of(
       NodeId self,
       String host,
@@ -55,18 +58,18 @@ public record RaftHostOptions(
         self, host, port, dir, settings, links, Map.of(), Set.of(), ClusterSecret.NONE);
   }
 
-  /** These options, where it is known who should lead which group at first. */
+  /** Returns a copy with these preferred first leaders. */
   public RaftHostOptions withFirstLeaders(Map<GroupId, NodeId> leaders) {
     return new RaftHostOptions(self, host, port, dir, settings, links, leaders, leaving, secret);
   }
 
-  /** These options, where it is known which replicas were being removed. */
+  /** Returns a copy with the groups whose replicas were being removed. */
   public RaftHostOptions withLeaving(Set<GroupId> groups) {
     return new RaftHostOptions(
         self, host, port, dir, settings, links, firstLeaders, groups, secret);
   }
 
-  /** These options, in a cluster with this secret. */
+  /** Returns a copy with this cluster secret. */
   public RaftHostOptions withSecret(ClusterSecret shared) {
     return new RaftHostOptions(
         self, host, port, dir, settings, links, firstLeaders, leaving, shared);

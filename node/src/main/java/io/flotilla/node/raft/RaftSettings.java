@@ -4,32 +4,30 @@ import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 
 /**
- * What an operator may change of a node's Raft server; all else is fixed, with its reasons, in
- * {@link RatisSettings}.
+ * The Raft server settings that an operator may change; the rest are fixed and explained in {@link
+ * RatisSettings}.
  *
- * @param transport how replicas talk
- * @param electionTimeoutMin how long a follower waits at least for its leader before it stands for
- *     election
- * @param electionTimeoutMax how long at most; also how long a leader may be without contact to a
- *     majority
- * @param firstElectionTimeoutMin the same as {@code electionTimeoutMin} for the first election
- *     after a start, when everybody waits
- * @param firstElectionTimeoutMax the same as {@code electionTimeoutMax} for the first election
- *     after a start
- * @param spareLag how long a busy leader gathers entries for followers that its majority does
- *     without; zero: all get each entry at once
- * @param entryBytesMax the largest entry; each group holds a write buffer a little larger than
- *     this; may be raised, but not lowered below what a log already holds
- * @param segmentBytes the size at which a log file is closed and the next begun: the unit of
- *     purging
- * @param logCacheBytesMax how much of each group's log is held in memory for followers that lag
+ * @param transport the transport between replicas
+ * @param electionTimeoutMin the minimum time that a follower waits for its leader before it
+ *     campaigns
+ * @param electionTimeoutMax the maximum; also how long a leader may be out of contact with a quorum
+ * @param firstElectionTimeoutMin like {@code electionTimeoutMin}, for the first election after
+ *     startup, when all replicas are waiting
+ * @param firstElectionTimeoutMax like {@code electionTimeoutMax}, for the first election after
+ *     startup
+ * @param spareLag how long a busy leader batches entries for followers that are not needed for the
+ *     quorum; zero sends every entry to all followers immediately
+ * @param entryBytesMax the largest entry; each group has a write buffer slightly larger than this;
+ *     may be raised, but not lowered below an entry already in a log
+ * @param segmentBytes the size at which a log segment is rolled; the unit of purging
+ * @param logCacheBytesMax how much of each group's log is cached in memory for lagging followers
  * @param snapshotLogBytes a snapshot is taken when the log has grown by this much, or by the size
- *     of the last snapshot if that is larger: the disk then holds at most about twice the data
- * @param snapshotEntries a snapshot is taken at the latest after so many entries, which bounds the
- *     replay at a restart
- * @param preservedEntries how many entries before a snapshot stay in the log, so that a follower
- *     that lags a little needs no snapshot
- * @param freeDiskBytesMin a log is not opened with less free space on its disk
+ *     of the last snapshot if that is larger, so the disk holds at most about twice the data
+ * @param snapshotEntries a snapshot is taken after at most this many entries, which limits replay
+ *     on restart
+ * @param preservedEntries how many entries before a snapshot stay in the log, so that a slightly
+ *     lagging follower needs no snapshot
+ * @param freeDiskBytesMin the free disk space required to open a log
  */
 @RecordBuilder
 public record RaftSettings(
@@ -48,42 +46,44 @@ public record RaftSettings(
     long freeDiskBytesMin)
     implements RaftSettingsBuilder.With {
 
-  /** How replicas talk. */
+  /** The transport between replicas. */
   public enum Transport {
-    /** {@link RaftLinks}: one connection per pair of nodes, few changes of thread; the default. */
+    /**
+     * {@code RaftLinks}: one connection per pair of nodes and few context switches; the default.
+     */
     LINKS,
-    /** Ratis' own streams over HTTP/2. */
+    /** Ratis's own streams over HTTP/2. */
     GRPC
   }
 
   private static final int KIB = 1024;
   private static final int MIB = 1024 * KIB;
 
-  /** Below this, elections follow from scheduling noise rather than from failures. */
-  private static final Duration ELECTION_TIMEOUT_LEAST = Duration.ofMillis(50);
+  /** Below this, scheduling noise rather than failures triggers elections. */
+  private static final Duration MIN_ELECTION_TIMEOUT = Duration.ofMillis(50);
 
   /** Below this no reasonable command fits. */
-  private static final int ENTRY_BYTES_LEAST = 64 * KIB;
+  private static final int MIN_ENTRY_BYTES = 64 * KIB;
 
-  /** Above this one entry would hold up heartbeats and fill the heap of followers. */
-  static final int ENTRY_BYTES_MOST = 64 * MIB;
+  /** Above this, one entry would delay heartbeats and fill the followers' heaps. */
+  public static final int MAX_ENTRY_BYTES = 64 * MIB;
 
   public RaftSettings {
     check(
-        electionTimeoutMin.compareTo(ELECTION_TIMEOUT_LEAST) >= 0,
-        "election-timeout-min is below " + ELECTION_TIMEOUT_LEAST);
+        electionTimeoutMin.compareTo(MIN_ELECTION_TIMEOUT) >= 0,
+        "election-timeout-min is below " + MIN_ELECTION_TIMEOUT);
     check(
         electionTimeoutMax.compareTo(electionTimeoutMin) > 0,
         "election-timeout-max is not above election-timeout-min");
     check(
-        firstElectionTimeoutMin.compareTo(ELECTION_TIMEOUT_LEAST) >= 0,
-        "first-election-timeout-min is below " + ELECTION_TIMEOUT_LEAST);
+        firstElectionTimeoutMin.compareTo(MIN_ELECTION_TIMEOUT) >= 0,
+        "first-election-timeout-min is below " + MIN_ELECTION_TIMEOUT);
     check(
         firstElectionTimeoutMax.compareTo(firstElectionTimeoutMin) > 0,
         "first-election-timeout-max is not above first-election-timeout-min");
     check(
-        entryBytesMax >= ENTRY_BYTES_LEAST && entryBytesMax <= ENTRY_BYTES_MOST,
-        "entry-bytes-max is not within " + ENTRY_BYTES_LEAST + " to " + ENTRY_BYTES_MOST);
+        entryBytesMax >= MIN_ENTRY_BYTES && entryBytesMax <= MAX_ENTRY_BYTES,
+        "entry-bytes-max is not within " + MIN_ENTRY_BYTES + " to " + MAX_ENTRY_BYTES);
     check(!spareLag.isNegative(), "spare-lag is negative");
     check(segmentBytes >= 2L * entryBytesMax, "segment-bytes is below two entries");
     check(segmentBytes <= Integer.MAX_VALUE, "segment-bytes is above 2 GiB");
@@ -95,9 +95,9 @@ public record RaftSettings(
   }
 
   /**
-   * The defaults, measured on small machines: failover within 0.9 to 1.5 s, no spurious elections
-   * under load. Elections of 150 to 300 ms lost a leader while the JVM compiled; of 1 to 2 s they
-   * take 1.4 to 3.2 s.
+   * The defaults, measured on small hosts: failover within 0.9 to 1.5 s and no spurious elections
+   * under load. Election timeouts of 150 to 300 ms lost a leader during JIT compilation; with 1 to
+   * 2 s, failover takes 1.4 to 3.2 s.
    */
   public static RaftSettings defaults() {
     return new RaftSettings(
@@ -133,8 +133,8 @@ public record RaftSettings(
         .build();
   }
 
-  private static void check(boolean fits, String message) {
-    if (!fits) {
+  private static void check(boolean valid, String message) {
+    if (!valid) {
       throw new IllegalArgumentException(message);
     }
   }

@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.metrics.Durations;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.metrics.DurationHistogram;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -19,12 +19,12 @@ import org.apache.ratis.server.metrics.SegmentedRaftLogMetrics;
 import org.apache.ratis.util.TimeDuration;
 
 /**
- * Ratis' metrics, kept by nobody, but for the time that logs take to reach the disk.
+ * A metrics registry that discards all Ratis metrics except log fsync latency.
  *
- * <p>Ratis times some twenty steps of each entry, each into a sampled histogram of a thousand
- * values, per group and per follower. We count what operators need ourselves ({@link
- * RaftCounters}), so this saves the memory of the histograms and the work of filling them. Found by
- * Ratis through {@code META-INF/services}; public and with a public constructor only for that.
+ * <p>Ratis times about twenty steps of each entry, each in a sampled histogram of a thousand
+ * values, per group and per follower. {@link RaftCounters} has what operators need, so this saves
+ * the histograms' memory and CPU. The class and its constructor are public only because Ratis loads
+ * it through {@code META-INF/services}.
  */
 public final class RatisQuietMetrics extends MetricRegistries {
   private static final Timekeeper.Context STOPPED = () -> 0;
@@ -44,11 +44,14 @@ public final class RatisQuietMetrics extends MetricRegistries {
         }
       };
 
-  /** By node: Ratis has one of this class for the process, in which tests run several nodes. */
-  private static final Map<String, Durations> FSYNCS = new ConcurrentHashMap<>();
+  /**
+   * Keyed by node: Ratis creates one instance per process, and tests run several nodes in one
+   * process.
+   */
+  private static final Map<String, DurationHistogram> FSYNCS = new ConcurrentHashMap<>();
 
-  /** The logs that this node opens from now on tell there how long each fsync took. */
-  static void timeFsyncs(NodeId node, Durations fsyncs) {
+  /** Records the fsync latency of logs that this node opens from now on in {@code fsyncs}. */
+  static void timeFsyncs(NodeId node, DurationHistogram fsyncs) {
     FSYNCS.put(node.hex(), fsyncs);
   }
 
@@ -59,7 +62,7 @@ public final class RatisQuietMetrics extends MetricRegistries {
   private record Registry(MetricRegistryInfo info) implements RatisMetricRegistry {
     @Override
     public Timekeeper timer(String name) {
-      Durations fsyncs =
+      DurationHistogram fsyncs =
           name.equals(SegmentedRaftLogMetrics.RAFT_LOG_SYNC_TIME)
               ? FSYNCS.get(info.getPrefix().split("@", 2)[0]) // node@group
               : null;
@@ -67,9 +70,9 @@ public final class RatisQuietMetrics extends MetricRegistries {
         return TIMER;
       }
       return () -> {
-        long begunNanos = System.nanoTime();
+        long startNanos = System.nanoTime();
         return () -> {
-          long tookNanos = System.nanoTime() - begunNanos;
+          long tookNanos = System.nanoTime() - startNanos;
           fsyncs.record(tookNanos);
           return tookNanos;
         };

@@ -1,6 +1,6 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.MembershipException.Reason;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -25,40 +25,42 @@ import org.apache.ratis.util.JavaUtils;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a node asks its own Ratis server for changes of groups: under which names, on which thread,
- * and what its refusals mean. Any thread.
+ * Submits admin requests to the node's own Ratis server: supplies their ids and thread, and
+ * translates their failures. Thread-safe.
  */
 final class RatisRequests {
   private final RaftPeerId peerId;
-  private final Executor chores;
+  private final Executor backgroundExecutor;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong callIds = new AtomicLong();
 
-  /** A request to Ratis, which may refuse it at once, behind what has to be waited for. */
+  /**
+   * Submits a request to Ratis, possibly after blocking; may throw if it is rejected immediately.
+   */
   @FunctionalInterface
-  interface Asked {
-    CompletableFuture<RaftClientReply> ask() throws IOException, InterruptedException;
+  interface Request {
+    CompletableFuture<RaftClientReply> submit() throws IOException, InterruptedException;
   }
 
   /**
-   * @param chores where requests are made, because Ratis blocks the asking thread for a moment
+   * @param backgroundExecutor runs the requests, because Ratis briefly blocks the calling thread
    */
-  RatisRequests(RaftPeerId peerId, Executor chores) {
+  RatisRequests(RaftPeerId peerId, Executor backgroundExecutor) {
     this.peerId = peerId;
-    this.chores = chores;
+    this.backgroundExecutor = backgroundExecutor;
   }
 
-  /** This node as its server knows it. */
+  /** This node's Ratis peer id. */
   RaftPeerId peerId() {
     return peerId;
   }
 
-  /** In whose name this process asks; one for its whole life. */
+  /** The Ratis client id, constant for the life of the process. */
   ClientId client() {
     return client;
   }
 
-  /** Numbers all that is asked; none is given twice. */
+  /** The source of unique call ids. */
   AtomicLong callIds() {
     return callIds;
   }
@@ -71,20 +73,20 @@ final class RatisRequests {
     return RaftGroupId.valueOf(group.uuid());
   }
 
-  /** Where what blocks may run. */
-  Executor chores() {
-    return chores;
+  /** The executor for blocking work. */
+  Executor backgroundExecutor() {
+    return backgroundExecutor;
   }
 
-  /** Asks on a thread of our own. */
-  CompletableFuture<Void> ask(GroupId group, Asked request) {
+  /** Submits a request on a background thread. */
+  CompletableFuture<Void> submit(GroupId group, Request request) {
     CompletableFuture<RaftClientReply> reply = new CompletableFuture<>();
-    Runnable asking =
+    Runnable task =
         () -> {
           try {
-            CompletableFuture<RaftClientReply> asked = request.ask();
+            CompletableFuture<RaftClientReply> submitted = request.submit();
             var unused =
-                asked.whenComplete((r, e) -> {
+                submitted.whenComplete((r, e) -> {
                   if (e != null) {
                     reply.completeExceptionally(e);
                   } else {
@@ -99,15 +101,15 @@ final class RatisRequests {
           }
         };
     try {
-      chores.execute(asking);
+      backgroundExecutor.execute(task);
     } catch (RejectedExecutionException e) {
       reply.completeExceptionally(e);
     }
-    return answer(group, reply);
+    return outcome(group, reply);
   }
 
-  /** What a reply comes to: nothing, or a {@link MembershipException}. */
-  static CompletableFuture<Void> answer(GroupId group, CompletableFuture<RaftClientReply> reply) {
+  /** Converts a reply to success or a {@link MembershipException}. */
+  static CompletableFuture<Void> outcome(GroupId group, CompletableFuture<RaftClientReply> reply) {
     return reply.handle((r, e) -> {
       if (e != null) {
         throw failure(group, JavaUtils.unwrapCompletionException(e));
@@ -119,7 +121,7 @@ final class RatisRequests {
     });
   }
 
-  /** Ratis' refusals in our words, which operators read; its own stand in the cause. */
+  /** Translates a Ratis exception into a message for operators; the original becomes the cause. */
   private static MembershipException failure(GroupId group, @Nullable Throwable e) {
     return switch (e) {
       case MembershipException m -> m;
@@ -130,37 +132,33 @@ final class RatisRequests {
               group, Reason.NOT_LEADER, "the group's leader has only just been elected", e);
       case LeaderSteppingDownException x ->
           new MembershipException(
-              group, Reason.CHANGE_UNDER_WAY, "the group's leadership is being handed over", e);
+              group, Reason.CHANGE_UNDER_WAY, "a leadership transfer is in progress", e);
       case ReconfigurationInProgressException x ->
           new MembershipException(
-              group,
-              Reason.CHANGE_UNDER_WAY,
-              "another change of the group's members is under way",
-              e);
+              group, Reason.CHANGE_UNDER_WAY, "another membership change is in progress", e);
       case ReconfigurationTimeoutException x ->
           new MembershipException(
-              group, Reason.NEW_MEMBER_TOO_SLOW, "a new member does not answer", e);
+              group, Reason.NEW_MEMBER_TOO_SLOW, "a new member is not responding", e);
       case SetConfigurationException x ->
           new MembershipException(
               group,
               Reason.DIFFERENT_MEMBERS,
-              "the group has other members than those that were expected",
+              "the group's members differ from the expected ones",
               e);
       case GroupMismatchException x ->
           new MembershipException(group, Reason.NO_SUCH_GROUP, "this node has no replica", e);
       case AlreadyExistsException x ->
-          new MembershipException(group, Reason.GROUP_EXISTS, "this node has a replica already", e);
+          new MembershipException(group, Reason.GROUP_EXISTS, "this node already has a replica", e);
       case TransferLeadershipException x ->
-          new MembershipException(
-              group, Reason.TIMED_OUT, "the group's leadership was not taken over in time", e);
+          new MembershipException(group, Reason.TIMED_OUT, "the leadership transfer timed out", e);
       case TimeoutIOException x ->
-          new MembershipException(group, Reason.TIMED_OUT, "the group did not answer in time", e);
+          new MembershipException(group, Reason.TIMED_OUT, "the group did not respond in time", e);
       case null -> new MembershipException(group, Reason.UNKNOWN, "no reason given", null);
       default -> new MembershipException(group, Reason.UNKNOWN, e.toString(), e);
     };
   }
 
-  static <T> CompletableFuture<T> failed(GroupId group, Reason reason, String what) {
-    return CompletableFuture.failedFuture(new MembershipException(group, reason, what, null));
+  static <T> CompletableFuture<T> failed(GroupId group, Reason reason, String detail) {
+    return CompletableFuture.failedFuture(new MembershipException(group, reason, detail, null));
   }
 }

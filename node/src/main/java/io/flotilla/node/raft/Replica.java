@@ -1,14 +1,17 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.Proposal.Refusal;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.node.proposal.ReplicatedMachine.SnapshotCut;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardLoop;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.Proposal.Rejection;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.transport.DeferredFollowers;
+import io.flotilla.node.raft.transport.LinkedAppender;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayDeque;
@@ -48,31 +51,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's replica of one Raft group: the {@link ShardLog} towards the node, and what {@link
- * RatisMachine} drives towards Ratis.
+ * A node's replica of one Raft group. Implements {@link ShardLog} for the node, and receives
+ * Ratis's callbacks through {@link RatisStateMachine}.
  *
  * <pre>
  *   propose ─▶ Ratis: startTransaction ─▶ preAppend (position known) ─▶ log, followers ─▶ committed
- *                                                                                             │  Ratis' apply thread
- *   machine.apply(entry, own proposal) ◀── the loop's turn, in log order ◀─────────────────────┘
+ *                                                                                             │  Ratis's apply thread
+ *   machine.apply(entry, own proposal) ◀── on the loop, in log order ◀─────────────────────────┘
  * </pre>
  *
- * <p><b>Own proposals</b> wait in {@link #inFlight} by call id, from the append on until the
- * machine has applied them or the place in the log that they had taken is applied with something
- * else. Losing leadership does not empty it: the entry may still be committed by the next leader,
- * and the waiting clients then get their real replies (ARCHITECTURE §3).
+ * <p><b>Local proposals</b> stay in {@link #inFlight}, keyed by call id, from the append until the
+ * state machine applies them or another entry at their index. Losing leadership does not clear the
+ * map: the next leader may still commit the entry, and the clients then get their real replies
+ * (docs/architecture.md#writes).
  *
- * <p><b>Threads.</b> The machine, {@link #told}, {@link #open} and the snapshot counters are
- * touched on the loop only; the rest is volatile or concurrent. Outcomes are told on the loop, so
- * Ratis' locks, under which some futures complete, are never held.
+ * <p><b>Threads.</b> The state machine, {@link #reportedLeader}, {@link #unresolved} and the
+ * snapshot counters are accessed on the loop only; the rest is volatile or concurrent. Outcomes are
+ * reported on the loop, so callbacks never run under Ratis's locks, under which some futures
+ * complete.
  */
-final class Replica implements ShardLog {
+public final class Replica implements ShardLog {
   private static final Logger log = LoggerFactory.getLogger(Replica.class);
 
   private static final CompletableFuture<Message> DONE =
       CompletableFuture.completedFuture(Message.EMPTY);
 
-  /** An entry's type for Ratis: a write that is answered when a majority has it. */
+  /** The Ratis request type: a write that completes once a quorum has it. */
   private static final RaftClientRequest.Type WRITE = RaftClientRequest.writeRequestType();
 
   private final GroupId group;
@@ -82,28 +86,28 @@ final class Replica implements ShardLog {
   private final ByteString clientBytes;
   private final RaftCounters counters;
   private final Halt halt;
-  private final TurnLoop loop;
+  private final CallerRunsLoop loop;
   private final ReplicatedMachine machine;
-  private final Snapshots snapshots;
+  private final SnapshotManager snapshots;
   private final NewMembers newMembers = new NewMembers();
-  private final SpareFollowers spares;
+  private final DeferredFollowers deferredFollowers;
   private final int entryBytesMax;
 
-  /** The ways to the followers, while this replica leads over links. */
+  /** Each follower's appender, while this replica leads using the links transport. */
   private final ConcurrentHashMap<NodeId, LinkedAppender> appenders = new ConcurrentHashMap<>();
 
-  /** Appended here and not yet known to be applied or overtaken. */
+  /** Proposals appended here and not yet known to be applied or overwritten. */
   private final ConcurrentHashMap<Long, Submission> inFlight = new ConcurrentHashMap<>();
 
-  /** Those of {@link #inFlight} whose outcome was told to be unknown, in log order. */
-  private final ArrayDeque<Submission> open = new ArrayDeque<>();
+  /** The proposals in {@link #inFlight} whose outcome was reported as unknown, in log order. */
+  private final ArrayDeque<Submission> unresolved = new ArrayDeque<>();
 
   private final AtomicReference<@Nullable LeaderHint> hint = new AtomicReference<>();
 
-  /** What the machine was told last of its leader. */
-  private @Nullable LeaderHint told;
+  /** The leader last reported to the state machine. */
+  private @Nullable LeaderHint reportedLeader;
 
-  private boolean toldLeading;
+  private boolean reportedLeading;
 
   private volatile LogPosition lastApplied = LogPosition.NONE;
   private volatile RaftServer.@Nullable Division division;
@@ -112,7 +116,7 @@ final class Replica implements ShardLog {
   private volatile boolean removed;
   private volatile boolean halted;
 
-  /** Voters as they stand in one configuration object of Ratis, which is immutable. */
+  /** The voters of one immutable Ratis configuration object. */
   private record VotersOf(RaftConfiguration configuration, Voters voters) {}
 
   Replica(
@@ -121,7 +125,7 @@ final class Replica implements ShardLog {
       RatisRequests requests,
       RaftSettings settings,
       MachineFactory machines,
-      Snapshots.Reporter reporter,
+      SnapshotManager.Reporter reporter,
       SnapshotFiles files,
       RaftCounters counters,
       Halt halt) {
@@ -133,9 +137,10 @@ final class Replica implements ShardLog {
     this.counters = counters;
     this.halt = halt;
     this.entryBytesMax = settings.entryBytesMax();
-    this.spares = new SpareFollowers(self, this::voters, settings.spareLag(), System::nanoTime);
-    this.loop = new TurnLoop("flotilla-loop-" + group, this::taskFailed);
-    this.snapshots = new Snapshots(this, settings, files, reporter, counters);
+    this.deferredFollowers =
+        new DeferredFollowers(self, this::voters, settings.spareLag(), System::nanoTime);
+    this.loop = new CallerRunsLoop("flotilla-loop-" + group, this::taskFailed);
+    this.snapshots = new SnapshotManager(this, settings, files, reporter, counters);
     this.machine = machines.open(group, this, loop);
   }
 
@@ -153,7 +158,7 @@ final class Replica implements ShardLog {
     return loop;
   }
 
-  Snapshots snapshots() {
+  SnapshotManager snapshots() {
     return snapshots;
   }
 
@@ -161,8 +166,8 @@ final class Replica implements ShardLog {
     return newMembers;
   }
 
-  SpareFollowers spares() {
-    return spares;
+  public DeferredFollowers deferredFollowers() {
+    return deferredFollowers;
   }
 
   // ---------------------------------------------------------------------------------------------------------------- proposals
@@ -172,18 +177,18 @@ final class Replica implements ShardLog {
     counters.proposals.increment();
     RaftServer.Division d = division;
     if (d == null || closing || halted) {
-      refuse(proposal, Refusal.CLOSED);
+      reject(proposal, Rejection.CLOSED);
       return;
     }
     if (proposal.entry().remaining() > entryBytesMax) {
       throw new IllegalArgumentException(
-          "an entry of "
+          "entry of "
               + proposal.entry().remaining()
-              + " bytes for a log that takes "
+              + " bytes exceeds the log's limit of "
               + entryBytesMax);
     }
     if (!d.getInfo().isLeader()) {
-      refuse(proposal, Refusal.NOT_LEADER);
+      reject(proposal, Rejection.NOT_LEADER);
       return;
     }
     Submission submission = new Submission(proposal, requests.nextCallId());
@@ -214,42 +219,45 @@ final class Replica implements ShardLog {
         });
   }
 
-  /** Ratis is about to append the submission at this place; called under its locks. */
+  /**
+   * Records the position at which Ratis is about to append the submission. Called under Ratis's
+   * locks.
+   */
   void appending(Submission submission, RaftServer.Division d) {
     inFlight.put(submission.callId, submission);
     long index = d.getRaftLog().getNextIndex();
     submission.appendingAt(new LogPosition(d.getInfo().getCurrentTerm(), index));
-    spares.appending(index, submission.size());
+    deferredFollowers.appending(index, submission.size());
   }
 
-  private void refuse(Proposal proposal, Refusal why) {
-    counters.proposalsRefused.increment();
-    post(() -> proposal.refused(why));
+  private void reject(Proposal proposal, Rejection reason) {
+    counters.proposalsRejected.increment();
+    post(() -> proposal.rejected(reason));
   }
 
   /**
-   * Ratis answered a submission with an error: what that means depends on whether it was appended.
+   * Handles a Ratis error for a submission; its meaning depends on whether the entry was appended.
    */
   private void fail(Submission submission, @Nullable Throwable error) {
     if (submission.position() == null) {
       counters.proposalsInFlight.decrement();
-      refuse(submission.proposal, refusal(error));
+      reject(submission.proposal, rejectionFor(error));
     } else {
       post(() -> unknown(submission, error));
     }
   }
 
-  private Refusal refusal(@Nullable Throwable error) {
+  private Rejection rejectionFor(@Nullable Throwable error) {
     return switch (error) {
-      case NotLeaderException e -> Refusal.NOT_LEADER;
-      case LeaderSteppingDownException e -> Refusal.NOT_LEADER;
-      case LeaderNotReadyException e -> Refusal.NOT_READY;
-      case ResourceUnavailableException e -> Refusal.OVERLOADED;
-      case ServerNotReadyException e -> Refusal.CLOSED;
-      case AlreadyClosedException e -> Refusal.CLOSED;
+      case NotLeaderException e -> Rejection.NOT_LEADER;
+      case LeaderSteppingDownException e -> Rejection.NOT_LEADER;
+      case LeaderNotReadyException e -> Rejection.NOT_READY;
+      case ResourceUnavailableException e -> Rejection.OVERLOADED;
+      case ServerNotReadyException e -> Rejection.CLOSED;
+      case AlreadyClosedException e -> Rejection.CLOSED;
       case null, default -> {
-        log.warn("group {}: a proposal failed before the log", group, error);
-        yield Refusal.CLOSED;
+        log.warn("group {}: proposal failed before it was appended", group, error);
+        yield Rejection.CLOSED;
       }
     };
   }
@@ -261,15 +269,15 @@ final class Replica implements ShardLog {
     submission.settled = true;
     counters.proposalsInFlight.decrement();
     counters.proposalsUnknown.increment();
-    LogPosition place = Objects.requireNonNull(submission.position());
-    if (place.index() > lastApplied.index()) {
-      open.add(submission);
+    LogPosition position = Objects.requireNonNull(submission.position());
+    if (position.index() > lastApplied.index()) {
+      unresolved.add(submission);
       submission.proposal.unknown(describe(error));
     } else {
-      // Its place was applied with another entry while this answer travelled.
+      // Another entry was applied at its index while this error was queued.
       inFlight.remove(submission.callId);
       submission.proposal.unknown(describe(error));
-      submission.proposal.overtaken();
+      submission.proposal.overwritten();
     }
   }
 
@@ -280,14 +288,14 @@ final class Replica implements ShardLog {
   // -------------------------------------------------------------------------------------------------------------------- apply
 
   /**
-   * Applies a committed entry in the loop's turn; the future completes when the machine has applied
+   * Applies a committed entry on the loop; the future completes once the state machine has applied
    * it.
    */
   CompletableFuture<Message> apply(LogEntryProto entry) {
     if (halted) {
-      return DONE; // The process is ending; Ratis must not wait for us.
+      return DONE; // The process is exiting; Ratis must not wait for us.
     }
-    Applying task = new Applying(entry);
+    ApplyTask task = new ApplyTask(entry);
     if (loop.tryRun(task)) {
       counters.appliedWithoutHandOff.increment();
       return DONE;
@@ -300,11 +308,11 @@ final class Replica implements ShardLog {
     return done;
   }
 
-  private final class Applying implements Runnable {
+  private final class ApplyTask implements Runnable {
     private final LogEntryProto entry;
     private @Nullable CompletableFuture<Message> done;
 
-    Applying(LogEntryProto entry) {
+    ApplyTask(LogEntryProto entry) {
       this.entry = entry;
     }
 
@@ -326,13 +334,13 @@ final class Replica implements ShardLog {
     }
     if (own != null) {
       if (own.settled) {
-        open.remove(own);
+        unresolved.remove(own);
       } else {
         own.settled = true;
         counters.proposalsInFlight.decrement();
       }
     }
-    long beganNanos = System.nanoTime();
+    long startNanos = System.nanoTime();
     try {
       machine.apply(
           entry.getTerm(),
@@ -340,24 +348,25 @@ final class Replica implements ShardLog {
           data.asReadOnlyByteBuffer(),
           own == null ? null : own.proposal);
     } catch (Throwable t) {
-      stopFor(
-          "its machine threw at entry "
+      haltNode(
+          "its state machine threw at entry "
               + group
               + "/"
               + entry.getTerm()
               + "/"
               + entry.getIndex()
-              + ": its data is kept as it is. If every replica halts here, see \"A poisoned entry\" in docs/operations",
+              + ": its data is left unchanged. If every replica halts here, see \"A poisoned"
+              + " entry\" in docs/operations",
           t);
       return;
     }
     passed(entry.getTerm(), entry.getIndex());
     counters.entriesApplied.increment();
     counters.bytesApplied.add(data.size());
-    snapshots.applied(data.size(), System.nanoTime() - beganNanos);
+    snapshots.applied(data.size(), System.nanoTime() - startNanos);
   }
 
-  /** Passes an entry of Ratis' own in the loop's turn. */
+  /** Advances past a Raft-internal entry on the loop. */
   void pass(long term, long index) {
     Runnable task = () -> passNow(term, index);
     if (!loop.tryRun(task)) {
@@ -369,7 +378,8 @@ final class Replica implements ShardLog {
     try {
       machine.pass(term, index);
     } catch (Throwable t) {
-      stopFor("its machine threw when it passed entry " + index + " of term " + term, t);
+      haltNode(
+          "its state machine threw while advancing past entry " + index + " of term " + term, t);
       return;
     }
     passed(term, index);
@@ -377,19 +387,20 @@ final class Replica implements ShardLog {
   }
 
   /**
-   * The machine has passed this position: whoever had taken a place up to it and was not applied
-   * never will be.
+   * Advances the applied position. Proposals at or before it that were not applied never will be.
    */
   private void passed(long term, long index) {
     lastApplied = new LogPosition(term, index);
-    for (Submission s = open.peek(); s != null && place(s) <= index; s = open.peek()) {
-      open.remove();
+    for (Submission s = unresolved.peek();
+        s != null && indexOf(s) <= index;
+        s = unresolved.peek()) {
+      unresolved.remove();
       inFlight.remove(s.callId);
-      s.proposal.overtaken();
+      s.proposal.overwritten();
     }
   }
 
-  private static long place(Submission s) {
+  private static long indexOf(Submission s) {
     return Objects.requireNonNull(s.position()).index();
   }
 
@@ -400,19 +411,19 @@ final class Replica implements ShardLog {
     return machine.canSnapshot();
   }
 
-  /** Begins an exact cut at the last applied position; on the loop. */
-  SnapshotCut beginSnapshot() {
+  /** Starts a point-in-time snapshot at the last applied position; on the loop. */
+  PendingSnapshot beginSnapshot() {
     return machine.beginSnapshot();
   }
 
-  /** Loads the replica's own snapshot at startup; waits for its turn. */
+  /** Loads the replica's own snapshot at startup; blocks until the loop runs it. */
   void restore(LogPosition position, InputStream snapshot) throws IOException {
     restoreOnLoop(this::restoreNow, position, snapshot);
   }
 
   /**
-   * Loads a snapshot from the leader; waits for its turn. A failure halts the replica within that
-   * turn, because the state machine has dropped its old state.
+   * Loads a snapshot from the leader; blocks until the loop runs it. A failure halts the replica
+   * within the same task, because the state machine has dropped its old state.
    */
   void install(LogPosition position, InputStream snapshot) throws IOException {
     restoreOnLoop(this::restoreOrHalt, position, snapshot);
@@ -422,20 +433,20 @@ final class Replica implements ShardLog {
     try {
       restoreNow(position, snapshot);
     } catch (IOException | RuntimeException | Error e) {
-      stopFor("the leader's snapshot at entry " + position.index() + " cannot be loaded", e);
+      haltNode("the leader's snapshot at entry " + position.index() + " cannot be loaded", e);
       throw e;
     }
   }
 
   /**
-   * Submissions up to the snapshot's position stay unknown forever: the snapshot does not say
-   * whether it holds them.
+   * Submissions up to the snapshot's position stay unknown forever: the snapshot does not show
+   * whether it includes them.
    */
   private void restoreNow(LogPosition position, InputStream snapshot) throws IOException {
     machine.restore(position, snapshot);
     lastApplied = position;
-    while (!open.isEmpty() && place(open.peek()) <= position.index()) {
-      inFlight.remove(open.remove().callId);
+    while (!unresolved.isEmpty() && indexOf(unresolved.peek()) <= position.index()) {
+      inFlight.remove(unresolved.remove().callId);
     }
   }
 
@@ -456,31 +467,33 @@ final class Replica implements ShardLog {
 
   // --------------------------------------------------------------------------------------------------------------- leadership
 
-  /** Ratis tells of a leader; called under its lock, with the term already that of the leader. */
-  void leaderHeard(RaftPeerId leader, long term) {
-    LeaderHint heard = new LeaderHint(term, new NodeId(leader.toString()));
-    hint.set(heard);
-    if (heard.node().equals(self)) {
+  /**
+   * Called by Ratis, under its lock, when it learns of a leader; the term is already the leader's.
+   */
+  void onLeaderChanged(RaftPeerId leader, long term) {
+    LeaderHint newLeader = new LeaderHint(term, new NodeId(leader.toString()));
+    hint.set(newLeader);
+    if (newLeader.node().equals(self)) {
       counters.elections.increment();
     }
-    post(this::tellLeader);
+    post(this::reportLeader);
   }
 
-  /** This replica leads and has applied an entry of its own term. */
+  /** Called once this replica leads and has applied an entry of its own term. */
   void leaderReady() {
     post(() -> {
-      tellLeader();
+      reportLeader();
       machine.leaderReady();
     });
   }
 
-  /** This replica has just ceased to lead. */
+  /** Called when this replica loses leadership. */
   void leadershipLost() {
     counters.leadershipsLost.increment();
-    post(this::tellLeader);
+    post(this::reportLeader);
   }
 
-  /** Forgets the leader if Ratis has: it tells of new leaders, but not of their loss. */
+  /** Clears the leader if Ratis has none: Ratis reports new leaders, but not their loss. */
   void forgetLostLeader() {
     RaftServer.Division d = division;
     LeaderHint known = hint.get();
@@ -488,22 +501,22 @@ final class Replica implements ShardLog {
         && known != null
         && d.getInfo().getLeaderId() == null
         && hint.compareAndSet(known, null)) {
-      post(this::tellLeader);
+      post(this::reportLeader);
     }
   }
 
-  private void tellLeader() {
+  private void reportLeader() {
     LeaderHint now = leader();
     boolean leading = now != null && now.node().equals(self) && isLeader();
-    if (leading == toldLeading && Objects.equals(now, told)) {
+    if (leading == reportedLeading && Objects.equals(now, reportedLeader)) {
       return;
     }
-    told = now;
-    toldLeading = leading;
+    reportedLeader = now;
+    reportedLeading = leading;
     try {
       machine.leaderChanged(now, leading);
     } catch (Throwable t) {
-      stopFor("its machine threw when told of leader " + now, t);
+      haltNode("its state machine threw when notified of leader " + now, t);
     }
   }
 
@@ -575,12 +588,13 @@ final class Replica implements ShardLog {
   }
 
   @Override
-  public int followersHolding(long index) {
+  public int followersPersisted(long index) {
     RaftServer.Division d = division;
     if (d == null || !isLeader()) {
       return 0;
     }
-    spares.needAll(LinkedAppender.HURRY); // Who asks waits for them.
+    deferredFollowers.needAll(
+        LinkedAppender.EAGER_COMMIT_DURATION); // The caller is waiting for the followers.
     Set<NodeId> current = voters().current();
     return (int)
         followers(d, d.getInfo().getRoleInfoProto()).stream()
@@ -589,24 +603,24 @@ final class Replica implements ShardLog {
   }
 
   @Override
-  public void hurryCommits(NodeId follower) {
+  public void sendCommitsEagerly(NodeId follower) {
     LinkedAppender appender = appenders.get(follower);
     if (appender != null) {
-      spares.needAll(LinkedAppender.HURRY);
+      deferredFollowers.needAll(LinkedAppender.EAGER_COMMIT_DURATION);
       appender.hurryCommits();
     }
   }
 
-  void appenderBegan(NodeId follower, LinkedAppender appender) {
-    spares.compareAgain();
+  public void appenderStarted(NodeId follower, LinkedAppender appender) {
+    deferredFollowers.compareAgain();
     appenders.put(follower, appender);
   }
 
-  void appenderEnded(NodeId follower, LinkedAppender appender) {
+  public void appenderStopped(NodeId follower, LinkedAppender appender) {
     appenders.remove(follower, appender);
   }
 
-  /** What this division, if it leads, knows of its followers; empty if it does not. */
+  /** The leader's view of its followers; empty if this division is not the leader. */
   static List<GroupStatus.Follower> followers(RaftServer.Division d, RoleInfoProto role) {
     List<GroupStatus.Follower> followers = new ArrayList<>();
     if (role.hasLeaderInfo()) {
@@ -615,7 +629,7 @@ final class Replica implements ShardLog {
       for (int i = 0; i < infos.size(); i++) {
         NodeId node = new NodeId(infos.get(i).getId().getId().toStringUtf8());
         LinkedAppender appender =
-            d.getStateMachine() instanceof RatisMachine machine
+            d.getStateMachine() instanceof RatisStateMachine machine
                 ? machine.replica().appenders.get(node)
                 : null;
         followers.add(
@@ -640,15 +654,18 @@ final class Replica implements ShardLog {
     return division;
   }
 
-  /** The division is open, its log included: from now on it can be asked. Idempotent. */
+  /** Attaches the division once it and its log are open and can be queried. Idempotent. */
   void attach(RaftServer.Division d) {
     if (division == null) {
       division = d;
-      post(this::tellLeader);
+      post(this::reportLeader);
     }
   }
 
-  /** The replica is being closed on purpose: a division that ends now is no reason to halt. */
+  /**
+   * Marks the replica as closing deliberately, so that its division's shutdown does not halt the
+   * node.
+   */
   void closing() {
     closing = true;
   }
@@ -657,7 +674,7 @@ final class Replica implements ShardLog {
     return closing;
   }
 
-  /** The group no longer counts this node as a member; Ratis has closed the division. */
+  /** Called when this node was removed from the group; Ratis has closed the division. */
   void memberRemoved() {
     log.info("group {}: this node is no longer a member", group);
     removed = true;
@@ -674,7 +691,7 @@ final class Replica implements ShardLog {
     loop.close();
   }
 
-  /** Runs a task on the loop; false if the loop has ended. */
+  /** Runs a task on the loop; false if the loop has stopped. */
   boolean post(Runnable task) {
     try {
       loop.execute(task);
@@ -684,16 +701,16 @@ final class Replica implements ShardLog {
     }
   }
 
-  /** Ends this replica, and the process with it. */
-  void stopFor(String why, @Nullable Throwable cause) {
+  /** Stops this replica and halts the process. */
+  void haltNode(String reason, @Nullable Throwable cause) {
     halted = true;
     loop.stop();
-    halt.halt("group " + group + ": " + why, cause);
+    halt.halt("group " + group + ": " + reason, cause);
   }
 
   private void taskFailed(Throwable t) {
     if (t instanceof Error) {
-      stopFor("a task on its loop threw", t);
+      haltNode("a task on its loop threw", t);
     } else {
       counters.loopTaskFailures.increment();
       log.error("group {}: a task on the loop threw", group, t);

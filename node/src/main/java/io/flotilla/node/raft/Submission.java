@@ -1,23 +1,22 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A proposal on its way through Ratis: the message that Ratis carries, and what this replica knows
- * of its fate.
+ * Wraps a proposal as a Ratis message and tracks its outcome on this replica.
  *
- * <p>What tells "certainly not done" from "unknown" is {@link #position}: Ratis calls {@code
- * preAppendTransaction} under the log's lock immediately before it appends, and nothing that fails
- * before that call can have reached the log.
+ * <p>{@link #position} distinguishes "definitely not applied" from "unknown": Ratis calls {@code
+ * preAppendTransaction} under the log's lock immediately before it appends, so a submission that
+ * fails before that call cannot have reached the log.
  *
- * <p>Each submission has a call id that this process uses once. The log entry carries it with the
- * process' client id, so that an applied entry is matched to its submission by what stands in the
- * entry, not by its place, which another entry of the same term may take if the append failed.
+ * <p>Each submission has a call id that is unique within this process. The log entry carries it
+ * along with the process's client id, so an applied entry is matched to its submission by these ids
+ * and not by its index, which another entry of the same term may take if the append failed.
  */
 final class Submission implements Message {
   final Proposal proposal;
@@ -25,12 +24,12 @@ final class Submission implements Message {
   private final ByteString content;
 
   /**
-   * Where the log puts the entry; null while nothing was appended. Written once, by the proposing
-   * thread, under Ratis' lock.
+   * The entry's log position; null until it is appended. Written once, by the proposing thread,
+   * under Ratis's lock.
    */
   private volatile @Nullable LogPosition position;
 
-  /** Whether an outcome that ends the waiting was told; touched on the loop only. */
+  /** Whether an outcome that ends the wait has been reported; accessed on the loop only. */
   boolean settled;
 
   Submission(Proposal proposal, long callId) {
@@ -50,20 +49,20 @@ final class Submission implements Message {
     return content.size();
   }
 
-  void appendingAt(LogPosition place) {
-    position = place;
-    proposal.appended(place);
+  void appendingAt(LogPosition logPosition) {
+    position = logPosition;
+    proposal.appended(logPosition);
   }
 
   /**
-   * Where the log was about to put the entry, or null if it was never about to: then it certainly
-   * did not happen.
+   * The position at which the log was about to append the entry; null if it never was, in which
+   * case the entry was definitely not appended.
    */
   @Nullable LogPosition position() {
     return position;
   }
 
-  /** Short, and free of users' bytes: Ratis prints it when something goes wrong. */
+  /** Short and free of user data, because Ratis logs it on errors. */
   @Override
   public String toString() {
     return "submission " + callId + " of " + content.size() + " bytes";

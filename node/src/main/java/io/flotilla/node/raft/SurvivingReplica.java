@@ -1,8 +1,12 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ReplicatedMachine;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.LogPreflight;
+import io.flotilla.node.raft.storage.SnapshotFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -24,70 +28,70 @@ import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replica on a node that is stopped, whose group has lost its majority for good: what it has, and
- * how it becomes the only voter.
+ * Offline access to a replica whose group has permanently lost its quorum: reads its data and makes
+ * it the only voter. The node must be stopped.
  *
- * <p>Its members then stand in Ratis' file for them, as of the entry behind the last: a later place
- * than any configuration in the log has, and the very one at which the new leader writes the same
- * down. Its log stays as it is, and all of it counts as committed.
+ * <p>The new configuration is written to Ratis's configuration file with the index after the last
+ * entry. That is later than any configuration in the log, and is exactly where the new leader
+ * appends the same configuration. The log is unchanged, and all of it counts as committed.
  */
 public final class SurvivingReplica {
   private static final Pattern SEGMENT = Pattern.compile("log_(?:inprogress_)?(\\d+)(?:-\\d+)?");
   private static final int HEADER_BYTES = 8;
   private static final int CHECKSUM_BYTES = 4;
 
-  private final GroupFolder folder;
+  private final GroupDirectory directory;
   private LogPosition last;
 
-  private SurvivingReplica(GroupFolder folder, LogPosition last) {
-    this.folder = folder;
+  private SurvivingReplica(GroupDirectory directory, LogPosition last) {
+    this.directory = directory;
     this.last = last;
   }
 
-  /** Hears the entries of a log, in its order. */
+  /** Receives the entries of a log, in order. */
   @FunctionalInterface
-  public interface Entries {
+  public interface EntryConsumer {
     /**
-     * An entry.
+     * Receives one entry.
      *
-     * @param entry what the machine wrote; null for an entry of Raft's own
+     * @param entry the state machine's payload; null for a Raft-internal entry
      */
     void entry(LogPosition position, @Nullable ByteBuffer entry);
   }
 
   /**
-   * All replicas of a node, inspected as at a start.
+   * Returns all replicas of a node, validated as at startup.
    *
-   * @throws UntrustedDataException if one is not what the node once acknowledged
+   * @throws UntrustedDataException if one does not match what the node acknowledged
    */
   public static List<SurvivingReplica> inspect(Path dir, RaftSettings settings) throws IOException {
-    Path groups = dir.resolve(RatisSettings.GROUPS_FOLDER).toAbsolutePath();
+    Path groups = dir.resolve(RatisSettings.GROUPS_DIRECTORY).toAbsolutePath();
     List<SurvivingReplica> found = new ArrayList<>();
-    for (Path path : Disk.list(groups)) {
+    for (Path path : DurableFiles.list(groups)) {
       GroupId group = new GroupId(UUID.fromString(path.getFileName().toString()));
-      GroupFolder folder = new GroupFolder(group, groups);
-      LogPreflight.inspect(folder, settings.entryBytesMax());
-      LogPosition[] last = {snapshotOf(folder)};
+      GroupDirectory directory = new GroupDirectory(group, groups);
+      LogPreflight.inspect(directory, settings.entryBytesMax());
+      LogPosition[] last = {snapshotOf(directory)};
       read(
-          folder,
+          directory,
           (position, entry) -> {
             if (position.index() > last[0].index()) {
               last[0] = position;
             }
           });
-      found.add(new SurvivingReplica(folder, last[0]));
+      found.add(new SurvivingReplica(directory, last[0]));
     }
     return found;
   }
 
-  private static LogPosition snapshotOf(GroupFolder folder) throws IOException {
-    List<SnapshotFiles.Named> all = folder.snapshots().named();
+  private static LogPosition snapshotOf(GroupDirectory directory) throws IOException {
+    List<SnapshotFiles.Named> all = directory.snapshots().named();
     return all.isEmpty() ? LogPosition.NONE : all.getFirst().position();
   }
 
-  /** Whose replica this is. */
+  /** The replica's group. */
   public GroupId group() {
-    return folder.group();
+    return directory.group();
   }
 
   /** Its last entry. */
@@ -95,25 +99,25 @@ public final class SurvivingReplica {
     return last;
   }
 
-  /** Where its newest snapshot ends; {@link LogPosition#NONE} if it has none. */
+  /** The position of its latest snapshot; {@link LogPosition#NONE} if it has none. */
   public LogPosition snapshot() throws IOException {
-    return snapshotOf(folder);
+    return snapshotOf(directory);
   }
 
-  /** What the machine wrote into the newest snapshot. */
+  /** Opens the state machine's data in the latest snapshot. */
   public InputStream openSnapshot() throws IOException {
-    return SnapshotFiles.content(folder.snapshots().named().getFirst().file());
+    return SnapshotFiles.content(directory.snapshots().named().getFirst().file());
   }
 
   /** Reads the log, which may begin before the snapshot ends. */
-  public void read(Entries entries) throws IOException {
-    read(folder, entries);
+  public void read(EntryConsumer consumer) throws IOException {
+    read(directory, consumer);
   }
 
-  private static void read(GroupFolder folder, Entries entries) throws IOException {
+  private static void read(GroupDirectory directory, EntryConsumer consumer) throws IOException {
     record Segment(long first, Path file) {}
     List<Segment> segments = new ArrayList<>();
-    for (Path file : Disk.list(folder.log())) {
+    for (Path file : DurableFiles.list(directory.log())) {
       Matcher name = SEGMENT.matcher(file.getFileName().toString());
       if (name.matches() && Files.size(file) > HEADER_BYTES) {
         segments.add(new Segment(Long.parseLong(name.group(1)), file));
@@ -121,12 +125,12 @@ public final class SurvivingReplica {
     }
     segments.sort(Comparator.comparingLong(Segment::first));
     for (Segment segment : segments) {
-      read(segment.file, entries);
+      read(segment.file, consumer);
     }
   }
 
-  /** A segment that was inspected: whole records, then zeros. */
-  private static void read(Path segment, Entries entries) throws IOException {
+  /** Reads a validated segment: intact records followed by zeros. */
+  private static void read(Path segment, EntryConsumer consumer) throws IOException {
     try (FileChannel channel = FileChannel.open(segment, StandardOpenOption.READ)) {
       ByteBuffer bytes = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
       bytes.position(HEADER_BYTES);
@@ -135,7 +139,7 @@ public final class SurvivingReplica {
         int length = in.readUInt32();
         int begin = bytes.position() + in.getTotalBytesRead();
         LogEntryProto entry = LogEntryProto.parseFrom(bytes.slice(begin, length));
-        entries.entry(
+        consumer.entry(
             new LogPosition(entry.getTerm(), entry.getIndex()),
             entry.hasStateMachineLogEntry()
                 ? entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer()
@@ -154,10 +158,10 @@ public final class SurvivingReplica {
       throw new IllegalArgumentException("index " + index + " is not beyond " + last);
     }
     LogPosition position = new LogPosition(last.term(), index);
-    folder
+    directory
         .snapshots()
         .write(
-            new ReplicatedMachine.SnapshotCut() {
+            new ReplicatedMachine.PendingSnapshot() {
               @Override
               public LogPosition position() {
                 return position;
@@ -174,7 +178,7 @@ public final class SurvivingReplica {
     last = position;
   }
 
-  /** Makes this replica the group's only voter; the same once more changes nothing. */
+  /** Makes this replica the group's only voter. Idempotent. */
   public void becomeOnlyVoter(Peer self) throws IOException {
     LogEntryProto members =
         LogEntryProto.newBuilder()
@@ -185,6 +189,6 @@ public final class SurvivingReplica {
                     .addPeers(
                         GroupChanges.raftPeer(self, RaftPeerRole.FOLLOWER).getRaftPeerProto()))
             .build();
-    folder.members(members);
+    directory.members(members);
   }
 }

@@ -1,7 +1,9 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.ShardLog.Voters;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.ShardLog.Voters;
+import io.flotilla.node.raft.storage.DurabilityMarker;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -26,62 +28,66 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What looks after a node's replicas from outside, because Ratis does not.
+ * Monitors a node's replicas for conditions that Ratis does not handle.
  *
  * <ul>
- *   <li><b>Isolated leaders.</b> Ratis checks a leader's contact to a majority only when its event
- *       queue has been empty for a whole election timeout, so with writes coming it leads for ever
- *       (reproduced). Here: every {@link #PERIOD_MILLIS}, a leader that a majority has not answered
- *       for longer than the longest election timeout steps down. Its reads and writes then fail at
- *       once instead of waiting for their deadlines. Two ticks in a row must agree, and a tick that
- *       itself came late does not count: after a pause of the whole process the answers are there,
- *       only unread.
- *   <li><b>Leaders that do not commit</b> what they and a majority hold step down: the next
- *       leader's first entry commits it. One was seen whose shard took no write any more; why Ratis
- *       had not looked is not known. Where Ratis does not even step down, its thread for both has
- *       ended, and the node halts: the others keep from electing while it sends heartbeats.
- *   <li><b>New members.</b> Ratis looks at them when it is idle; here, while it is busy too ({@link
- *       NewMembers}). A leader that sends to a member no more, which can only come of a change that
- *       failed, steps down: the next one sends to all.
- *   <li><b>Dead servers.</b> Ratis closes itself after a long pause, and a group after a failure of
- *       its log or apply thread, while the process lives on. A node that does not serve must not
- *       look alive: it halts.
- *   <li><b>Lost leaders.</b> Ratis tells of a new leader, not of the loss of one.
- *   <li><b>Durability markers</b> are raised here, on a thread of their own, since that waits for
- *       the disk.
+ *   <li><b>Isolated leaders.</b> Ratis checks a leader's contact with a quorum only after its event
+ *       queue has been empty for a whole election timeout, so under writes it leads forever
+ *       (reproduced). Every {@link #PERIOD_MILLIS}, the watchdog makes a leader step down if no
+ *       quorum has responded for longer than the maximum election timeout. Its reads and writes
+ *       then fail immediately instead of waiting for their deadlines. Two consecutive ticks must
+ *       agree, and a late tick does not count: after a process pause the responses have arrived but
+ *       are unread.
+ *   <li><b>Leaders that do not commit</b> entries stored on themselves and a quorum step down; the
+ *       next leader's first entry commits them. This was observed on a shard that stopped accepting
+ *       writes; why Ratis missed the commit is not known. If Ratis does not step down either, the
+ *       thread responsible for both has died, and the node halts, because its heartbeats keep the
+ *       others from electing a leader.
+ *   <li><b>New members.</b> Ratis checks them only when idle; the watchdog also does so under load
+ *       ({@link NewMembers}). A leader that no longer replicates to a member, which only a failed
+ *       change can cause, steps down; the next one replicates to all.
+ *   <li><b>Dead servers.</b> Ratis closes itself after a long pause, and closes a group after its
+ *       log or apply thread fails, while the process keeps running. A node that does not serve must
+ *       not appear alive, so it halts.
+ *   <li><b>Lost leaders.</b> Ratis reports a new leader, but not the loss of one.
+ *   <li><b>Durability markers</b> are raised here, on a separate thread because that waits for the
+ *       disk.
  * </ul>
  */
 final class Watchdog implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Watchdog.class);
 
-  /** How often it looks: a fifth of the shortest election timeout that is advised. */
+  /** The check interval: a fifth of the shortest recommended election timeout. */
   static final long PERIOD_MILLIS = 100;
 
-  /** A tick so much after its time follows a pause of the process. */
+  /** A tick that is this late indicates a process pause. */
   private static final long LATE_MILLIS = PERIOD_MILLIS;
 
   /**
-   * How long Ratis may take to put a received snapshot in place and load it before the replica
-   * counts as stuck.
+   * How long Ratis may take to install and load a received snapshot before the replica counts as
+   * stuck.
    */
   private static final long PAUSED_MILLIS_MAX = 600_000;
 
-  /** How long a leader may not commit what a majority holds; it takes less than a millisecond. */
-  private static final long WITHHELD_MILLIS_MIN = 2_000;
+  /**
+   * How long a leader may fail to commit entries that a quorum has; it normally takes under a
+   * millisecond.
+   */
+  private static final long STALL_MILLIS_MIN = 2_000;
 
-  /** How often it is asked to step down in one term before the node halts. */
-  private static final int STEP_DOWNS_MOST = 3;
+  /** Maximum step-down requests in one term before the node halts. */
+  private static final int MAX_STEP_DOWNS = 3;
 
   private final RaftHost host;
   private final long silenceMillisMax;
-  private final long withheldMillisMax;
-  private final ScheduledExecutorService looks;
-  private final ScheduledExecutorService marks;
+  private final long stallMillisMax;
+  private final ScheduledExecutorService checkExecutor;
+  private final ScheduledExecutorService markerExecutor;
   private final Map<Replica, Integer> isolatedTicks = new ConcurrentHashMap<>();
-  private final Map<Replica, Integer> forgetfulTicks = new ConcurrentHashMap<>();
-  private final Map<Replica, CommitWatch> commits = new ConcurrentHashMap<>();
-  private final Map<Replica, Asked> asked = new ConcurrentHashMap<>();
-  private final Map<Replica, CloseTimer> closing = new ConcurrentHashMap<>();
+  private final Map<Replica, Integer> missingAppenderTicks = new ConcurrentHashMap<>();
+  private final Map<Replica, CommitStallDetector> stallDetectors = new ConcurrentHashMap<>();
+  private final Map<Replica, StepDownRequests> stepDownRequests = new ConcurrentHashMap<>();
+  private final Map<Replica, CloseTimer> closeTimers = new ConcurrentHashMap<>();
   private final Map<Replica, Long> pausedSince = new ConcurrentHashMap<>();
   private final Map<Replica, Long> termsOnDisk = new ConcurrentHashMap<>();
   private long lastTick;
@@ -89,9 +95,9 @@ final class Watchdog implements AutoCloseable {
   Watchdog(RaftHost host, RaftSettings settings) {
     this.host = host;
     this.silenceMillisMax = settings.electionTimeoutMax().toMillis();
-    this.withheldMillisMax = Math.max(WITHHELD_MILLIS_MIN, 2 * silenceMillisMax);
-    this.looks = thread("flotilla-raft-watchdog-" + host.self().brief());
-    this.marks = thread("flotilla-raft-markers-" + host.self().brief());
+    this.stallMillisMax = Math.max(STALL_MILLIS_MIN, 2 * silenceMillisMax);
+    this.checkExecutor = thread("flotilla-raft-watchdog-" + host.self().brief());
+    this.markerExecutor = thread("flotilla-raft-markers-" + host.self().brief());
   }
 
   private static ScheduledExecutorService thread(String name) {
@@ -104,35 +110,41 @@ final class Watchdog implements AutoCloseable {
 
   void start() {
     lastTick = System.nanoTime();
-    var unusedLooks =
-        looks.scheduleWithFixedDelay(
-            this::look, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
+    var unusedChecks =
+        checkExecutor.scheduleWithFixedDelay(
+            this::checkAll, PERIOD_MILLIS, PERIOD_MILLIS, TimeUnit.MILLISECONDS);
     var unusedMarks =
-        marks.scheduleWithFixedDelay(
+        markerExecutor.scheduleWithFixedDelay(
             this::raiseMarkers,
             DurabilityMarker.REFRESH_MILLIS,
             DurabilityMarker.REFRESH_MILLIS,
             TimeUnit.MILLISECONDS);
   }
 
-  private void look() {
+  private void checkAll() {
     try {
       long now = System.nanoTime();
       boolean late = TimeUnit.NANOSECONDS.toMillis(now - lastTick) > PERIOD_MILLIS + LATE_MILLIS;
       lastTick = now;
-      lookAtServer();
+      checkServer();
       for (Replica replica : host.replicas()) {
         replica.forgetLostLeader();
-        lookAtDivision(replica);
+        checkDivision(replica);
         if (!late) {
-          lookAtContact(replica);
+          checkQuorumContact(replica);
         }
-        lookAtMembers(replica);
-        lookAtCommit(replica, late);
+        checkMembers(replica);
+        checkCommit(replica, late);
       }
       for (Map<Replica, ?> known :
           List.of(
-              isolatedTicks, forgetfulTicks, commits, asked, closing, pausedSince, termsOnDisk)) {
+              isolatedTicks,
+              missingAppenderTicks,
+              stallDetectors,
+              stepDownRequests,
+              closeTimers,
+              pausedSince,
+              termsOnDisk)) {
         known.keySet().retainAll(host.replicas());
       }
     } catch (RuntimeException e) {
@@ -140,34 +152,34 @@ final class Watchdog implements AutoCloseable {
     }
   }
 
-  private void lookAtServer() {
+  private void checkServer() {
     LifeCycle.State state = host.serverState();
-    if (!host.isClosing() && isOver(state)) {
+    if (!host.isClosing() && isClosedOrFailed(state)) {
       host.halt().halt("Ratis has closed its server (" + state + ")", null);
     }
   }
 
-  private void lookAtDivision(Replica replica) {
+  private void checkDivision(Replica replica) {
     RaftServer.Division d = replica.division();
     if (d == null || replica.isClosing() || host.isClosing()) {
       return;
     }
     LifeCycle.State state = d.getInfo().getLifeCycleState();
-    if (isOver(state) && isStillMember(replica)) {
-      // A candidate that learns of its removal applies its committed entries, and only then
-      // reports why it has closed.
+    if (isClosedOrFailed(state) && isStillMember(replica)) {
+      // A candidate that learns of its removal applies its committed entries before it reports why
+      // it closed.
       boolean draining = state == LifeCycle.State.CLOSING && d.getInfo().isCandidate();
       long nowMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
-      CloseTimer timer = closing.computeIfAbsent(replica, r -> new CloseTimer(draining, nowMillis));
+      CloseTimer timer = closeTimers.computeIfAbsent(replica, r -> new CloseTimer(draining, nowMillis));
       if (timer.isOverdue(draining, nowMillis)) {
-        replica.stopFor("Ratis has closed it (" + state + ")", null);
+        replica.haltNode("Ratis has closed it (" + state + ")", null);
       }
       return;
     }
-    closing.remove(replica);
+    closeTimers.remove(replica);
     if (d.getStateMachine().getLifeCycleState() == LifeCycle.State.PAUSED) {
       if (elapsedMillis(pausedSince, replica) > PAUSED_MILLIS_MAX) {
-        replica.stopFor("a received snapshot was not put in place", null);
+        replica.haltNode("a received snapshot was not installed in time", null);
       }
     } else {
       pausedSince.remove(replica);
@@ -179,7 +191,7 @@ final class Watchdog implements AutoCloseable {
         System.nanoTime() - since.computeIfAbsent(replica, r -> System.nanoTime()));
   }
 
-  private static boolean isOver(LifeCycle.State state) {
+  private static boolean isClosedOrFailed(LifeCycle.State state) {
     return state == LifeCycle.State.CLOSING
         || state == LifeCycle.State.CLOSED
         || state == LifeCycle.State.EXCEPTION;
@@ -194,7 +206,7 @@ final class Watchdog implements AutoCloseable {
             || (d != null && d.getRaftConf().getPeer(d.getId()) != null));
   }
 
-  private void lookAtContact(Replica replica) {
+  private void checkQuorumContact(Replica replica) {
     RaftServer.Division d = replica.division();
     if (d == null || !replica.isLeader()) {
       isolatedTicks.remove(replica);
@@ -205,92 +217,93 @@ final class Watchdog implements AutoCloseable {
       isolatedTicks.remove(replica);
       return;
     }
-    Set<NodeId> heard = new HashSet<>();
-    heard.add(replica.self());
+    Set<NodeId> responding = new HashSet<>();
+    responding.add(replica.self());
     for (ServerRpcProto follower : role.getLeaderInfo().getFollowerInfoList()) {
       if (follower.getLastRpcElapsedTimeMs() <= silenceMillisMax) {
-        heard.add(new NodeId(follower.getId().getId().toStringUtf8()));
+        responding.add(new NodeId(follower.getId().getId().toStringUtf8()));
       }
     }
     Voters voters = replica.voters();
-    if (isMajority(voters.current(), heard)
-        && (voters.old().isEmpty() || isMajority(voters.old(), heard))) {
+    if (isMajority(voters.current(), responding)
+        && (voters.old().isEmpty() || isMajority(voters.old(), responding))) {
       isolatedTicks.remove(replica);
       return;
     }
     if (isolatedTicks.merge(replica, 1, Integer::sum) == 2) {
       host.counters().watchdogStepDowns.increment();
-      replica.stepDown("no majority has answered for " + silenceMillisMax + " ms");
+      replica.stepDown("no response from a quorum for " + silenceMillisMax + " ms");
     }
   }
 
-  private void lookAtMembers(Replica replica) {
+  private void checkMembers(Replica replica) {
     RaftServer.Division d = replica.division();
     if (d == null || !replica.isLeader() || !d.getInfo().getRoleInfoProto().hasLeaderInfo()) {
-      forgetfulTicks.remove(replica);
+      missingAppenderTicks.remove(replica);
       return;
     }
-    replica.newMembers().lookAgain(d);
+    replica.newMembers().recheck(d);
     RaftConfiguration members = d.getRaftConf();
-    Set<RaftPeerId> sentTo = NewMembers.sentTo(d);
-    List<RaftPeerId> forgotten =
+    Set<RaftPeerId> appenderTargets = NewMembers.appenderTargets(d);
+    List<RaftPeerId> withoutAppender =
         Stream.of(RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
             .flatMap(role -> members.getCurrentPeers(role).stream())
             .map(RaftPeer::getId)
-            .filter(id -> !id.equals(d.getId()) && !sentTo.contains(id))
+            .filter(id -> !id.equals(d.getId()) && !appenderTargets.contains(id))
             .toList();
-    if (forgotten.isEmpty()) {
-      forgetfulTicks.remove(replica);
-    } else if (forgetfulTicks.merge(replica, 1, Integer::sum) == 2) {
+    if (withoutAppender.isEmpty()) {
+      missingAppenderTicks.remove(replica);
+    } else if (missingAppenderTicks.merge(replica, 1, Integer::sum) == 2) {
       host.counters().watchdogStepDowns.increment();
-      replica.stepDown("it sends nothing any more to " + forgotten);
+      replica.stepDown("it no longer replicates to " + withoutAppender);
     }
   }
 
-  /** Whether those heard are more than half of the voters. */
-  static boolean isMajority(Set<NodeId> voters, Set<NodeId> heard) {
-    long answered = voters.stream().filter(heard::contains).count();
-    return 2 * answered > voters.size();
+  /** Whether the responding nodes are more than half of the voters. */
+  static boolean isMajority(Set<NodeId> voters, Set<NodeId> responding) {
+    long count = voters.stream().filter(responding::contains).count();
+    return 2 * count > voters.size();
   }
 
-  /** How often a leader of a term was asked to step down because it does not commit. */
-  private record Asked(long term, int times) {}
+  /** How often the leader of a term was requested to step down because it does not commit. */
+  private record StepDownRequests(long term, int times) {}
 
-  private void lookAtCommit(Replica replica, boolean late) {
+  private void checkCommit(Replica replica, boolean late) {
     RaftServer.Division d = replica.division();
-    if (d == null || !replica.isLeader() || isOver(d.getInfo().getLifeCycleState())) {
-      commits.remove(replica);
+    if (d == null || !replica.isLeader() || isClosedOrFailed(d.getInfo().getLifeCycleState())) {
+      stallDetectors.remove(replica);
       return;
     }
     RaftLog raftLog = d.getRaftLog();
     long committed = raftLog.getLastCommittedIndex();
     long last = raftLog.getNextIndex() - 1;
-    long held = last > committed ? heldByMajority(replica, d) : committed;
-    CommitWatch watch = commits.computeIfAbsent(replica, r -> new CommitWatch());
+    long quorumIndex = last > committed ? quorumMatchIndex(replica, d) : committed;
+    CommitStallDetector detector =
+        stallDetectors.computeIfAbsent(replica, r -> new CommitStallDetector());
     long now = System.nanoTime();
-    watch.look(committed, held, last, now);
-    if (late || watch.withholdsMillis(now) <= withheldMillisMax) {
+    detector.update(committed, quorumIndex, last, now);
+    if (late || detector.stalledMillis(now) <= stallMillisMax) {
       return;
     }
-    commits.remove(replica); // Once more only after as long.
+    stallDetectors.remove(replica); // Restart the timer before the next attempt.
     long term = replica.currentTerm();
-    Asked before = asked.get(replica);
+    StepDownRequests before = stepDownRequests.get(replica);
     int times = before != null && before.term == term ? before.times + 1 : 1;
-    if (times > STEP_DOWNS_MOST) {
-      replica.stopFor(
+    if (times > MAX_STEP_DOWNS) {
+      replica.haltNode(
           "it leads term "
               + term
-              + ", commits nothing of what a majority holds, and does not step down",
+              + ", commits nothing that a quorum has stored, and does not step down",
           null);
       return;
     }
-    asked.put(replica, new Asked(term, times));
+    stepDownRequests.put(replica, new StepDownRequests(term, times));
     host.counters().watchdogStepDowns.increment();
     replica.stepDown(
         "it has not committed entry "
-            + held
-            + ", which it and a majority hold, for "
-            + withheldMillisMax
+            + quorumIndex
+            + ", which it and a quorum have stored, for "
+            + stallMillisMax
             + " ms: its commit index is "
             + committed
             + ", its log ends with "
@@ -299,27 +312,28 @@ final class Watchdog implements AutoCloseable {
             + term);
   }
 
-  /** The last entry that is on disk here and held by a majority of each configuration. */
-  private static long heldByMajority(Replica replica, RaftServer.Division d) {
+  /** The last index that is on disk here and on a quorum of each configuration. */
+  private static long quorumMatchIndex(Replica replica, RaftServer.Division d) {
     long flushed = d.getRaftLog().getFlushIndex();
     Map<NodeId, Long> indexes = new HashMap<>();
     Replica.followers(d, d.getInfo().getRoleInfoProto())
         .forEach(f -> indexes.put(f.node(), f.matched()));
     indexes.put(replica.self(), flushed);
     Voters voters = replica.voters();
-    long held = Math.min(flushed, CommitWatch.heldByMajority(voters.current(), indexes));
+    long quorumIndex =
+        Math.min(flushed, CommitStallDetector.quorumMatchIndex(voters.current(), indexes));
     return voters.old().isEmpty()
-        ? held
-        : Math.min(held, CommitWatch.heldByMajority(voters.old(), indexes));
+        ? quorumIndex
+        : Math.min(quorumIndex, CommitStallDetector.quorumMatchIndex(voters.old(), indexes));
   }
 
   /**
-   * For how long entries of a leader's log have waited while none was committed, in milliseconds; 0
-   * if none does, and for whom does not lead. Any thread.
+   * How long a leader's entries have been pending without any commit, in milliseconds; 0 if none is
+   * pending or the replica is not the leader. Thread-safe.
    */
-  long waitsMillis(Replica replica) {
-    CommitWatch watch = commits.get(replica);
-    return watch == null ? 0 : watch.waitsMillis(System.nanoTime());
+  long pendingMillis(Replica replica) {
+    CommitStallDetector detector = stallDetectors.get(replica);
+    return detector == null ? 0 : detector.pendingMillis(System.nanoTime());
   }
 
   // ------------------------------------------------------------------------------------------------------------------- markers
@@ -328,10 +342,7 @@ final class Watchdog implements AutoCloseable {
     host.replicas().stream().filter(r -> !r.isClosing()).forEach(this::raiseMarker);
   }
 
-  /**
-   * Writes down how far a replica's log is durable, and in which term; a failure of the disk ends
-   * the process.
-   */
+  /** Persists a replica's durable index and term; a disk failure halts the process. */
   void raiseMarker(Replica replica) {
     RaftServer.Division d = replica.division();
     if (d == null || replica.isRemoved()) {
@@ -342,25 +353,26 @@ final class Watchdog implements AutoCloseable {
       long term = raftLog.loadMetadata().getTerm();
       Long known = termsOnDisk.put(replica, term);
       if (known == null || known != term) {
-        // Ratis renames its vote file into place and does not fsync the folder.
-        Disk.syncFolder(host.logFolder(replica));
+        // Ratis renames its vote file without fsyncing the directory.
+        DurableFiles.syncDirectory(host.logDirectory(replica));
       }
       host.marker(replica).raiseTo(raftLog::getFlushIndex, term);
     } catch (IOException e) {
       if (!replica.isClosing()) {
-        replica.stopFor("its durability marker cannot be written", e);
+        replica.haltNode("its durability marker cannot be written", e);
       }
     } catch (RuntimeException e) {
-      log.error("group {}: its durability marker was not raised", replica.group(), e);
+      log.error("group {}: failed to raise the durability marker", replica.group(), e);
     }
   }
 
   @Override
   public void close() {
-    looks.shutdownNow();
-    marks.shutdown();
+    checkExecutor.shutdownNow();
+    markerExecutor.shutdown();
     try {
-      if (!marks.awaitTermination(DurabilityMarker.REFRESH_MILLIS * 4, TimeUnit.MILLISECONDS)) {
+      if (!markerExecutor.awaitTermination(
+          DurabilityMarker.REFRESH_MILLIS * 4, TimeUnit.MILLISECONDS)) {
         log.warn("node {}: a durability marker is still being written", host.self().brief());
       }
     } catch (InterruptedException e) {

@@ -1,6 +1,6 @@
 /**
- * Implements the ports of {@link io.flotilla.node.proposal} on Apache Ratis; the only room that
- * knows {@code org.apache.ratis}.
+ * Implements the interfaces of {@link io.flotilla.node.proposal} on Apache Ratis. No other package
+ * depends on {@code org.apache.ratis}.
  */
 @NullMarked
 package io.flotilla.node.raft;

@@ -1,6 +1,6 @@
 package io.flotilla.node.replicas;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -53,7 +53,8 @@ public final class ApplyMarker {
       ByteBuffer left = ByteBuffer.allocate(2 * RECORD_BYTES);
       file.read(left, 0);
       ByteBuffer next = ByteBuffer.allocate(2 * RECORD_BYTES);
-      // Written, not stored: a full disk fails here, instead of in a page fault during apply.
+      // Use write() instead of the mapping, so that a full disk fails here and not in a page fault
+      // during apply.
       file.write(next.put(RECORD_BYTES, left, 0, RECORD_BYTES), 0);
       return new ApplyMarker(
           file.map(FileChannel.MapMode.READ_WRITE, 0, RECORD_BYTES), describe(group, left));

@@ -1,9 +1,9 @@
 package io.flotilla.node.replicas;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.statemachine.apply.Check;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.statemachine.apply.CheckResult;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.LinkedHashMap;
@@ -11,36 +11,39 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * What CHECK entries found on this node's replicas, kept for those who ask a moment later. Any
- * thread.
+ * Caches the results of CHECK entries on this node's replicas for callers that request them shortly
+ * afterward. Thread-safe.
  */
 public final class DigestResults {
-  /** How many findings and askers are kept: several verifications of a large node. */
-  private static final int MOST = 1024;
+  /**
+   * Maximum cached results and pending requests: enough for several verifications of a large node.
+   */
+  private static final int MAX_RESULTS = 1024;
 
-  private record Name(GroupId group, long checkId) {}
+  private record ResultKey(GroupId group, long checkId) {}
 
-  private final Map<Name, CompletableFuture<Check>> findings =
+  private final Map<ResultKey, CompletableFuture<CheckResult>> results =
       new LinkedHashMap<>() {
         private static final long serialVersionUID = 1L;
 
         @Override
-        protected boolean removeEldestEntry(Map.Entry<Name, CompletableFuture<Check>> eldest) {
-          return size() > MOST;
+        protected boolean removeEldestEntry(
+            Map.Entry<ResultKey, CompletableFuture<CheckResult>> eldest) {
+          return size() > MAX_RESULTS;
         }
       };
 
-  /** A replica has digested its state. */
-  public void found(GroupId group, Check check) {
+  /** Records a replica's digest. */
+  public void recordResult(GroupId group, CheckResult check) {
     of(group, check.checkId()).complete(check);
   }
 
-  /** The replica's state was replaced by another: what it has found was not about this one. */
+  /** Drops a group's results after its state was replaced, since they describe the old state. */
   public synchronized void forget(GroupId group) {
-    findings.keySet().removeIf(name -> name.group.equals(group));
+    results.keySet().removeIf(key -> key.group.equals(group));
   }
 
-  /** The machine whose findings these are: forgets them when its state is replaced. */
+  /** Wraps a state machine so that its results are dropped when its state is replaced. */
   public ReplicatedMachine watch(GroupId group, ReplicatedMachine machine) {
     return new ForwardingMachine(machine) {
       @Override
@@ -51,8 +54,8 @@ public final class DigestResults {
     };
   }
 
-  /** What the replica finds, or has found. */
-  public synchronized CompletableFuture<Check> of(GroupId group, long checkId) {
-    return findings.computeIfAbsent(new Name(group, checkId), n -> new CompletableFuture<>());
+  /** The result of a check; completes once the replica has computed it. */
+  public synchronized CompletableFuture<CheckResult> of(GroupId group, long checkId) {
+    return results.computeIfAbsent(new ResultKey(group, checkId), n -> new CompletableFuture<>());
   }
 }

@@ -1,9 +1,9 @@
 package io.flotilla.node.replicas;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ReplicatedMachine;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ReplicatedMachine;
 import java.nio.ByteBuffer;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -11,40 +11,39 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A machine that passes the log entries that an operator named, instead of applying them (decision
- * 0013).
+ * A state machine decorator that skips the log entries listed by an operator (decision 0013).
  *
- * <p>An entry at which the machine throws halts every replica, and again at every restart. What is
- * named in {@code raft.pass-entries} is passed as if Raft had written it for itself: it changes
- * nothing, and whoever waits for it is told that it certainly was not done. All replicas must pass
- * the same; one that is not told halts again, and one that has applied the entry shows another
- * digest.
+ * <p>An entry that makes the state machine throw halts every replica, and again on every restart.
+ * An entry listed in {@code raft.pass-entries} is treated like a Raft-internal entry: it changes
+ * nothing, and its proposer is notified that it was definitely not applied. All replicas must skip
+ * the same entries; one without the setting halts again, and one that has applied the entry has a
+ * different digest.
  */
 public final class EntrySkippingMachine extends ForwardingMachine {
   private static final Logger log = LoggerFactory.getLogger(EntrySkippingMachine.class);
 
   private final GroupId group;
-  private final Set<LogPosition> passed;
+  private final Set<LogPosition> skipped;
 
-  public EntrySkippingMachine(GroupId group, ReplicatedMachine machine, Set<LogPosition> passed) {
+  public EntrySkippingMachine(GroupId group, ReplicatedMachine machine, Set<LogPosition> skipped) {
     super(machine);
     this.group = group;
-    this.passed = Set.copyOf(passed);
+    this.skipped = Set.copyOf(skipped);
   }
 
   @Override
   public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
-    if (passed.contains(new LogPosition(term, index))) {
+    if (skipped.contains(new LogPosition(term, index))) {
       log.warn(
-          "group {}: passes entry {}/{}/{} unapplied, as raft.pass-entries says",
+          "group {}: skipping entry {}/{}/{}, listed in raft.pass-entries",
           group,
           group,
           term,
           index);
       pass(term, index);
       if (own != null) {
-        own.unknown("an operator has this entry passed");
-        own.overtaken();
+        own.unknown("an operator configured this entry to be skipped");
+        own.overwritten();
       }
       return;
     }

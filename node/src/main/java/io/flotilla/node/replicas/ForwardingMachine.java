@@ -1,15 +1,15 @@
 package io.flotilla.node.replicas;
 
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** A machine around another, to which it passes on all that it is told. */
+/** Base class for state machine decorators; forwards every call to the delegate. */
 abstract class ForwardingMachine implements ReplicatedMachine {
   private final ReplicatedMachine machine;
 
@@ -43,7 +43,7 @@ abstract class ForwardingMachine implements ReplicatedMachine {
   }
 
   @Override
-  public SnapshotCut beginSnapshot() {
+  public PendingSnapshot beginSnapshot() {
     return machine.beginSnapshot();
   }
 

@@ -1,12 +1,15 @@
 package io.flotilla.node.replicas;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.LeaderHints;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import org.jspecify.annotations.Nullable;
 
-/** A shard's replica whose news of leaders also reach the node's hints. */
+/**
+ * A state machine decorator that also reports a shard's leader changes to the node's {@link
+ * LeaderHints}.
+ */
 public final class LeaderReportingMachine extends ForwardingMachine {
   private final GroupId group;
   private final LeaderHints hints;

@@ -1,16 +1,16 @@
 package io.flotilla.node.replicas;
 
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ReplicatedMachine;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ReplicatedMachine;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A machine that records each entry and snapshot in an {@link ApplyMarker} while it works on it. An
- * exception clears the marker, because the node reports that failure itself.
+ * A state machine decorator that records each entry and snapshot in an {@link ApplyMarker} while
+ * processing it. An exception clears the marker, because the node reports that failure itself.
  */
 public final class MarkingMachine extends ForwardingMachine {
   private final ApplyMarker marker;

@@ -1,4 +1,4 @@
-/** The replicas that a node holds: how they are made and removed, and what wraps their machines. */
+/** Creation and removal of a node's replicas, and decorators for their state machines. */
 @NullMarked
 package io.flotilla.node.replicas;
 

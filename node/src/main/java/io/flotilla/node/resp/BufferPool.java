@@ -3,14 +3,14 @@ package io.flotilla.node.resp;
 import java.util.ArrayDeque;
 
 /**
- * An event loop's arrays of {@link ReplyEncoder#BUFFER_BYTES}: lent to a connection between its
- * first reply and its flush.
+ * An event loop's pool of {@link ReplyEncoder#BUFFER_BYTES} arrays, which a connection borrows from
+ * its first reply until it flushes.
  *
- * <p>One thread. A connection usually flushes before another one gets the thread, so a few arrays
- * are enough. A message to many subscribers needs one for each, and those get short ones.
+ * <p>Single-threaded. A connection usually flushes before another one runs, so a few arrays
+ * suffice. A message to many subscribers needs one per subscriber, and the excess get short arrays.
  */
 final class BufferPool {
-  /** The array of a borrower that has borrowed nothing. */
+  /** Placeholder for a borrower that holds no array. */
   static final byte[] NONE = new byte[0];
 
   private static final int MAX_ARRAYS = 32;
@@ -19,7 +19,10 @@ final class BufferPool {
   private final ArrayDeque<byte[]> free = new ArrayDeque<>(MAX_ARRAYS);
   private int lent;
 
-  /** An array of at least this length, which is less than {@link ReplyEncoder#BUFFER_BYTES}. */
+  /**
+   * Returns an array of at least this length, which must be less than {@link
+   * ReplyEncoder#BUFFER_BYTES}.
+   */
   byte[] take(int minBytes) {
     if (isExhausted()) {
       return new byte[Math.max(minBytes, SHORT_BYTES)];

@@ -1,103 +1,104 @@
 package io.flotilla.node.resp;
 
-import io.flotilla.node.proposal.ConnectionLoop;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * A client's socket as its session sees it: replies go in, requests come out at the {@link
+ * The session's interface to a client socket. Accepts replies; requests are delivered to the {@link
  * ConnectionHandler}.
  *
- * <p>All methods belong to the connection's event loop unless they say otherwise. None blocks.
+ * <p>All methods must be called on the connection's event loop unless stated otherwise. None
+ * blocks.
  */
 public interface Connection {
-  /** Adds a reply behind those before it; it leaves with the next {@link #flush}. */
+  /** Appends a reply, which is sent with the next {@link #flush}. */
   void reply(Reply reply, Protocol protocol);
 
   /**
-   * Sends what was encoded. The end of each {@link ConnectionHandler} call that came from the
-   * socket does it by itself; whoever replies at another time calls it once when done.
+   * Sends the encoded replies. This happens automatically after each {@link ConnectionHandler} call
+   * triggered by the socket; code that replies at any other time must call it once when done.
    */
   void flush();
 
   /**
-   * Tells that the reply to a request of this cost has been encoded (or needs none), so that its
-   * bytes no longer count.
+   * Releases the bytes of a request of this cost, once its reply has been encoded (or it needs
+   * none).
    */
-  void settled(long cost);
+  void releaseRequest(long cost);
 
   /**
-   * Tells that the session keeps this many bytes more (or fewer) of requests that are settled, so
-   * that they still count among what the node holds.
+   * Adjusts the bytes that the session retains from released requests, so that they still count
+   * toward the node's request memory.
    */
   void retain(long deltaBytes);
 
-  /** No further request is decoded, nor read from the socket for long, until {@link #resume}. */
+  /** Stops decoding requests, and soon stops reading the socket, until {@link #resume}. */
   void stall();
 
-  /** Ends {@link #stall}. May be called where nothing stalls. */
+  /** Ends {@link #stall}. Has no effect if the connection is not stalled. */
   void resume();
 
   /**
-   * Tells whether the client is in a blocking command. A missed disconnect would then lose an
+   * Sets whether the client is in a blocking command. A missed disconnect would then lose an
    * element, so the stalled connection reads further ahead.
    */
   void blocked(boolean value);
 
-  /** Tells whether the client has said who it is; before, only short requests are accepted. */
+  /** Sets whether the client is authenticated. Until it is, only short requests are accepted. */
   void authenticated(boolean value);
 
   /**
-   * Sends what was encoded, then closes so that the client can still read it: the sending side at
-   * once, the receiving side when the client has closed too, or soon. No further request is
-   * decoded.
+   * Sends the encoded replies, then closes so that the client can still read them: the output
+   * immediately, the input when the client closes too or after a short timeout. No further request
+   * is decoded.
    */
   void closeAfterReplies();
 
-  /** Closes at once; what has not left yet is lost. */
+  /** Closes immediately, discarding unsent replies. */
   void abort();
 
-  /**
-   * The event loop that the connection lives on, the same object for all its connections. Any
-   * thread.
-   */
+  /** The connection's event loop; the same object for all connections on that loop. Thread-safe. */
   ConnectionLoop loop();
 
   /**
-   * About how many bytes of replies the socket has not taken yet. Any thread; as of the last flush
-   * elsewhere.
+   * Approximate reply bytes not yet written to the socket. Thread-safe; other threads see the value
+   * as of the last flush.
    */
   long outputBytes();
 
-  /** The memory that those replies take, with an equal part of what others share. Any thread. */
+  /**
+   * The memory used by unsent replies, including an equal share of replies shared with other
+   * connections. Thread-safe.
+   */
   long heldOutputBytes();
 
   /** For how many {@link ConnectionHandler#tick}s in a row the client has left replies unread. */
   int stalledTicks();
 
   /**
-   * Bytes that were read and do not make a whole request yet. Any thread; as of the last read
-   * elsewhere.
+   * Bytes read that do not form a complete request yet. Thread-safe; other threads see the value as
+   * of the last read.
    */
   long inputBytes();
 
-  /** Bytes of requests that it holds now: in part, unanswered, or retained. */
+  /** Bytes of the requests currently held: partial, pending or retained. */
   long requestBytes();
 
-  /** Bytes received since the connection was opened. Any thread; about. */
+  /** Approximate bytes received since the connection was opened. Thread-safe. */
   long bytesIn();
 
-  /** How many reads of the socket brought them. On the connection's loop. */
+  /** The number of socket reads so far. Call on the connection's loop. */
   long reads();
 
-  /** Bytes sent since the connection was opened. Any thread; about. */
+  /** Approximate bytes sent since the connection was opened. Thread-safe. */
   long bytesOut();
 
-  /** The client's end, {@code ip:port}. Any thread. */
+  /** The client's address, as {@code ip:port}. Thread-safe. */
   String remote();
 
-  /** Our end, {@code ip:port}. Any thread. */
+  /** The local address, as {@code ip:port}. Thread-safe. */
   String local();
 
-  /** The socket's file descriptor where it is known, else -1. Any thread. */
+  /** The socket's file descriptor, or -1 if it is unknown. Thread-safe. */
   int fileDescriptor();
 }

@@ -1,61 +1,64 @@
 package io.flotilla.node.resp;
 
 /**
- * What a connection's bytes mean: implemented by the session. Called on the connection's event loop
- * only; must not block, and must not throw for anything that a client can send.
+ * Handles a connection's requests and events; implemented by the session. Called only on the
+ * connection's event loop. Must not block, and must not throw for any client input.
  */
 public interface ConnectionHandler {
   /**
-   * A request has arrived.
+   * Handles a request.
    *
-   * @param argv the command's name and its arguments, at least one; the handler's to keep
-   * @param cost what it counts for among the bytes in flight, until {@link Connection#settled}
+   * @param argv the command name and its arguments, at least one element; the handler takes
+   *     ownership
+   * @param cost the bytes that it counts as in flight until {@link Connection#releaseRequest}
    */
   void request(byte[][] argv, long cost);
 
-  /** A request has arrived, and was dropped, for the reason that is to be told. Costs nothing. */
-  void dropped(Drop why);
+  /**
+   * Handles a request that was dropped for the given reason, which must be reported to the client.
+   * It has no cost.
+   */
+  void dropped(Drop reason);
 
   /**
-   * What arrived is no request; nothing more will. The answer is told in its turn, and the
-   * connection is closed behind it.
+   * Handles a protocol error, after which no more requests arrive. The error is sent after the
+   * earlier replies, and the connection is then closed.
    */
   void malformed(ProtocolException error);
 
-  /** All that the socket had to say for now has been handed on. */
+  /** Called when all data currently available from the socket has been delivered. */
   void readComplete();
 
   /**
-   * The client has closed its sending side: nothing will come but what was received. The connection
-   * closes by itself when that has been answered. Called once.
+   * Called once when the client closes its output, so only already received requests remain. The
+   * connection closes automatically after replying to them.
    */
   void inputEnded();
 
-  /**
-   * Some time has passed, about a tenth of a second: for limits and time-outs that nothing else
-   * triggers.
-   */
+  /** Called about every 100 ms, for limits and timeouts that no other event triggers. */
   void tick();
 
   /**
-   * Replies are about to leave, and with them so many bytes wait; false if that has closed the
+   * Called before replies are sent, with the resulting unsent bytes. Returns false if it closed the
    * connection.
    */
   default boolean maySend(long outputBytes) {
     return true;
   }
 
-  /** The socket has taken what it can for now. Follows each read and each tick too. */
+  /** Called when the socket has accepted all it can for now, and after each read and tick. */
   default void flushed() {}
 
-  /** The connection is gone, for whatever reason. Called once; nothing is called behind it. */
+  /** Called once when the connection has closed, for any reason. No calls follow. */
   void closed();
 
-  /** Why a well-formed request was not kept. It certainly was not run. */
+  /** The reason a well-formed request was dropped. It definitely did not run. */
   enum Drop {
     /** It costs more than {@link RequestLimits#maxRequestBytes}. */
     TOO_LARGE,
-    /** The requests of all connections together hold more than {@link Intake} allows. */
+    /**
+     * The requests of all connections together hold more than {@link RequestMemoryLimit} allows.
+     */
     OVERLOADED
   }
 }

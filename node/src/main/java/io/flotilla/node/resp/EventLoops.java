@@ -1,6 +1,6 @@
 package io.flotilla.node.resp;
 
-import io.flotilla.node.proposal.ConnectionLoop;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.netty.channel.EventLoop;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
@@ -17,14 +17,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The threads on which this node's sockets are read and written, clients' and peers' alike.
+ * The threads that read and write this node's client and peer sockets.
  *
- * <p>They are shared on purpose: where a client's socket, a peer's socket and the driver of the
- * confirmation rounds live on one thread, a read changes threads nowhere but in the kernel. Epoll
- * where the machine has it, Java's selectors elsewhere.
+ * <p>They are shared deliberately: if a client socket, a peer socket and the ReadIndex rounds are
+ * on one thread, a read needs no context switch outside the kernel. Uses epoll where available, and
+ * Java's selectors otherwise.
  */
 public final class EventLoops implements AutoCloseable {
-  /** How long a stop waits for the threads. */
+  /** How long shutdown waits for the threads. */
   private static final long STOP_SECONDS = 5;
 
   private final boolean epoll;
@@ -33,12 +33,12 @@ public final class EventLoops implements AutoCloseable {
   private final Map<EventLoop, NettyLoop> loops = new ConcurrentHashMap<>();
   private final EventLoop first;
 
-  /** As many threads as this; they start as they are used. */
+  /** Creates the given number of threads, which start on first use. */
   public EventLoops(int count) {
     this(count, SocketTransport.preferred());
   }
 
-  /** The same on the given transport, which must be available. */
+  /** Creates the threads for the given transport, which must be available. */
   public EventLoops(int count, SocketTransport transport) {
     this.epoll = transport == SocketTransport.EPOLL;
     this.count = count;
@@ -50,12 +50,12 @@ public final class EventLoops implements AutoCloseable {
     this.first = group.next();
   }
 
-  /** The first loop: where rounds are driven and peers are met. */
+  /** The first loop, which drives ReadIndex rounds and serves peer connections. */
   public ConnectionLoop home() {
     return loop(first);
   }
 
-  /** The first loop, as Netty knows it. */
+  /** The first loop, as a Netty event loop. */
   public EventLoop homeEventLoop() {
     return first;
   }
@@ -81,17 +81,17 @@ public final class EventLoops implements AutoCloseable {
     return epoll;
   }
 
-  /** The kind of listening socket that these loops can serve. */
+  /** The server channel class for these loops. */
   public Class<? extends ServerChannel> listener() {
     return epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
   }
 
-  /** The kind of connecting socket that these loops can serve. */
+  /** The client channel class for these loops. */
   public Class<? extends SocketChannel> socket() {
     return epoll ? EpollSocketChannel.class : NioSocketChannel.class;
   }
 
-  /** Closes what is still open, and ends the threads; blocks for a bounded time. */
+  /** Closes any open sockets and stops the threads. Blocks for a bounded time. */
   @Override
   public void close() {
     group

@@ -6,19 +6,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An inline command's line, split into arguments by Redis's quoting rules.
+ * Splits an inline command into arguments by Redis's quoting rules.
  *
- * <p>Arguments stand between white space. In double quotes, {@code \n \r \t \b \a}, {@code \xHH}
- * and a backslash before any other character mean what they do in C, and white space is content; in
- * single quotes only {@code \'} is special. A closing quote must end its argument, and every quote
- * must be closed: else the line is refused as a whole. A NUL ends the line, since Redis reads it as
- * a C string.
+ * <p>Arguments are separated by whitespace. In double quotes, {@code \n \r \t \b \a}, {@code \xHH}
+ * and a backslash before any other character mean what they do in C, and whitespace is literal; in
+ * single quotes only {@code \'} is special. A closing quote must end its argument and every quote
+ * must be closed; otherwise the whole line is rejected. A NUL ends the line, since Redis reads it
+ * as a C string.
  */
 final class InlineArguments {
   private final byte[] line;
   private final int end;
   private int at;
-  private byte[] word = new byte[32];
+  private byte[] token = new byte[32];
   private int length;
 
   private InlineArguments(byte[] line, int from, int to) {
@@ -32,7 +32,7 @@ final class InlineArguments {
   }
 
   /**
-   * The arguments between {@code from} and {@code to}, maybe none; null where the quotes are
+   * The arguments between {@code from} and {@code to}, possibly none; null if the quotes are
    * unbalanced.
    */
   static byte @Nullable [][] split(byte[] line, int from, int to) {
@@ -49,14 +49,14 @@ final class InlineArguments {
         return arguments.toArray(new byte[0][]);
       }
       length = 0;
-      if (!word()) {
+      if (!token()) {
         return null;
       }
-      arguments.add(Arrays.copyOf(word, length));
+      arguments.add(Arrays.copyOf(token, length));
     }
   }
 
-  private boolean word() {
+  private boolean token() {
     while (at < end && !isSpace(line[at])) {
       byte b = line[at++];
       boolean closed =
@@ -76,7 +76,7 @@ final class InlineArguments {
   }
 
   /**
-   * What follows an opening double quote, up to its closing one, which must be the argument's last
+   * Parses from after an opening double quote to the closing one, which must be the argument's last
    * character.
    */
   private boolean doubleQuoted() {
@@ -115,10 +115,10 @@ final class InlineArguments {
   }
 
   private void put(byte b) {
-    if (length == word.length) {
-      word = Arrays.copyOf(word, length * 2);
+    if (length == token.length) {
+      token = Arrays.copyOf(token, length * 2);
     }
-    word[length++] = b;
+    token[length++] = b;
   }
 
   private static byte unescaped(byte b) {

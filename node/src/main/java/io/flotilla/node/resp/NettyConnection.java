@@ -1,6 +1,6 @@
 package io.flotilla.node.resp;
 
-import io.flotilla.node.proposal.ConnectionLoop;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.reply.Reply;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -24,18 +24,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One client's socket: bytes in, requests to the handler, replies out, and the taps in between.
+ * One client's socket: decodes requests for the handler, writes replies, and applies backpressure.
  *
  * <pre>
  *   socket ─ read ─▶ decoder ─▶ handler ─▶ … the node …
  *   socket ◀─ flush ─ output ◀─ reply ─ handler
  * </pre>
  *
- * <p>Requests are decoded only while {@link #mayDecode}: the session does not stall, the socket
- * takes replies, and neither this connection nor the node holds too many bytes of requests. While
- * they are not decoded the socket is not read either, so that TCP tells the client to wait. The
- * exception is a stalled session: see {@link #mayReadAhead}. Everything that could open a tap ends
- * in {@link #pump}.
+ * <p>Requests are decoded only while {@link #mayDecode} holds: the session is not stalled, the
+ * socket accepts replies, and neither this connection nor the node holds too many request bytes.
+ * While decoding is paused the socket is not read either, so TCP flow control makes the client
+ * wait. The exception is a stalled session; see {@link #mayReadAhead}. Every event that could
+ * release backpressure leads to {@link #pump}.
  */
 final class NettyConnection extends ChannelInboundHandlerAdapter implements Connection {
   private static final Logger log = LoggerFactory.getLogger(NettyConnection.class);
@@ -47,26 +47,26 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private static final long LINGER_MILLIS = 1000;
 
   /**
-   * How long a client that has closed its sending side waits for the next reply: longer than any
-   * request may be under way. Whether it is still there nobody can tell before something is sent.
+   * How long a half-closed connection waits for its next reply: longer than any request can be in
+   * flight. Whether the client is still there cannot be detected until something is sent.
    */
-  private static final int PATIENCE_TICKS = 60;
+  private static final int HALF_CLOSE_TIMEOUT_TICKS = 60;
 
-  /** How a connection ends: by one of these, and never back. */
+  /** Connection states. Transitions only go forward. */
   private enum State {
-    /** Requests are decoded and answered. */
+    /** Requests are decoded and replied to. */
     OPEN,
     /**
-     * No further request; the last replies leave, then the sending side closes, and what still
-     * arrives is dropped.
+     * No more requests are decoded. The last replies are sent, the output is closed, and further
+     * input is discarded.
      */
     CLOSING,
-    /** The socket is gone and the handler knows. */
+    /** The socket is closed and the handler has been notified. */
     CLOSED
   }
 
   private final NettyLoop loop;
-  private final Intake intake;
+  private final RequestMemoryLimit requestMemory;
   private final RequestDecoder decoder;
   private final ReplyMemory replies;
   private @Nullable ConnectionHandler handler;
@@ -80,24 +80,24 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Whether the client has closed its sending side. */
   private boolean inputEnded;
 
-  /** How often some time has passed since the last reply. */
+  /** Ticks since the last reply. */
   private int quietTicks;
 
   private boolean pumping;
 
-  /** Whether the sending side closes once the output has handed everything to the socket. */
+  /** Whether to shut down the output once everything has been written to the socket. */
   private boolean closeWhenSent;
 
-  /** Whether another thread is making room for a huge argument. */
+  /** Whether another thread is allocating the buffer for a huge argument. */
   private boolean growing;
 
-  /** What the requests cost that were handed on and are not settled. */
+  /** Total cost of the requests passed to the handler and not yet released. */
   private long inFlight;
 
-  /** What the session keeps of requests that are settled. */
+  /** Bytes that the session retains from released requests. */
   private long retained;
 
-  /** What {@link Intake} was told last. */
+  /** The bytes last reported to {@link RequestMemoryLimit}. */
   private long reported;
 
   private long reads;
@@ -106,12 +106,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   NettyConnection(NettyLoop loop, RespServer.Options options) {
     this.loop = loop;
-    this.intake = options.intake();
+    this.requestMemory = options.requestMemory();
     this.replies = options.replies();
     this.decoder = new RequestDecoder(options.limits(), options.authenticated());
   }
 
-  /** Binds the connection to its socket and to what its requests mean. */
+  /** Binds the connection to its socket and opens its session. */
   void open(Channel socket, RespServer.Sessions sessions) {
     channel = socket;
     output = new PacedOutput(socket, loop, replies, this::progressed);
@@ -120,7 +120,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     flush();
   }
 
-  // What comes from the socket.
+  // Socket events.
 
   @Override
   @SuppressWarnings("NonAtomicVolatileUpdate") // one thread writes
@@ -161,9 +161,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   /**
-   * Nothing more will come. As in Redis the replies must fit the socket's buffers from now on:
-   * Netty 4.2.18 forgets to watch a socket again that has nothing to read, so a client that does
-   * not take them is cut off.
+   * Handles the end of input. As in Redis, replies must fit in the socket's buffers from now on:
+   * Netty 4.2.18 fails to re-register a socket that has nothing to read, so a client that does not
+   * read them is disconnected.
    */
   private void endInput() {
     inputEnded = true;
@@ -187,14 +187,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (cause instanceof IOException
         || cause instanceof UncheckedIOException
         || cause.getCause() instanceof SSLException) {
-      log.debug("client {}: {}", remote(), cause.toString());
+      log.debug("client connection error: client={} cause={}", remote(), cause.toString());
     } else {
-      log.error("client {}: the session failed, and its connection is closed", remote(), cause);
+      log.error("session failed, closing connection: client={}", remote(), cause);
     }
     var unused = ctx.close();
   }
 
-  /** Some time has passed. */
+  /** Called periodically to enforce timeouts and limits. */
   void tick() {
     if (state == State.CLOSED) {
       return;
@@ -204,7 +204,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         && state == State.OPEN
         && output().isEmpty()
         && !output().isFull()
-        && ++quietTicks > PATIENCE_TICKS) {
+        && ++quietTicks > HALF_CLOSE_TIMEOUT_TICKS) {
       abort();
     }
     if (state == State.OPEN) {
@@ -224,18 +224,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     loop.remove(this);
     output().discard();
     inFlight = 0;
-    intake.add(-reported);
+    requestMemory.add(-reported);
     reported = 0;
     handler().closed();
   }
 
-  // The taps.
+  // Backpressure.
 
   /**
-   * Decodes what may be decoded, and opens or closes the socket's tap accordingly. Not reentrant:
-   * the outer call goes on.
+   * Decodes as many requests as allowed, and enables or disables socket reads accordingly. A
+   * reentrant call returns immediately and the outer call continues.
    */
-  @SuppressWarnings("ReferenceEquality") // DROPPED is a mark
+  @SuppressWarnings("ReferenceEquality") // DROPPED is a sentinel
   private void pump() {
     if (pumping || state == State.CLOSED) {
       return;
@@ -261,32 +261,35 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       pumping = false;
     }
     if (state == State.OPEN
-        && intake.isFull()
-        && decoder.gathered() > Intake.ALWAYS_WELCOME_BYTES) {
+        && requestMemory.isFull()
+        && decoder.bufferedBytes() > RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES) {
       decoder.drop(ConnectionHandler.Drop.OVERLOADED);
     }
-    decoder.settle();
+    decoder.releaseInput();
     report();
     maybeGrow();
     if (!inputEnded) {
-      tap();
-    } else if (inFlight == 0 && mayDecode()) { // so there is no whole request left
+      updateAutoRead();
+    } else if (inFlight == 0 && mayDecode()) { // so no complete request is left
       closeAfterReplies();
     }
   }
 
-  /** What was dropped or malformed has no cost, and is not in flight. */
+  /** A dropped or malformed request has no cost and is not in flight. */
   private static long withOverhead(long cost) {
-    return cost == 0 ? 0 : cost + Intake.REQUEST_OVERHEAD_BYTES;
+    return cost == 0 ? 0 : cost + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES;
   }
 
-  /** To touch hundreds of megabytes of fresh memory can take longer than an election. */
+  /**
+   * Allocates on another thread: touching hundreds of megabytes of fresh memory can take longer
+   * than an election.
+   */
   private void maybeGrow() {
     Supplier<byte[]> growth = decoder.growth();
     if (growth == null || growing) {
       return;
     }
-    if (intake.isFull()) {
+    if (requestMemory.isFull()) {
       decoder.drop(ConnectionHandler.Drop.OVERLOADED);
       loop.execute(this::pumpAndFlush);
       return;
@@ -310,8 +313,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         && !stalled
         && !growing
         && !output().isFull()
-        && inFlight < intake.maxPerConnectionBytes()
-        && (inFlight == 0 || !intake.isFull());
+        && inFlight < requestMemory.maxPerConnectionBytes()
+        && (inFlight == 0 || !requestMemory.isFull());
   }
 
   /**
@@ -320,26 +323,27 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    */
   private boolean mayReadAhead() {
     return stalled
-        && decoder.unread() < (blocked ? intake.readAheadBytes() : Intake.ALWAYS_WELCOME_BYTES);
+        && decoder.unread()
+            < (blocked ? requestMemory.readAheadBytes() : RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES);
   }
 
   private void report() {
-    inputBytes = decoder.unread() + decoder.gathered();
+    inputBytes = decoder.unread() + decoder.bufferedBytes();
     long held = inFlight + retained + inputBytes;
     if (held != reported) {
-      intake.add(held - reported);
+      requestMemory.add(held - reported);
       reported = held;
     }
   }
 
-  private void tap() {
+  private void updateAutoRead() {
     boolean read = state != State.OPEN || mayDecode() || mayReadAhead();
     if (socket().config().isAutoRead() != read) {
       socket().config().setAutoRead(read);
     }
   }
 
-  // What the session asks for.
+  // Calls from the session.
 
   @Override
   public void reply(Reply reply, Protocol protocol) {
@@ -368,7 +372,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   @Override
-  public void settled(long cost) {
+  public void releaseRequest(long cost) {
     inFlight -= withOverhead(cost);
     quietTicks = 0;
     if (!pumping && state == State.OPEN && (!socket().config().isAutoRead() || inFlight == 0)) {
@@ -414,7 +418,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   public void blocked(boolean value) {
     blocked = value;
     if (value && !pumping && !inputEnded && state == State.OPEN) {
-      tap();
+      updateAutoRead();
     }
   }
 
@@ -436,7 +440,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       return;
     }
     Channel socket = socket();
-    if (!inputEnded) { // what still arrives is dropped, so that closing does not reset it
+    if (!inputEnded) { // discard further input, so that closing sends no reset
       socket.config().setAutoRead(true);
     }
     var unused =
@@ -452,7 +456,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
           tls == null
               ? duplex.shutdownOutput()
               : tls.closeOutbound()
-                  .addListener(said -> {
+                  .addListener(closeNotify -> {
                     var ignored = duplex.shutdownOutput();
                   });
       loop.schedule(() -> shutDown(socket, false), TimeUnit.MILLISECONDS.toNanos(LINGER_MILLIS));
@@ -461,7 +465,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
   }
 
-  /** Closes in a task of its own: Netty goes on with the socket behind what it calls us from. */
+  /** Closes in a separate task, because Netty keeps using the socket after the current callback. */
   private void closeSoon(Channel socket) {
     loop.execute(() -> {
       var unused = socket.close();
@@ -504,7 +508,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public long requestBytes() {
-    return inFlight + retained + decoder.unread() + decoder.gathered();
+    return inFlight + retained + decoder.unread() + decoder.bufferedBytes();
   }
 
   @Override

@@ -1,6 +1,6 @@
 package io.flotilla.node.resp;
 
-import io.flotilla.node.proposal.ConnectionLoop;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.netty.channel.EventLoop;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
@@ -10,19 +10,19 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What the connections of one event loop share: memory that only one of them uses at a time, and
- * the beat that tells them that time has passed. Its own methods are for that loop only; those of
- * {@link ConnectionLoop} for any thread.
+ * State shared by the connections of one event loop: buffers that only one of them uses at a time,
+ * and the periodic tick. Its own methods are confined to that loop; those of {@link ConnectionLoop}
+ * are thread-safe.
  */
 final class NettyLoop implements ConnectionLoop {
-  /** A read's worth of bytes; Netty's largest read buffer by default. */
+  /** The size of one read; Netty's default maximum read buffer. */
   private static final int SCRATCH_BYTES = 64 << 10;
 
-  /** Often enough for limits that are told in seconds, rare enough to cost nothing. */
+  /** Frequent enough for limits configured in seconds, and rare enough to cost nothing. */
   private static final long TICK_MILLIS = 100;
 
-  /** How much of large replies is sent before the sockets are polled again: about a millisecond. */
-  private static final long TURN_BYTES = 1 << 20;
+  /** Bytes of large replies sent before the sockets are polled again: about a millisecond. */
+  private static final long PASS_BYTES = 1 << 20;
 
   /** A write call costs about as much as copying this many bytes. */
   private static final long WRITE_CALL_BYTES = 8 << 10;
@@ -33,11 +33,11 @@ final class NettyLoop implements ConnectionLoop {
   private final EventLoop eventLoop;
   private boolean ticking;
 
-  /** The connections that wait for their turn to send. */
+  /** The connections waiting to send. */
   private final Queue<Runnable> senders = new ArrayDeque<>();
 
-  private long sendableBytes = TURN_BYTES;
-  private boolean turnScheduled;
+  private long sendableBytes = PASS_BYTES;
+  private boolean passScheduled;
 
   NettyLoop(EventLoop eventLoop) {
     this.eventLoop = eventLoop;
@@ -51,7 +51,7 @@ final class NettyLoop implements ConnectionLoop {
     return buffers;
   }
 
-  /** Whether another piece of a large reply may be sent in this turn. */
+  /** Whether another chunk of a large reply may be sent in this pass. */
   boolean maySend() {
     return sendableBytes > 0;
   }
@@ -60,30 +60,30 @@ final class NettyLoop implements ConnectionLoop {
     sendableBytes -= bytes + WRITE_CALL_BYTES;
   }
 
-  /** Runs the task in a later turn in which it may send. */
+  /** Runs the task in a later pass in which it may send. */
   void sendLater(Runnable sender) {
     senders.add(sender);
-    scheduleTurn();
+    schedulePass();
   }
 
-  /** By a timer, since tasks that post tasks would keep the loop from its sockets. */
-  private void scheduleTurn() {
-    if (!turnScheduled && !senders.isEmpty()) {
-      turnScheduled = true;
-      schedule(this::sendTurn, 1);
+  /** Uses a timer, since tasks that post tasks would keep the loop from polling its sockets. */
+  private void schedulePass() {
+    if (!passScheduled && !senders.isEmpty()) {
+      passScheduled = true;
+      schedule(this::sendPass, 1);
     }
   }
 
-  private void sendTurn() {
-    sendableBytes = TURN_BYTES;
+  private void sendPass() {
+    sendableBytes = PASS_BYTES;
     try {
       for (int n = senders.size(); n > 0 && maySend(); n--) {
         senders.remove().run();
       }
     } finally {
-      sendableBytes = TURN_BYTES; // for new replies, which need not queue behind a fan-out
-      turnScheduled = false;
-      scheduleTurn();
+      sendableBytes = PASS_BYTES; // for new replies, which need not queue behind a fan-out
+      passScheduled = false;
+      schedulePass();
     }
   }
 
@@ -91,7 +91,7 @@ final class NettyLoop implements ConnectionLoop {
     connections.add(connection);
     if (!ticking) {
       ticking = true;
-      beat();
+      scheduleTick();
     }
   }
 
@@ -118,7 +118,7 @@ final class NettyLoop implements ConnectionLoop {
     return eventLoop.inEventLoop();
   }
 
-  private void beat() {
+  private void scheduleTick() {
     schedule(this::tick, TimeUnit.MILLISECONDS.toNanos(TICK_MILLIS));
   }
 
@@ -128,7 +128,7 @@ final class NettyLoop implements ConnectionLoop {
     }
     ticking = !connections.isEmpty();
     if (ticking) {
-      beat();
+      scheduleTick();
     }
   }
 }

@@ -9,25 +9,26 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 
 /**
- * A connection's unsent replies, in order.
+ * Ordered queue of a connection's unsent replies.
  *
- * <p>A small reply is encoded at once. A large one is kept as it is and encoded a piece at a time,
- * each when the socket has taken the one before. So it is never copied whole, connections can share
- * it, and the loop, which carries Raft's heartbeats too, serves other sockets in between.
+ * <p>A small reply is encoded immediately. A large one is kept as an object and encoded one chunk
+ * at a time, each after the socket has accepted the previous one. It is therefore never copied
+ * whole, connections can share it, and the loop, which also carries Raft's heartbeats, serves other
+ * sockets in between.
  *
- * <p>Threads: the socket's loop, except for the getters of the counts.
+ * <p>Confined to the socket's loop, except for the counter getters.
  */
 final class PacedOutput {
-  /** A longer reply is large. */
+  /** Replies longer than this are large. */
   private static final int SMALL_BYTES = 16 << 10;
 
-  /** The same while buffers are scarce, as in a fan-out to many clients. */
+  /** The threshold while buffers are scarce, as in a fan-out to many clients. */
   private static final int SMALL_BYTES_WHEN_SCARCE = 1 << 10;
 
-  /** What a waiting buffer takes beside its content. */
+  /** Memory overhead of a queued buffer, beyond its content. */
   private static final int BUFFER_OVERHEAD_BYTES = 96;
 
-  /** A large reply, or small ones behind it. */
+  /** A large reply, or small ones queued behind it. */
   private sealed interface Waiting {}
 
   private record Encoded(ByteBuf buffer) implements Waiting {
@@ -54,20 +55,20 @@ final class PacedOutput {
   private final ReplyMemory memory;
   private final Runnable progressed;
   private final ReplyEncoder smallReplies;
-  private final ReplyEncoder pieces;
+  private final ReplyEncoder chunkEncoder;
   private final Queue<Waiting> waiting = new ArrayDeque<>(0);
 
-  // Sums over what waits.
+  // Totals over the queue.
   private long encodedBytes;
   private long largeUnsentBytes;
   private long largeShareBytes;
 
-  /** What {@link ReplyMemory} knows of this connection's buffers. */
+  /** This connection's buffered bytes as last reported to {@link ReplyMemory}. */
   private long reportedBytes;
 
   private boolean countsOutdated;
 
-  /** Whether {@link #progressed} is going to run, once the socket and the loop are ready. */
+  /** Whether {@link #progressed} will run once the socket and the loop are ready. */
   private boolean suspended;
 
   private long takenAtLastTick;
@@ -77,9 +78,9 @@ final class PacedOutput {
   private volatile long heldBytes;
 
   /**
-   * An output without replies.
+   * Creates an empty output.
    *
-   * @param progressed runs when the socket has taken a backlog; must call {@link #flush}
+   * @param progressed runs when the socket has drained a backlog; must call {@link #flush}
    */
   PacedOutput(Channel socket, NettyLoop loop, ReplyMemory memory, Runnable progressed) {
     this.socket = socket;
@@ -87,12 +88,12 @@ final class PacedOutput {
     this.memory = memory;
     this.progressed = progressed;
     this.smallReplies = new ReplyEncoder(loop.buffers(), this::append);
-    this.pieces =
+    this.chunkEncoder =
         new ReplyEncoder(
             loop.buffers(), (array, offset, length) -> send(copy(array, offset, length)));
   }
 
-  /** Adds a reply; it starts to leave with the next {@link #flush}. */
+  /** Adds a reply; sending starts with the next {@link #flush}. */
   void write(Reply reply, Protocol protocol) {
     if (isLarge(reply)) {
       smallReplies.finish();
@@ -114,7 +115,7 @@ final class PacedOutput {
       return false;
     }
     return loop.buffers().isExhausted()
-        || memory.pieceBytes() == ReplyMemory.MIN_PIECE_BYTES
+        || memory.chunkBytes() == ReplyMemory.MIN_CHUNK_BYTES
         || ReplyParts.isLongerThan(reply, SMALL_BYTES);
   }
 
@@ -146,17 +147,20 @@ final class PacedOutput {
     return socketBytes() + encodedBytes + largeUnsentBytes;
   }
 
-  /** Sends what the socket takes now; the rest follows by itself. After {@link #finish}. */
+  /**
+   * Sends as much as the socket accepts now; the rest follows automatically. Call after {@link
+   * #finish}.
+   */
   void flush() {
     if (!suspended) {
       while (!waiting.isEmpty() && loop.maySend() && socket.isActive()) {
-        if (socketBytes() >= ReplyMemory.MIN_PIECE_BYTES) {
+        if (socketBytes() >= ReplyMemory.MIN_CHUNK_BYTES) {
           socket.flush();
           if (socketBytes() > 0) {
             break;
           }
         }
-        sendPiece();
+        sendChunk();
       }
     }
     socket.flush();
@@ -167,30 +171,30 @@ final class PacedOutput {
     }
   }
 
-  private void sendPiece() {
-    long size = memory.pieceBytes();
-    long room = size;
-    while (room > 0 && !waiting.isEmpty()) {
+  private void sendChunk() {
+    long size = memory.chunkBytes();
+    long remaining = size;
+    while (remaining > 0 && !waiting.isEmpty()) {
       switch (waiting.element()) {
         case Encoded encoded -> {
-          pieces.finish();
+          chunkEncoder.finish();
           waiting.remove();
           encodedBytes -= encoded.bytes();
-          room -= encoded.bytes();
+          remaining -= encoded.bytes();
           send(encoded.buffer());
         }
-        case Large large -> room -= advance(large, room);
+        case Large large -> remaining -= advance(large, remaining);
       }
     }
-    pieces.finish();
-    loop.sent(size - room);
+    chunkEncoder.finish();
+    loop.sent(size - remaining);
   }
 
-  /** Encodes more of the first waiting reply, and returns how many bytes. */
-  private long advance(Large large, long room) {
-    long start = pieces.position();
-    boolean complete = large.cursor.advance(pieces, room);
-    long length = pieces.position() - start;
+  /** Encodes more of the first queued reply, and returns the number of bytes encoded. */
+  private long advance(Large large, long remaining) {
+    long start = chunkEncoder.position();
+    boolean complete = large.cursor.advance(chunkEncoder, remaining);
+    long length = chunkEncoder.position() - start;
     long counted = complete ? large.unsentBytes : Math.min(length, large.unsentBytes);
     large.unsentBytes -= counted;
     largeUnsentBytes -= counted;
@@ -202,7 +206,7 @@ final class PacedOutput {
     return length;
   }
 
-  /** The empty write completes when the socket has taken everything before it. */
+  /** The empty write completes when the socket has accepted everything before it. */
   private void suspend() {
     suspended = true;
     var unused =
@@ -222,7 +226,7 @@ final class PacedOutput {
     progressed.run();
   }
 
-  /** Notes whether the client reads, and what others have come to share. */
+  /** Records whether the client is reading, and updates its share of shared replies. */
   void tick() {
     long pending = socketBytes();
     long taken = bytesOut - pending;
@@ -243,7 +247,7 @@ final class PacedOutput {
     large.shareBytes = share;
   }
 
-  /** Drops what has not reached the socket. */
+  /** Discards the replies that have not reached the socket. */
   void discard() {
     smallReplies.finish();
     for (Waiting each = waiting.poll(); each != null; each = waiting.poll()) {
@@ -276,14 +280,14 @@ final class PacedOutput {
     return pending == null ? 0 : pending.totalPendingWriteBytes();
   }
 
-  /** Whether every reply has been handed to the socket. After {@link #finish}. */
+  /** Whether every reply has been written to the socket. Call after {@link #finish}. */
   boolean isEmpty() {
     return waiting.isEmpty();
   }
 
   /** Whether the client must read before it gets further replies. */
   boolean isFull() {
-    return memory.isTooMuch(unsentBytes);
+    return memory.isOverLimit(unsentBytes);
   }
 
   int stalledTicks() {

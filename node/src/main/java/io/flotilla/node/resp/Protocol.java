@@ -1,6 +1,6 @@
 package io.flotilla.node.resp;
 
-/** The protocol version of a connection: 2 until a {@code HELLO} says otherwise. */
+/** The protocol version of a connection: 2 until {@code HELLO} changes it. */
 public enum Protocol {
   /** The protocol of Redis 2.0 to 5: strings, errors, integers, arrays. */
   RESP2(2),
@@ -13,7 +13,7 @@ public enum Protocol {
     this.version = version;
   }
 
-  /** The number that HELLO takes and tells. */
+  /** The version number that HELLO accepts and returns. */
   public int version() {
     return version;
   }

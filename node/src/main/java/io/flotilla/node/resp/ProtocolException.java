@@ -1,9 +1,10 @@
 package io.flotilla.node.resp;
 
 /**
- * The client does not speak the protocol: the connection is told why, in Redis's words, and closed.
+ * A protocol violation by the client, which receives Redis's error text and is then disconnected.
  *
- * <p>It has no stack trace: it is an answer, and a hostile client must not make it expensive.
+ * <p>It has no stack trace, because it is a reply and a hostile client must not be able to make it
+ * expensive.
  */
 public final class ProtocolException extends Exception {
   private static final long serialVersionUID = 1L;
@@ -12,7 +13,7 @@ public final class ProtocolException extends Exception {
     super(message, null, false, false);
   }
 
-  /** The error as the client is told it, code first. */
+  /** The error reply for the client, starting with the error code. */
   public String reply() {
     return "ERR Protocol error: " + getMessage();
   }

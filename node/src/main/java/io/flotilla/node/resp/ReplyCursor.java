@@ -5,14 +5,14 @@ import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.List;
 
-/** A position in a large reply, which is encoded a piece at a time. One thread. */
+/** A position in a large reply that is encoded one chunk at a time. Single-threaded. */
 final class ReplyCursor {
   private final Protocol protocol;
 
   /** The remaining elements of each open aggregate, the innermost last. */
   private final ArrayDeque<Iterator<? extends Reply>> open = new ArrayDeque<>(4);
 
-  /** The string that is being written, up to {@link #offset} so far. */
+  /** The string being written; complete up to {@link #offset}. */
   private byte[] string = BufferPool.NONE;
 
   private int offset;
@@ -30,23 +30,23 @@ final class ReplyCursor {
   boolean advance(ReplyEncoder encoder, long bytes) {
     long end = encoder.position() + bytes;
     while (!open.isEmpty()) {
-      long room = end - encoder.position();
+      long remaining = end - encoder.position();
       if (offset == string.length && !open.getLast().hasNext()) {
         open.removeLast();
-      } else if (room <= 0) {
+      } else if (remaining <= 0) {
         return false;
       } else if (offset < string.length) {
-        continueString(encoder, (int) Math.min(room, string.length - offset));
+        continueString(encoder, (int) Math.min(remaining, string.length - offset));
       } else {
-        begin(encoder, open.getLast().next(), room);
+        begin(encoder, open.getLast().next(), remaining);
       }
     }
     return true;
   }
 
-  private void begin(ReplyEncoder encoder, Reply reply, long room) {
+  private void begin(ReplyEncoder encoder, Reply reply, long remaining) {
     byte[] bytes = ReplyParts.string(reply);
-    if (bytes != null && bytes.length > room) {
+    if (bytes != null && bytes.length > remaining) {
       encoder.beginString(reply, bytes.length, protocol);
       string = bytes;
       offset = 0;

@@ -6,28 +6,30 @@ import java.util.AbstractList;
 import java.util.List;
 
 /**
- * Replies into bytes, RESP2 or RESP3.
+ * Encodes replies as RESP2 or RESP3.
  *
- * <p>It writes into a plain array that it borrows from its event loop with the first reply of a
- * flush and returns with the last, so idle connections own no buffer. What does not fit well leaves
- * early: the array when it is full, and a long string directly, in its place in the stream. One
- * thread.
+ * <p>It writes into a plain array that it borrows from its event loop for the first reply of a
+ * flush and returns after the last, so idle connections hold no buffer. The array goes to the sink
+ * early when it is full, and a long string goes to the sink directly, in stream order.
+ * Single-threaded.
  *
- * <p>Source: the RESP3 specification, and what Redis really sends (a missing array is {@code _} in
- * RESP3 but {@code *-1} in RESP2; scores are {@code ,1.5} or a bulk string).
+ * <p>Based on the RESP3 specification and on what Redis actually sends (a null array is {@code _}
+ * in RESP3 but {@code *-1} in RESP2; scores are {@code ,1.5} or a bulk string).
  */
 final class ReplyEncoder {
-  /** Where the bytes go, in order. */
+  /** Receives the encoded bytes, in order. */
   interface Sink {
-    /** Takes a range of an array, which it must copy before it returns. */
+    /** Accepts a range of an array, which it must copy before returning. */
     void bytes(byte[] array, int offset, int length);
   }
 
-  /** The array's size: a pipeline's worth of small replies, and what one write call takes well. */
+  /**
+   * The array's size: enough for a pipeline of small replies, and a good size for one write call.
+   */
   static final int BUFFER_BYTES = 32 << 10;
 
-  /** From here on a bulk string goes to the sink without passing the array. */
-  static final int WHOLE_BYTES = 16 << 10;
+  /** Bulk strings of at least this length bypass the array. */
+  static final int BYPASS_BYTES = 16 << 10;
 
   /** Enough for a type byte, the longest number and CRLF. */
   private static final int HEADER_BYTES = 24;
@@ -54,7 +56,7 @@ final class ReplyEncoder {
     }
   }
 
-  /** Encodes a reply without its elements, and returns those: they must be encoded next. */
+  /** Encodes a reply without its elements, and returns the elements, which must be encoded next. */
   List<? extends Reply> begin(Reply reply, Protocol protocol) {
     boolean resp3 = protocol == Protocol.RESP3;
     switch (reply) {
@@ -74,10 +76,10 @@ final class ReplyEncoder {
         return aggregate(resp3 ? '~' : '*', set.elements());
       }
       case Reply.Pairs pairs -> {
-        return aggregate('*', resp3 ? twos(pairs.firstsAndSeconds()) : pairs.firstsAndSeconds());
+        return aggregate('*', resp3 ? asPairs(pairs.firstsAndSeconds()) : pairs.firstsAndSeconds());
       }
       case Reply.MapOfPairs map -> {
-        return resp3 ? map(map.keysAndValues()) : aggregate('*', twos(map.keysAndValues()));
+        return resp3 ? map(map.keysAndValues()) : aggregate('*', asPairs(map.keysAndValues()));
       }
       case Reply.Double number -> {
         byte[] text = latin1(number.text());
@@ -106,11 +108,13 @@ final class ReplyEncoder {
       }
       case Reply.Elsewhere elsewhere ->
           throw new IllegalStateException(
-              "slot " + elsewhere.slot() + " is elsewhere: the session must say where");
+              "slot "
+                  + elsewhere.slot()
+                  + " is not owned here: the session must convert this to a redirect");
       case Reply.Deferred deferred ->
           throw new IllegalArgumentException("a deferred request has no reply yet");
       case Reply.Waits waits ->
-          throw new IllegalStateException("a client that waits has no reply yet");
+          throw new IllegalStateException("a blocked client has no reply yet");
     }
     return List.of();
   }
@@ -127,7 +131,7 @@ final class ReplyEncoder {
   }
 
   void raw(byte[] bytes, int offset, int count) {
-    if (count >= WHOLE_BYTES) {
+    if (count >= BYPASS_BYTES) {
       spill();
       sink.bytes(bytes, offset, count);
       spilledBytes += count;
@@ -147,7 +151,7 @@ final class ReplyEncoder {
     return spilledBytes + length;
   }
 
-  /** Hands what is left to the sink and returns the array. */
+  /** Passes the remaining bytes to the sink and returns the array to the pool. */
   void finish() {
     spill();
     if (out.length > 0) {
@@ -166,8 +170,8 @@ final class ReplyEncoder {
     return keysAndValues;
   }
 
-  /** A view of the elements as arrays of two. */
-  private static List<Reply> twos(List<? extends Reply> elements) {
+  /** A view of the elements as two-element arrays. */
+  private static List<Reply> asPairs(List<? extends Reply> elements) {
     return new AbstractList<>() {
       @Override
       public Reply get(int index) {
@@ -194,13 +198,13 @@ final class ReplyEncoder {
     }
   }
 
-  /** A line of text: what would end it early becomes a space. */
+  /** Writes a line of text, replacing CR and LF with spaces. */
   private void line(char type, String text) {
     line(type, latin1(text));
   }
 
   private void line(char type, byte[] text) {
-    int n = Math.min(text.length, BUFFER_BYTES - HEADER_BYTES); // no line of ours is that long
+    int n = Math.min(text.length, BUFFER_BYTES - HEADER_BYTES); // no real reply line is that long
     reserve(n + 3);
     out[length++] = (byte) type;
     for (int i = 0; i < n; i++) {
@@ -228,7 +232,7 @@ final class ReplyEncoder {
   }
 
   private static int digits(byte[] to, int at, long value) {
-    long rest = value; // kept negative, so that Long.MIN_VALUE needs no care
+    long rest = value; // kept negative, so that Long.MIN_VALUE needs no special case
     if (value < 0) {
       to[at++] = '-';
     } else {

@@ -11,48 +11,48 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory that unsent replies take in all connections of a node, and the limit on it.
+ * Tracks and limits the memory used by unsent replies across all connections of a node.
  *
  * <p>It counts encoded bytes, which are in direct buffers, and large replies, which stay on the
- * heap until they are sent. A reply or a long string that several connections hold counts once.
+ * heap until they are sent. A reply or long string shared by several connections counts once.
  *
- * <p>Any thread.
+ * <p>Thread-safe.
  */
 public final class ReplyMemory {
   /**
-   * A connection with this many unsent bytes gets no further replies. It is far above what a client
-   * that sends a whole pipeline before it reads can be expected to await, since such a client would
-   * wait for the node while the node waits for it.
+   * A connection with this many unsent bytes gets no further replies. The value is far above the
+   * replies expected by a client that sends a whole pipeline before reading, because such a client
+   * would otherwise deadlock with the node.
    */
   public static final long CONNECTION_BYTES = 64L << 20;
 
-  /** The same while the node is at its limit. */
+  /** The per-connection limit while the node is at its limit. */
   public static final long CONNECTION_BYTES_WHEN_FULL = 64 << 10;
 
-  /** Strings from this length on are recognized in other replies. */
+  /** Strings of at least this length are deduplicated across replies. */
   private static final int SHARED_STRING_BYTES = 16 << 10;
 
-  /** Shorter strings are recognized within one reply once it has taken this much. */
+  /** Shorter strings are deduplicated within one reply once it reaches this size. */
   private static final int REPEATS_FROM_BYTES = 1 << 20;
 
   private static final int MAX_REPEATED_STRINGS = 1 << 14;
 
-  static final int MIN_PIECE_BYTES = 4 << 10;
-  private static final int MAX_PIECE_BYTES = 256 << 10;
+  static final int MIN_CHUNK_BYTES = 4 << 10;
+  private static final int MAX_CHUNK_BYTES = 256 << 10;
 
-  /** One piece takes at most this fraction of what is left for pieces. */
-  private static final int PIECE_FRACTION = 128;
+  /** One chunk uses at most this fraction of the memory left for chunks. */
+  private static final int CHUNK_FRACTION = 128;
 
   private final AtomicLong buffered = new AtomicLong();
   private volatile long limitBytes;
   private volatile long hardLimitBytes = Long.MAX_VALUE;
 
-  /** By the reply or the string itself; guarded by this. */
+  /** Keyed by the identity of the reply or string. Guarded by this. */
   private final IdentityHashMap<Object, Held> held = new IdentityHashMap<>();
 
   private volatile long heldBytes;
 
-  /** A reply or a long string, and how many hold it. */
+  /** A reply or long string, with its reference count. */
   static final class Held {
     private final Object content;
     private final long bytes;
@@ -66,28 +66,28 @@ public final class ReplyMemory {
       this.length = length;
     }
 
-    /** About how long it is on the wire. */
+    /** Its approximate length on the wire. */
     long length() {
       return length;
     }
   }
 
-  /** No replies yet. */
+  /** Creates an empty tracker. */
   public ReplyMemory(long limitBytes) {
     this.limitBytes = limitBytes;
   }
 
-  /** What the unsent replies take. */
+  /** The memory used by unsent replies. */
   public long bytes() {
     return buffered.get() + heldBytes;
   }
 
-  /** From this on, large reads wait. */
+  /** The usage at which large reads wait. */
   public long limitBytes() {
     return limitBytes;
   }
 
-  /** Above this, clients are closed even if they read. */
+  /** The usage above which clients are disconnected even if they are reading. */
   public long hardLimitBytes() {
     return hardLimitBytes;
   }
@@ -98,19 +98,21 @@ public final class ReplyMemory {
     hardLimitBytes = hardBytes;
   }
 
-  /** Whether a connection with this many unsent bytes must send some before it gets more. */
-  boolean isTooMuch(long unsentBytes) {
+  /**
+   * Whether a connection with this many unsent bytes must send some before it gets more replies.
+   */
+  boolean isOverLimit(long unsentBytes) {
     return unsentBytes >= CONNECTION_BYTES_WHEN_FULL
         && (unsentBytes >= CONNECTION_BYTES || bytes() >= limitBytes);
   }
 
   /**
-   * How much of a large reply to encode at a time. Each client that stops reading keeps one piece,
-   * so pieces shrink as buffers approach a quarter of the limit.
+   * How much of a large reply to encode at a time. Each client that stops reading holds one chunk,
+   * so chunks shrink as the buffers approach a quarter of the limit.
    */
-  int pieceBytes() {
+  int chunkBytes() {
     return Math.clamp(
-        (limitBytes / 4 - buffered.get()) / PIECE_FRACTION, MIN_PIECE_BYTES, MAX_PIECE_BYTES);
+        (limitBytes / 4 - buffered.get()) / CHUNK_FRACTION, MIN_CHUNK_BYTES, MAX_CHUNK_BYTES);
   }
 
   void addBuffered(long deltaBytes) {
@@ -176,11 +178,11 @@ public final class ReplyMemory {
     return bytes / reply.holders;
   }
 
-  /** One pass over a reply. */
+  /** Measures a reply in one pass. */
   private static final class Measurement {
     final List<byte[]> longStrings = new ArrayList<>(1);
 
-    /** The heap that it takes without its long strings. */
+    /** The reply's heap usage, excluding its long strings. */
     long bytes;
 
     long length;

@@ -4,7 +4,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What a reply consists of, and about how long it is on the wire in either protocol. */
+/** Accessors for a reply's parts and its approximate length on the wire in either protocol. */
 final class ReplyParts {
   /** A type byte, a short length and two line ends. */
   private static final int FRAMING_BYTES = 8;
@@ -48,7 +48,7 @@ final class ReplyParts {
         };
   }
 
-  /** Whether a reply is longer than this; looks at no more elements than it takes to tell. */
+  /** Whether a reply is longer than this. Visits no more elements than necessary. */
   static boolean isLongerThan(Reply reply, int bytes) {
     return subtract(bytes, reply) < 0;
   }

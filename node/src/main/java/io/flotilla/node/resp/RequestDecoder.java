@@ -5,56 +5,57 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bytes of a connection into requests: arrays of bulk strings, and inline commands.
+ * Decodes a connection's bytes into requests: arrays of bulk strings, and inline commands.
  *
  * <pre>
  *   *2 CRLF $3 CRLF GET CRLF $1 CRLF k CRLF      a multibulk request: GET k
  *   GET k LF                                     the same, inline
  * </pre>
  *
- * <p>A request may arrive in any pieces, and many may arrive in one. {@link #append} lends bytes,
- * {@link #next} takes complete requests off them, {@link #settle} keeps what is left for the next
- * time. Three things make it fast and safe at once:
+ * <p>A request may be split across reads in any way, and one read may contain many requests. {@link
+ * #append} lends bytes to the decoder, {@link #next} parses complete requests from them, and {@link
+ * #releaseInput} copies the remainder for the next read. Three things make it both fast and safe:
  *
  * <ul>
- *   <li>It reads a plain array, not a socket's buffer. Where nothing was left over, the array is
- *       the caller's scratch, which all connections of one event loop share; so an idle connection
- *       owns no buffer.
- *   <li>An argument that is not there yet as a whole is gathered in an array of its own, which
- *       grows with the bytes that have really arrived: announcing 512 MB costs nothing, and a large
- *       value is not scanned or copied again at each read.
- *   <li>A request is refused by what it announces before it is gathered (see {@link
+ *   <li>It reads a plain array, not a socket buffer. If nothing was left over, that array is the
+ *       caller's scratch buffer, shared by all connections of an event loop, so an idle connection
+ *       holds no buffer.
+ *   <li>An incomplete argument is accumulated in its own array, which grows with the bytes that
+ *       actually arrive. Declaring 512 MB costs nothing, and a large value is not rescanned or
+ *       recopied on each read.
+ *   <li>A request is rejected based on its declared lengths, before it is buffered (see {@link
  *       RequestLimits}).
  * </ul>
  *
- * <p>It accepts what Redis accepts, which is a little more than the specification: any byte passes
- * for the LF behind a CR and for the CRLF behind an argument. After a {@link ProtocolException} the
- * decoder must not be used again. One thread.
+ * <p>It accepts what Redis accepts, which is slightly more than the specification: any byte can
+ * replace the LF after a CR, or the CRLF after an argument. After a {@link ProtocolException} the
+ * decoder must not be used again. Single-threaded.
  */
 public final class RequestDecoder {
   /**
-   * What {@link #next} answers for a well-formed request that was too large to keep. Compared by
+   * Returned by {@link #next} for a well-formed request that was too large to keep. Compared by
    * identity.
    */
   static final byte[][] DROPPED = new byte[0][];
 
-  /** What an argument costs besides its bytes: its array's header and the reference to it. */
+  /** Overhead of an argument beyond its bytes: the array header and the reference to it. */
   static final int COST_PER_ARGUMENT = 24;
 
   private static final byte[] EMPTY = new byte[0];
   private static final byte[][] NO_ARGUMENTS = new byte[0][];
 
   /**
-   * An argument's array is made at once up to this size; a longer one grows as its bytes arrive.
+   * An argument's array is allocated up front up to this size; a longer one grows as its bytes
+   * arrive.
    */
-  private static final int FIRST_PIECE_BYTES = 64 << 10;
+  private static final int INITIAL_ARGUMENT_BYTES = 64 << 10;
 
-  /** The arguments' array is made at once up to this size, for the same reason. */
-  private static final int FIRST_ARGUMENTS = 64;
+  /** The argv array is allocated up front up to this size, for the same reason. */
+  private static final int INITIAL_ARGUMENTS = 64;
 
   /**
-   * The array of a longer argument is made in one go, once its sender has shown that he means it,
-   * and not on this thread.
+   * The array of a longer argument is allocated in one step, on another thread, once the client has
+   * actually sent part of it.
    */
   private static final int HUGE_BYTES = 32 << 20;
 
@@ -62,7 +63,7 @@ public final class RequestDecoder {
 
   private boolean authenticated;
 
-  /** The bytes at hand: {@code window[at..end)}. Borrowed, or owned if {@link #owned}. */
+  /** The available bytes: {@code window[at..end)}. Borrowed unless {@link #owned} is set. */
   private byte[] window = EMPTY;
 
   private int at;
@@ -70,7 +71,7 @@ public final class RequestDecoder {
   private boolean owned;
 
   /**
-   * How far, counted from {@link #at}, the line has been searched for its end, so that no byte is
+   * How far from {@link #at} the search for the line end has progressed, so that no byte is
    * searched twice.
    */
   private int searched;
@@ -81,47 +82,49 @@ public final class RequestDecoder {
   private byte[][] argv = NO_ARGUMENTS;
   private int argc;
 
-  /** The length of the argument being read; -1 while its length line is awaited. */
+  /** The length of the argument being read; -1 until its length line has arrived. */
   private int bulk = -1;
 
-  /** How much of the argument being read has been moved to {@link #piece}. */
+  /** How much of the argument being read has been moved to {@link #partial}. */
   private int filled;
 
-  private byte @Nullable [] piece;
+  private byte @Nullable [] partial;
 
   private @Nullable Supplier<byte[]> growth;
 
-  /** Why the request is read only to be dropped; null if it is kept. */
+  /** The reason the current request is being discarded; null if it is kept. */
   private ConnectionHandler.@Nullable Drop dropping;
 
   private ConnectionHandler.Drop lastDrop = ConnectionHandler.Drop.TOO_LARGE;
 
-  /** What the request being read costs by the lengths that it has announced. */
+  /** The cost of the current request, according to its declared lengths. */
   private long cost;
 
-  /** What the arguments cost that are in {@link #argv}. */
-  private long gatheredArguments;
+  /** The cost of the arguments in {@link #argv}. */
+  private long argumentsCost;
 
   private long lastCost;
 
   /**
-   * @param authenticated whether the client may send long requests from the beginning, because no
-   *     password is asked for
+   * Creates a decoder.
+   *
+   * @param authenticated whether the client may send long requests from the start, because no
+   *     password is required
    */
   public RequestDecoder(RequestLimits limits, boolean authenticated) {
     this.limits = limits;
     this.authenticated = authenticated;
   }
 
-  /** Tells whether the client has said who it is: before, only short requests are read. */
+  /** Sets whether the client is authenticated. Until it is, only short requests are accepted. */
   public void authenticated(boolean value) {
     authenticated = value;
   }
 
   /**
-   * Lends bytes that follow on those lent before.
+   * Lends the decoder the next bytes of the stream.
    *
-   * @param bytes read, never written; must stay as they are until {@link #settle}
+   * @param bytes read, never written; must not change until {@link #releaseInput}
    */
   public void append(byte[] bytes, int from, int length) {
     if (at == end) {
@@ -144,8 +147,8 @@ public final class RequestDecoder {
     end += length;
   }
 
-  /** Gives back what {@link #append} lent: bytes that are not used yet are copied. */
-  public void settle() {
+  /** Releases the array passed to {@link #append}, copying any unconsumed bytes. */
+  public void releaseInput() {
     if (at == end) {
       window = EMPTY;
       at = 0;
@@ -159,60 +162,57 @@ public final class RequestDecoder {
     }
   }
 
-  /** How many bytes were lent and are not used yet. */
+  /** The number of appended bytes not consumed yet. */
   public int unread() {
     return end - at;
   }
 
-  /** How many bytes of a request that is not complete are kept outside the window. */
-  long gathered() {
-    return gatheredArguments + (growth != null ? bulk : piece == null ? 0 : piece.length);
+  /** The bytes of an incomplete request that are buffered outside the window. */
+  long bufferedBytes() {
+    return argumentsCost + (growth != null ? bulk : partial == null ? 0 : partial.length);
   }
 
   /**
-   * What makes room for a huge argument, on any thread, if the decoder waits for that; see {@link
-   * #grown}.
+   * The allocation for a huge argument, if the decoder is waiting for one. It may run on any
+   * thread; see {@link #grown}.
    */
   @Nullable Supplier<byte[]> growth() {
     return growth;
   }
 
-  /** Goes on with what {@link #growth} has made, unless the request was dropped meanwhile. */
+  /** Continues with the array from {@link #growth}, unless the request was dropped meanwhile. */
   void grown(byte[] whole) {
     if (growth != null) {
-      piece = whole;
+      partial = whole;
       growth = null;
     }
   }
 
-  /**
-   * Gives up what was gathered of the request that is being read, and reads the rest of it only to
-   * drop it.
-   */
-  void drop(ConnectionHandler.Drop why) {
-    dropping = why;
+  /** Discards the buffered part of the current request, and skips the rest of it. */
+  void drop(ConnectionHandler.Drop reason) {
+    dropping = reason;
     growth = null;
     argv = NO_ARGUMENTS;
     argc = 0;
-    piece = null;
-    gatheredArguments = 0;
+    partial = null;
+    argumentsCost = 0;
   }
 
-  /** Why the request was dropped for which {@link #next} answered {@link #DROPPED} last. */
+  /** The reason for the last {@link #DROPPED} returned by {@link #next}. */
   ConnectionHandler.Drop dropReason() {
     return lastDrop;
   }
 
-  /** What the request that {@link #next} answered last costs in memory, in bytes. */
+  /** The memory cost, in bytes, of the last request returned by {@link #next}. */
   public long cost() {
     return lastCost;
   }
 
   /**
-   * The next request, never empty; {@link #DROPPED} in place of one that was too large to keep;
-   * null if more bytes are needed.
+   * Returns the next request, which is never empty; {@link #DROPPED} for one that was too large to
+   * keep; or null if more bytes are needed.
    *
-   * @throws ProtocolException if the bytes are no request
+   * @throws ProtocolException if the bytes are not a valid request
    */
   public byte @Nullable [][] next() throws ProtocolException {
     while (at < end || missing > 0) {
@@ -222,12 +222,12 @@ public final class RequestDecoder {
           if (inline == null || inline.length > 0) {
             return inline;
           }
-          continue; // an empty line asks nothing
+          continue; // an empty line is ignored
         }
         if (!beginMultibulk()) {
           return null;
         }
-        continue; // perhaps to the next request: a count of zero or less asks nothing
+        continue; // possibly with the next request: a count of zero or less is ignored
       }
       if (bulk < 0 && !beginBulk()) {
         return null;
@@ -252,7 +252,7 @@ public final class RequestDecoder {
     argv = NO_ARGUMENTS;
     argc = 0;
     dropping = null;
-    gatheredArguments = 0;
+    argumentsCost = 0;
     return request;
   }
 
@@ -272,7 +272,7 @@ public final class RequestDecoder {
     at = cr + 2;
     if (count > 0) {
       missing = (int) count;
-      argv = new byte[(int) Math.min(count, FIRST_ARGUMENTS)][];
+      argv = new byte[(int) Math.min(count, INITIAL_ARGUMENTS)][];
       argc = 0;
       cost = 0;
       dropping = null;
@@ -302,7 +302,7 @@ public final class RequestDecoder {
     at = cr + 2;
     bulk = (int) length;
     filled = 0;
-    piece = null;
+    partial = null;
     cost += length + COST_PER_ARGUMENT;
     if (cost > limits.maxRequestBytes() && dropping == null) {
       drop(ConnectionHandler.Drop.TOO_LARGE);
@@ -310,10 +310,10 @@ public final class RequestDecoder {
     return true;
   }
 
-  /** Reads the argument and the two bytes behind it; false if they have not all arrived. */
+  /** Reads the argument and the two bytes after it; false if they have not all arrived. */
   private boolean bulkBody() {
     int available = end - at;
-    if (piece == null && filled == 0 && available >= bulk + 2) {
+    if (partial == null && filled == 0 && available >= bulk + 2) {
       if (dropping == null) {
         put(Arrays.copyOfRange(window, at, at + bulk));
       }
@@ -322,7 +322,7 @@ public final class RequestDecoder {
       return true;
     }
     int take = Math.min(available, bulk - filled);
-    byte[] begun = piece;
+    byte[] begun = partial;
     int length = bulk;
     if (begun != null
         && length > HUGE_BYTES
@@ -333,7 +333,7 @@ public final class RequestDecoder {
     }
     if (take > 0) {
       if (dropping == null) {
-        gather(take);
+        accumulate(take);
       }
       filled += take;
       at += take;
@@ -343,25 +343,25 @@ public final class RequestDecoder {
     }
     at += 2;
     if (dropping == null) {
-      byte[] whole = piece == null ? EMPTY : piece;
+      byte[] whole = partial == null ? EMPTY : partial;
       put(whole.length == bulk ? whole : Arrays.copyOf(whole, bulk));
     }
-    piece = null;
+    partial = null;
     bulk = -1;
     return true;
   }
 
-  private void gather(int take) {
-    byte[] into = piece;
+  private void accumulate(int take) {
+    byte[] into = partial;
     if (into == null) {
-      into = new byte[Math.min(bulk, Math.max(take, FIRST_PIECE_BYTES))];
+      into = new byte[Math.min(bulk, Math.max(take, INITIAL_ARGUMENT_BYTES))];
     } else if (into.length < filled + take) {
       into =
           Arrays.copyOf(
               into, (int) Math.min(bulk, Math.max(2L * into.length, (long) filled + take)));
     }
     System.arraycopy(window, at, into, filled, take);
-    piece = into;
+    partial = into;
   }
 
   private void put(byte[] argument) {
@@ -369,7 +369,7 @@ public final class RequestDecoder {
       argv = Arrays.copyOf(argv, Math.min(2 * argc, argc + missing));
     }
     argv[argc++] = argument;
-    gatheredArguments += argument.length + COST_PER_ARGUMENT;
+    argumentsCost += argument.length + COST_PER_ARGUMENT;
   }
 
   /** Reads an inline command; null if its line is not complete, an empty array if it is blank. */
@@ -392,7 +392,7 @@ public final class RequestDecoder {
     return arguments;
   }
 
-  /** Where the CR of the line stands, once the byte behind it is there too; -1 before. */
+  /** The index of the line's CR once the byte after it has arrived too; otherwise -1. */
   private int lineEnd(String tooLong) throws ProtocolException {
     int cr = find((byte) '\r', tooLong);
     if (cr < 0) {
@@ -423,8 +423,8 @@ public final class RequestDecoder {
   private static final long NOT_A_NUMBER = Long.MIN_VALUE;
 
   /**
-   * An integer in Redis's strict notation, of at most 18 digits: what is longer is out of every
-   * bound here.
+   * Parses an integer in Redis's strict notation with at most 18 digits; anything longer exceeds
+   * every limit here.
    */
   private long number(int from, int to) {
     boolean negative = from < to && window[from] == '-';

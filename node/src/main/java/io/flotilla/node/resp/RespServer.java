@@ -18,43 +18,42 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The door for Redis clients: listens, and gives each connection a session on one of its event
- * loops.
+ * Listens for Redis clients and gives each connection a session on one of its event loops.
  *
- * <p>Epoll where the machine has it, Java's selectors elsewhere. A connection stays on the loop
+ * <p>Uses epoll where available, and Java's selectors otherwise. A connection stays on the loop
  * that accepted it.
  */
 public final class RespServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RespServer.class);
 
-  /** Redis's tcp-backlog: connections that the kernel may keep before we take them. */
+  /** Redis's tcp-backlog: connections that the kernel may queue before they are accepted. */
   private static final int BACKLOG = 511;
 
   private static final int KEEPALIVE_PROBES = 3;
 
-  /** Makes what a new connection's requests are for. Called on the connection's loop. */
+  /** Creates the handler for each new connection. Called on the connection's loop. */
   public interface Sessions {
-    /** The handler for this connection; may reply and close at once. */
+    /** Returns the handler for this connection; may reply and close immediately. */
     ConnectionHandler open(Connection connection);
   }
 
   /**
-   * How the server listens.
+   * Listener options.
    *
-   * @param address where; port 0 takes a free one
-   * @param loops event loops, which is also how many threads serve clients
-   * @param limits what one request may cost
-   * @param intake what all requests together may hold
-   * @param authenticated whether clients need not say who they are
-   * @param keepAliveSeconds Redis's tcp-keepalive: probes an idle connection after this long; 0
-   *     never
-   * @param tls who is let in, plain or encrypted
+   * @param address the address to bind; port 0 picks a free port
+   * @param loops the number of event loops, and thus of threads that serve clients
+   * @param limits the limits for one request
+   * @param requestMemory the memory limit for all requests together
+   * @param authenticated whether clients start out authenticated
+   * @param keepAliveSeconds Redis's tcp-keepalive: idle time before a connection is probed; 0
+   *     disables it
+   * @param tls whether plain or encrypted connections are accepted
    */
   public record Options(
       InetSocketAddress address,
       int loops,
       RequestLimits limits,
-      Intake intake,
+      RequestMemoryLimit requestMemory,
       ReplyMemory replies,
       boolean authenticated,
       int keepAliveSeconds,
@@ -97,13 +96,15 @@ public final class RespServer implements AutoCloseable {
     }
     this.listener = bound.channel();
     log.info(
-        "clients are served on {} by {} event loops ({})",
+        "listening for clients: address={} eventLoops={} transport={}",
         listener.localAddress(),
         loops.count(),
         loops.kind());
   }
 
-  /** As in Redis: the first probe after the idle time, and three probes within that time again. */
+  /**
+   * As in Redis: the first probe after the idle time, then three probes within the same time again.
+   */
   private static void keepAlive(ServerBootstrap bootstrap, boolean epoll, int idleSeconds) {
     bootstrap
         .childOption(ChannelOption.SO_KEEPALIVE, true)
@@ -125,42 +126,42 @@ public final class RespServer implements AutoCloseable {
   }
 
   /**
-   * Listens, on event loops of its own.
+   * Starts listening on dedicated event loops.
    *
-   * @throws IOException if the address cannot be had, for one because the port is in use
+   * @throws IOException if the address cannot be bound, for example because the port is in use
    */
   public static RespServer start(Options options, SocketTransport transport, Sessions sessions)
       throws IOException {
     return new RespServer(options, new EventLoops(options.loops(), transport), true, sessions);
   }
 
-  /** The same on this machine's preferred transport. */
+  /** Starts listening with this host's preferred transport. */
   public static RespServer start(Options options, Sessions sessions) throws IOException {
     return start(options, SocketTransport.preferred(), sessions);
   }
 
   /**
-   * Listens, on loops that others use too and that somebody else will close.
+   * Starts listening on shared event loops, which the caller closes.
    *
-   * @throws IOException if the address cannot be had, for one because the port is in use
+   * @throws IOException if the address cannot be bound, for example because the port is in use
    */
   public static RespServer start(Options options, EventLoops loops, Sessions sessions)
       throws IOException {
     return new RespServer(options, loops, false, sessions);
   }
 
-  /** The loops on which connections live, for what should run beside them. */
+  /** The loops that serve the connections, for work that should share their threads. */
   public EventLoops loops() {
     return loops;
   }
 
-  /** Where the server listens. */
+  /** The bound address. */
   public InetSocketAddress address() {
     return (InetSocketAddress) listener.localAddress();
   }
 
   /**
-   * Stops listening, closes the connections and ends the loops. Blocks until then, for a bounded
+   * Stops listening, closes the connections and stops the loops. Blocks until done, for a bounded
    * time.
    */
   @Override
@@ -170,7 +171,7 @@ public final class RespServer implements AutoCloseable {
     if (ownLoops) {
       loops.close();
     }
-    log.info("clients are no longer served on {}", options.address());
+    log.info("stopped listening for clients: address={}", options.address());
   }
 
   private final class Initializer extends ChannelInitializer<Channel> {

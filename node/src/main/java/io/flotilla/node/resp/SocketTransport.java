@@ -10,12 +10,12 @@ public enum SocketTransport {
   /** Java's selectors: macOS, or wherever the native library does not load. */
   NIO;
 
-  /** The transports that work on this machine, the preferred one first. */
+  /** The transports that work on this host, the preferred one first. */
   public static List<SocketTransport> available() {
     return Epoll.isAvailable() ? List.of(EPOLL, NIO) : List.of(NIO);
   }
 
-  /** The transport that a node uses on this machine. */
+  /** The transport that a node uses on this host. */
   public static SocketTransport preferred() {
     return available().getFirst();
   }

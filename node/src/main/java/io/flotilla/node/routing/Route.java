@@ -3,35 +3,35 @@ package io.flotilla.node.routing;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Shard;
 
-/** Where the commands of a slot go. */
+/** The destination of a slot's commands. */
 public sealed interface Route {
   /**
-   * Here: this node leads the slot's shard as far as is known, or holds a replica of it and the
-   * connection reads replicas.
+   * Served locally: this node is the presumed leader of the slot's shard, or has a replica of it
+   * and the connection reads from replicas.
    *
    * @param shard the slot's shard
-   * @param leader whether it is served as the leader; else as a replica, which may be behind
+   * @param leader whether it is served as the leader; otherwise as a replica, which may lag
    */
   record Local(Shard shard, boolean leader) implements Route {}
 
-  /** To the node at this endpoint, for good: {@code MOVED}. */
+  /** Permanent redirect to the node at this endpoint: {@code MOVED}. */
   record Moved(int slot, Endpoint to) implements Route {}
 
-  /** To the node at this endpoint, this once: {@code ASK}. */
+  /** One-time redirect to the node at this endpoint: {@code ASK}. */
   record Ask(int slot, Endpoint to) implements Route {}
 
-  /** Nowhere until the slot's move is done: {@code TRYAGAIN}. */
+  /** Unavailable until the slot's migration finishes: {@code TRYAGAIN}. */
   record TryAgain() implements Route {}
 
-  /** Nowhere: the keys are of more than one slot. */
+  /** Not routable, because the keys belong to more than one slot. */
   record CrossSlot() implements Route {}
 
-  /** Nowhere for now. */
+  /** Currently unavailable. */
   record Down(Reason reason) implements Route {}
 
-  /** Why nobody can be named. */
+  /** The reason there is no node to redirect to. */
   enum Reason {
-    /** This node has not heard from the metadata group yet. */
+    /** This node has not received a view from the metadata group yet. */
     NO_VIEW,
     /** No shard owns the slot. */
     NOT_SERVED,

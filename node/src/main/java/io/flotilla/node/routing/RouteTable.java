@@ -1,11 +1,11 @@
 package io.flotilla.node.routing;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -17,21 +17,20 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The routes of all slots, worked out once for a view of the cluster and what is known of the
- * leaders.
+ * The routes of all slots, precomputed from a cluster view and the leader hints.
  *
- * <p>Ownership is the view's word; who leads is a hint, and the highest term wins (ARCHITECTURE
- * §8). Two rules keep redirections from going in circles: a node never sends a client to itself,
- * and never to a node that has refused at the term of the hint (the hints do not name it any more).
- * Where that leaves nobody, the route is {@link Route.Down}, and it is the session that waits for
- * better knowledge. A wrong route does no harm: the shard's machine checks ownership again when the
- * command takes effect.
+ * <p>The view determines ownership; leadership comes from hints, where the highest term wins
+ * (docs/architecture.md#metadata-group). Two rules prevent redirect loops: a node never redirects a
+ * client to itself, and never to a node that rejected a request in the hint's term (the hints no
+ * longer name it). If that leaves no node, the route is {@link Route.Down} and the session waits
+ * for a better table. A wrong route is harmless, because the shard's state machine checks ownership
+ * again when it applies the command.
  *
- * <p>Immutable; any thread. The routes that need no slot are made once, so that asking costs no
- * garbage where it is Local.
+ * <p>Immutable and thread-safe. Slot-independent routes are created once, so a lookup with a Local
+ * result allocates nothing.
  */
 public final class RouteTable {
-  /** Before anything is known. */
+  /** The table before the first view arrives. */
   public static final RouteTable EMPTY =
       new RouteTable(ClusterView.EMPTY, group -> null, new NodeId("0".repeat(40)));
 
@@ -39,8 +38,8 @@ public final class RouteTable {
   private static final Route.Down NOT_SERVED = new Route.Down(Route.Reason.NOT_SERVED);
   private static final Route.Down NO_LEADER = new Route.Down(Route.Reason.NO_LEADER);
 
-  /** What is known of a shard: who leads it, and whether this node can serve it at all. */
-  private record Standing(
+  /** A shard's presumed leader, and the ways in which this node can serve it. */
+  private record ShardRoutes(
       Shard shard,
       @Nullable LeaderHint leader,
       @Nullable Node leaderNode,
@@ -49,54 +48,54 @@ public final class RouteTable {
 
   private final ClusterView view;
   private final NodeId self;
-  private final Map<GroupId, Standing> standings = new HashMap<>();
+  private final Map<GroupId, ShardRoutes> routesByGroup = new HashMap<>();
   private final List<Shard> led = new ArrayList<>();
 
   /**
-   * The first slot of each run of slots that one shard serves, or none, in order; the first is 0. A
-   * handful of numbers mostly, where a table of all slots would be a cache miss for each command.
+   * The first slot of each range of slots with the same owner (or none), ascending from 0. Usually
+   * a handful of numbers, whereas a per-slot table would cost a cache miss per command.
    */
   private final int[] runs;
 
-  /** Who serves a run; null where nobody does. */
-  private final @Nullable Standing[] servers;
+  /** The owner of each range; null if it has none. */
+  private final @Nullable ShardRoutes[] owners;
 
   private RouteTable(
       ClusterView view, Function<GroupId, @Nullable LeaderHint> leaders, NodeId self) {
     this.view = view;
     this.self = self;
-    @Nullable Standing[] bySlot = new Standing[ClusterView.SLOTS];
+    @Nullable ShardRoutes[] bySlot = new ShardRoutes[ClusterView.SLOTS];
     for (Shard shard : view.shards()) {
       LeaderHint leader = leaders.apply(shard.group());
       Node node = leader == null ? null : view.node(leader.node());
       boolean here = leader != null && leader.node().equals(self);
-      Standing standing =
-          new Standing(
+      ShardRoutes shardRoutes =
+          new ShardRoutes(
               shard,
               leader,
               node,
               here ? new Route.Local(shard, true) : null,
               shard.replicas().contains(self) ? new Route.Local(shard, false) : null);
-      standings.put(shard.group(), standing);
+      routesByGroup.put(shard.group(), shardRoutes);
       if (here) {
         led.add(shard);
       }
       for (ClusterView.SlotRange range : shard.slots()) {
-        Arrays.fill(bySlot, range.first(), range.last() + 1, standing);
+        Arrays.fill(bySlot, range.first(), range.last() + 1, shardRoutes);
       }
     }
     runs =
         IntStream.range(0, bySlot.length)
             .filter(slot -> slot == 0 || !Objects.equals(bySlot[slot], bySlot[slot - 1]))
             .toArray();
-    servers = new Standing[runs.length];
-    Arrays.setAll(servers, run -> bySlot[runs[run]]);
+    owners = new ShardRoutes[runs.length];
+    Arrays.setAll(owners, run -> bySlot[runs[run]]);
   }
 
   /**
-   * The routes of this view.
+   * Builds the routes for a view.
    *
-   * @param leaders who leads a group, as far as is known; null where nobody may be named
+   * @param leaders returns a group's presumed leader; null if there is none to redirect to
    * @param self this node
    */
   public static RouteTable of(
@@ -104,7 +103,7 @@ public final class RouteTable {
     return new RouteTable(view, leaders, self);
   }
 
-  /** The view that the routes are of. */
+  /** The view from which the routes were built. */
   public ClusterView view() {
     return view;
   }
@@ -119,37 +118,37 @@ public final class RouteTable {
     return view.shardsOn(self);
   }
 
-  /** Who leads the shard, as far as is known. */
+  /** The shard's presumed leader. */
   public @Nullable NodeId leader(Shard shard) {
-    Standing standing = standings.get(shard.group());
-    LeaderHint hint = standing == null ? null : standing.leader();
+    ShardRoutes shardRoutes = routesByGroup.get(shard.group());
+    LeaderHint hint = shardRoutes == null ? null : shardRoutes.leader();
     return hint == null ? null : hint.node();
   }
 
-  /** The term of the hint that names the shard's leader here; −1 where none is named. */
+  /** The term of the shard's leader hint; −1 if there is no hint. */
   public long leaderTerm(Shard shard) {
-    Standing standing = standings.get(shard.group());
-    LeaderHint hint = standing == null ? null : standing.leader();
+    ShardRoutes shardRoutes = routesByGroup.get(shard.group());
+    LeaderHint hint = shardRoutes == null ? null : shardRoutes.leader();
     return hint == null ? -1 : hint.term();
   }
 
   /**
    * The route of a slot.
    *
-   * @param replicaReads whether the command only reads and its connection reads replicas
+   * @param replicaReads whether the command is read-only and its connection reads from replicas
    */
   public Route route(int slot, boolean replicaReads) {
-    Standing standing = servers[runOf(slot)];
-    if (standing == null) {
+    ShardRoutes shardRoutes = owners[runOf(slot)];
+    if (shardRoutes == null) {
       return view.version() == 0 ? NO_VIEW : NOT_SERVED;
     }
-    if (standing.asLeader() != null) {
-      return standing.asLeader();
+    if (shardRoutes.asLeader() != null) {
+      return shardRoutes.asLeader();
     }
-    if (replicaReads && standing.asReplica() != null) {
-      return standing.asReplica();
+    if (replicaReads && shardRoutes.asReplica() != null) {
+      return shardRoutes.asReplica();
     }
-    Node leader = standing.leaderNode();
+    Node leader = shardRoutes.leaderNode();
     return leader == null ? NO_LEADER : new Route.Moved(slot, leader.client());
   }
 

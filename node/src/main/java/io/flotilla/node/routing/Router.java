@@ -1,19 +1,19 @@
 package io.flotilla.node.routing;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
- * Keeps the {@link RouteTable} that fits the newest view and the newest hints, and wakes those who
- * wait for a better one.
+ * Keeps the {@link RouteTable} current with the latest view and leader hints, and wakes the tasks
+ * that wait for a new one.
  *
- * <p>Any thread. A table is worked out anew at each change of either; changes are rare (a failover,
- * a slot move), routes are asked for with every command.
+ * <p>Thread-safe. The table is rebuilt whenever either changes; changes are rare (a failover, a
+ * slot migration), while every command looks up a route.
  */
 public final class Router {
   private final ClusterViews views;
@@ -22,7 +22,7 @@ public final class Router {
   private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
   private volatile RouteTable table = RouteTable.EMPTY;
 
-  /** A router for this node; it begins to listen at once. */
+  /** Creates this node's router, which subscribes to changes immediately. */
   public Router(ClusterViews views, LeaderHints hints, NodeId self) {
     this.views = views;
     this.hints = hints;
@@ -37,23 +37,23 @@ public final class Router {
 
           @Override
           public void leaderReady(GroupId group) {
-            refresh(); // the routes stay as they are; those who wait look again
+            refresh(); // the routes are unchanged, but waiters recheck
           }
         });
     refresh();
   }
 
-  /** The routes as of now. */
+  /** The current routes. */
   public RouteTable table() {
     return table;
   }
 
   /**
-   * Works the routes out again. Needed where a hint was taken back, of which nobody hears ({@link
-   * LeaderHints#refused}).
+   * Rebuilds the routes. Must be called after a hint is withdrawn, which notifies no listener
+   * ({@link LeaderHints#rejected}).
    */
   public void refresh() {
-    synchronized (waiting) { // else an older table could replace a newer one
+    synchronized (waiting) { // otherwise an older table could replace a newer one
       table = RouteTable.of(views.get(), hints::leader, self);
     }
     for (Runnable waiter = waiting.poll(); waiter != null; waiter = waiting.poll()) {
@@ -62,9 +62,8 @@ public final class Router {
   }
 
   /**
-   * Runs the task once, at the first change after the table that the caller has looked at; at once
-   * if that is not the newest any more. The task must not block; it runs on whatever thread brought
-   * the change.
+   * Runs the task once, at the first change after the given table; immediately if that table is
+   * already outdated. The task runs on the thread that made the change and must not block.
    */
   public void onChange(RouteTable seen, Runnable task) {
     waiting.add(task);
@@ -73,7 +72,7 @@ public final class Router {
     }
   }
 
-  @SuppressWarnings("ReferenceEquality") // the very table
+  @SuppressWarnings("ReferenceEquality") // identity is intended
   private boolean isCurrent(RouteTable seen) {
     return table == seen;
   }

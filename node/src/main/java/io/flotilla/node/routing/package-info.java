@@ -1,6 +1,6 @@
 /**
- * Where a command goes: from its slots, a frozen view of the cluster and hints of who leads, to
- * {@link io.flotilla.node.routing.Route}. Pure: no sockets, no waiting.
+ * Routes commands: computes a {@link io.flotilla.node.routing.Route} from a command's slot, an
+ * immutable cluster view and leader hints. Uses no sockets and never blocks.
  */
 @NullMarked
 package io.flotilla.node.routing;

@@ -1,16 +1,16 @@
 package io.flotilla.node.scripts;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.node.errands.ClusterReach;
-import io.flotilla.node.errands.MetadataEdits;
-import io.flotilla.node.errands.Patience;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.ReplaceLibraries;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataLimits;
-import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import java.time.Duration;
@@ -25,30 +25,30 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster's libraries of functions, read and changed from this node.
+ * Reads and changes the cluster's function libraries from this node.
  *
  * <pre>
- *   read behind a barrier ─▶ compile, check ─▶ compare-and-set in the metadata ─▶ each shard's leader feeds its log
+ *   read behind a barrier ─▶ compile, check ─▶ compare-and-set in the metadata ─▶ each shard's leader logs the change
  *            ▲                                        │                                      │
- *            └──────── somebody else was first ───────┘                 all have applied it: the caller goes on
+ *            └──────── conflicting change ────────────┘                 all have applied it: the call returns
  * </pre>
  *
- * <p><b>Clients tell every node.</b> In Redis each node has libraries of its own, so cluster
- * clients send FUNCTION LOAD and DELETE to all, and fail if one refuses. Here the first node does
- * it for all. The others find it done, and agree, once each: to say the same to one node twice is
- * refused as in Redis.
+ * <p><b>Clients send to every node.</b> In Redis each node has its own libraries, so cluster
+ * clients send FUNCTION LOAD and DELETE to all nodes and fail if one rejects the command. Here the
+ * first node makes the change for the whole cluster. Each other node finds it already done and
+ * reports success once; repeating the command on the same node is rejected, as in Redis.
  *
- * <p>Calls block. Whatever goes wrong is thrown as a {@link CommandException}.
+ * <p>All calls block. Failures are thrown as {@link CommandException}.
  */
 final class ClusterLibraries {
   /** Every shard holds the compiled libraries, and dense code is 30 times the size of its text. */
   private static final long MAX_CODE_BYTES = 8 << 20;
 
-  /** The feature level that brought scripts and functions. */
-  static final int LEVEL = 2;
+  /** The feature level that introduced scripts and functions. */
+  static final int MIN_FEATURE_LEVEL = 2;
 
   /**
-   * What becomes of the libraries that are there when others are loaded; FUNCTION RESTORE's words.
+   * How existing libraries are treated when others are loaded; the policies of FUNCTION RESTORE.
    */
   enum Policy {
     APPEND,
@@ -58,34 +58,35 @@ final class ClusterLibraries {
 
   private record Compiled(long version, LibrarySet set) {}
 
-  private final ClusterReach cluster;
-  private final MetadataEdits edits;
+  private final ClusterAccess cluster;
+  private final MetadataEditor editor;
   private final Duration timeout;
 
-  /** Changes at this node take turns, where they would else undo each other's compare-and-set. */
-  private final ReentrantLock turn = new ReentrantLock(true);
+  /** Serializes changes on this node, which would otherwise fail each other's compare-and-set. */
+  private final ReentrantLock changeLock = new ReentrantLock(true);
 
   /**
-   * The version of each library, present or deleted, that a client has asked this node for. Under
-   * {@link #turn}.
+   * For each present or deleted library, the version that a client has requested through this node.
+   * Guarded by {@link #changeLock}.
    */
-  private final Map<String, Long> askedHere = new HashMap<>();
+  private final Map<String, Long> requestedHere = new HashMap<>();
 
   private volatile Compiled compiled = new Compiled(0, LibrarySet.EMPTY);
 
   /**
-   * A version that every shard was seen to have: applications load the same library at each start.
+   * A version known to be on every shard. Cached because applications reload the same library on
+   * every start.
    */
-  private volatile long everywhere;
+  private volatile long versionOnAllShards;
 
-  /** The libraries of this cluster, where each call has so much time. */
-  ClusterLibraries(ClusterReach cluster, Duration timeout) {
+  /** Creates an instance with the given timeout per call. */
+  ClusterLibraries(ClusterAccess cluster, Duration timeout) {
     this.cluster = cluster;
-    this.edits = new MetadataEdits(cluster);
+    this.editor = new MetadataEditor(cluster);
     this.timeout = timeout;
   }
 
-  /** Compiles libraries that are to be loaded. */
+  /** Compiles libraries before loading them. */
   static List<FunctionLibrary> compile(List<byte[]> texts) {
     checkSize(texts.size(), texts.stream().mapToLong(text -> text.length).sum());
     return texts.stream().map(text -> new FunctionLibrary(ByteString.copyFrom(text))).toList();
@@ -94,50 +95,51 @@ final class ClusterLibraries {
   private static void checkSize(int count, long bytes) {
     if (count > MetadataLimits.MAX_LIBRARIES || bytes > MetadataLimits.MAX_LIBRARY_BYTES) {
       throw new CommandException(
-          "ERR a cluster has at most "
+          "ERR a cluster can have at most "
               + MetadataLimits.MAX_LIBRARIES
               + " libraries, with "
               + MetadataLimits.MAX_LIBRARY_BYTES
-              + " bytes of code in all");
+              + " bytes of code in total");
     }
   }
 
   /** Whether the cluster is known to be at a feature level without scripts and functions. */
-  boolean areNotYet() {
+  boolean isUnsupported() {
     MetadataState metadata = cluster.metadata();
-    return metadata.getVersion() != 0 && metadata.getFeatureLevel() < LEVEL;
+    return metadata.getVersion() != 0 && metadata.getFeatureLevel() < MIN_FEATURE_LEVEL;
   }
 
-  /** The libraries, with every change that was acknowledged anywhere. */
+  /** Returns the libraries, including every change acknowledged by any node. */
   LibrarySet read() {
-    return areNotYet() ? LibrarySet.EMPTY : setOf(edits.newest(new Patience(timeout)));
+    return isUnsupported() ? LibrarySet.EMPTY : setOf(editor.latest(new RetryBudget(timeout)));
   }
 
   /**
-   * Loads libraries, all or none.
+   * Loads libraries atomically.
    *
-   * @param exists the error for one whose name is taken, by that name
+   * @param existsError returns the error for a library name that is already taken
    */
-  void load(List<FunctionLibrary> libraries, Policy policy, UnaryOperator<String> exists) {
+  void load(List<FunctionLibrary> libraries, Policy policy, UnaryOperator<String> existsError) {
     change(
         libraries.stream().map(FunctionLibrary::name).toList(),
         (set, doneElsewhere) -> {
           for (FunctionLibrary library : libraries) {
-            FunctionLibrary there = set.library(library.name());
+            FunctionLibrary existing = set.library(library.name());
             if (policy == Policy.APPEND
-                && there != null
-                && !(there.text().equals(library.text()) && doneElsewhere.test(library.name()))) {
-              throw new CommandException(exists.apply(library.name()));
+                && existing != null
+                && !(existing.text().equals(library.text())
+                    && doneElsewhere.test(library.name()))) {
+              throw new CommandException(existsError.apply(library.name()));
             }
           }
-          LibrarySet wanted = (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
-          if (wanted.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
+          LibrarySet updated = (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
+          if (updated.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
             throw new CommandException(
-                "ERR the libraries of a cluster may compile to "
+                "ERR the libraries of a cluster may compile to at most "
                     + MAX_CODE_BYTES
-                    + " bytes in all");
+                    + " bytes in total");
           }
-          return wanted;
+          return updated;
         });
   }
 
@@ -153,89 +155,94 @@ final class ClusterLibraries {
   }
 
   void flush() {
-    if (!areNotYet()) {
+    if (!isUnsupported()) {
       change(List.of(), (set, doneElsewhere) -> LibrarySet.EMPTY);
     }
   }
 
-  /** A change; it is worked out again if another came between. */
+  /** A change, which is recomputed after a conflict. */
   @FunctionalInterface
   interface Edit {
     /**
-     * What the libraries are to be.
+     * Returns the new set of libraries.
      *
-     * @param doneElsewhere whether the last load or deletion of a name was asked of other nodes
-     *     only
+     * @param doneElsewhere whether the last load or deletion of a name was requested only through
+     *     other nodes
      */
     LibrarySet of(LibrarySet set, Predicate<String> doneElsewhere);
   }
 
-  /** Makes a change that was asked for by these names, and waits until every shard has it. */
+  /**
+   * Makes a change that was requested for these library names, and waits until every shard has
+   * applied it.
+   */
   void change(List<String> names, Edit edit) {
-    Patience patience = new Patience(timeout);
-    turn.lock(); // whoever is before has an earlier deadline
+    RetryBudget budget = new RetryBudget(timeout);
+    changeLock.lock(); // callers ahead in the queue have earlier deadlines
     try {
-      if (!patience.until(() -> commit(names, edit, patience))) {
-        throw new CommandException("TIMEOUT outcome unknown: others keep changing the libraries");
+      if (!budget.retryUntil(() -> commit(names, edit, budget))) {
+        throw new CommandException(
+            "TIMEOUT outcome unknown: concurrent library changes kept conflicting");
       }
     } finally {
-      turn.unlock();
+      changeLock.unlock();
     }
     MetadataState after = cluster.metadata();
     long version = after.getLibrariesVersion();
-    if (version > everywhere) {
-      patience.untilEachShard(
+    if (version > versionOnAllShards) {
+      budget.retryOnEachShard(
           cluster::metadata, shard -> cluster.librariesVersion(shard) >= version);
-      everywhere = version;
+      versionOnAllShards = version;
     }
   }
 
-  /** One attempt; false if somebody else was first. */
-  private boolean commit(List<String> names, Edit edit, Patience patience) {
-    MetadataState before = edits.newest(patience);
-    if (before.getFeatureLevel() < LEVEL) {
-      throw new CommandException("ERR functions come with 'flotilla upgrade finalize'");
+  /** Makes one attempt; returns false on a conflict. */
+  private boolean commit(List<String> names, Edit edit, RetryBudget budget) {
+    MetadataState before = editor.latest(budget);
+    if (before.getFeatureLevel() < MIN_FEATURE_LEVEL) {
+      throw new CommandException(
+          "ERR functions require a newer feature level; run 'flotilla upgrade finalize'");
     }
     Map<String, Long> versions = versions(before);
-    LibrarySet wanted =
+    LibrarySet updated =
         edit.of(
             setOf(before),
             name ->
                 versions.containsKey(name)
-                    && !Objects.equals(versions.get(name), askedHere.get(name)));
-    Verdict verdict =
-        wanted.texts().equals(texts(before))
-            ? new Verdict.Already(before.getVersion())
-            : propose(wanted, before.getLibrariesVersion(), patience);
-    if (verdict == null) {
+                    && !Objects.equals(versions.get(name), requestedHere.get(name)));
+    ApplyResult result =
+        updated.texts().equals(texts(before))
+            ? new ApplyResult.Already(before.getVersion())
+            : propose(updated, before.getLibrariesVersion(), budget);
+    if (result == null) {
       return false;
     }
     Map<String, Long> after = versions(cluster.metadata());
-    askedHere.keySet().retainAll(after.keySet());
+    requestedHere.keySet().retainAll(after.keySet());
     after.forEach((name, version) -> {
       if (names.contains(name)
-          || (verdict instanceof Verdict.Applied && version == verdict.version())) {
-        askedHere.put(name, version);
+          || (result instanceof ApplyResult.Applied && version == result.version())) {
+        requestedHere.put(name, version);
       }
     });
     return true;
   }
 
-  private @Nullable Verdict propose(LibrarySet wanted, long ifVersion, Patience patience) {
-    List<FunctionLibrary> all = wanted.all();
+  private @Nullable ApplyResult propose(LibrarySet updated, long ifVersion, RetryBudget budget) {
+    List<FunctionLibrary> all = updated.all();
     checkSize(all.size(), all.stream().mapToLong(library -> library.text().size()).sum());
     ReplaceLibraries.Builder replace =
         ReplaceLibraries.newBuilder().setIfLibrariesVersion(ifVersion);
     all.forEach(library ->
         replace.addLibraries(Library.newBuilder().setName(library.name()).setCode(library.text())));
-    return edits.commit(MetadataEntry.newBuilder().setReplaceLibraries(replace).build(), patience);
+    return editor.commit(MetadataEntry.newBuilder().setReplaceLibraries(replace).build(), budget);
   }
 
   private LibrarySet setOf(MetadataState metadata) {
     Compiled last = compiled;
     if (last.version() != metadata.getLibrariesVersion()) {
 
-      last = new Compiled(metadata.getLibrariesVersion(), last.set().changedTo(texts(metadata)));
+      last = new Compiled(metadata.getLibrariesVersion(), last.set().withSources(texts(metadata)));
       compiled = last;
     }
     return last.set();

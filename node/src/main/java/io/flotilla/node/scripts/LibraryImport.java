@@ -1,8 +1,8 @@
 package io.flotilla.node.scripts;
 
-import io.flotilla.node.errands.ClusterReach;
-import io.flotilla.node.loading.LibraryLoader;
-import io.flotilla.node.loading.LoadException;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.rdbimport.ImportException;
+import io.flotilla.node.rdbimport.LibraryLoader;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.statemachine.command.CommandException;
@@ -12,49 +12,52 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the libraries of a dump file or a backup. Who asks for some keys by their names gets none.
+ * Loads the function libraries of an RDB file or a backup. An import that filters keys by pattern
+ * skips them, unless it also requests the cluster-wide state.
  */
 public final class LibraryImport implements LibraryLoader {
   private final ClusterLibraries libraries;
-  private final ImportBegin wishes;
+  private final ImportBegin options;
 
-  /** Loads into this cluster; a name that is taken is dealt with as is wished for keys. */
-  public LibraryImport(ClusterReach cluster, ImportBegin wishes) {
+  /**
+   * Creates a loader for the cluster. Name conflicts follow the import's policy for existing keys.
+   */
+  public LibraryImport(ClusterAccess cluster, ImportBegin options) {
     this.libraries = new ClusterLibraries(cluster, ScriptCommands.TIMEOUT);
-    this.wishes = wishes;
+    this.options = options;
   }
 
   @Override
-  public @Nullable String take(byte[] text) {
-    if (wishes.getMatchingCount() > 0 && !wishes.getSharedState()) {
+  public @Nullable String load(byte[] text) {
+    if (options.getMatchingCount() > 0 && !options.getSharedState()) {
       return null;
     }
     try {
       FunctionLibrary library = ClusterLibraries.compile(List.of(text)).getFirst();
-      if (!wishes.getCheckOnly()) {
+      if (!options.getCheckOnly()) {
         libraries.change(List.of(), (set, doneElsewhere) -> with(set, library));
       }
       return null;
     } catch (CommandException e) {
-      String words = e.reply().text();
-      if (!words.startsWith("ERR ")) {
-        throw new LoadException(
-            LoadException.Kind.NO_PROGRESS, "a library of functions could not be loaded: " + words);
+      String error = e.reply().text();
+      if (!error.startsWith("ERR ")) {
+        throw new ImportException(
+            ImportException.Kind.NO_PROGRESS, "could not load a function library: " + error);
       }
-      return words.substring("ERR ".length());
+      return error.substring("ERR ".length());
     }
   }
 
   private LibrarySet with(LibrarySet set, FunctionLibrary library) {
-    FunctionLibrary there = set.library(library.name());
-    if (there == null || wishes.getExisting() == ImportExisting.IMPORT_EXISTING_REPLACE) {
+    FunctionLibrary existing = set.library(library.name());
+    if (existing == null || options.getExisting() == ImportExisting.IMPORT_EXISTING_REPLACE) {
       return set.with(List.of(library));
     }
-    if (there.text().equals(library.text())
-        || wishes.getExisting() == ImportExisting.IMPORT_EXISTING_SKIP) {
+    if (existing.text().equals(library.text())
+        || options.getExisting() == ImportExisting.IMPORT_EXISTING_SKIP) {
       return set;
     }
     throw new CommandException(
-        "ERR the cluster has another '" + library.name() + "'; see --existing");
+        "ERR the cluster has a different library named '" + library.name() + "'; see --existing");
   }
 }

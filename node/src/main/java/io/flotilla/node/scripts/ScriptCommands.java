@@ -1,10 +1,10 @@
 package io.flotilla.node.scripts;
 
-import io.flotilla.node.errands.ClusterErrand;
-import io.flotilla.node.errands.ClusterReach;
-import io.flotilla.node.errands.MultiStepChange;
-import io.flotilla.node.errands.Patience;
-import io.flotilla.node.session.CommandBook.Bindings;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MultiStepChange;
+import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.NodeFeature;
 import io.flotilla.proto.nodes.LoadOutcome;
@@ -12,28 +12,30 @@ import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.command.Family;
+import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
 
-/** The node's part in scripts and functions: what is said to one node is done on every shard. */
+/**
+ * The node's side of scripts and functions: a command sent to one node is applied on every shard.
+ */
 public final class ScriptCommands implements NodeFeature {
-  /** The commands that the node answers. */
-  public static final List<Family> FAMILIES =
+  /** The commands that the node handles. */
+  public static final List<CommandGroup> COMMAND_GROUPS =
       List.of(
-          Family.of("scripting", AclCategory.SCRIPTING, List.of(LibraryCommands.ROWS)),
-          Family.of("scripting", List.of(LibraryCommands.CONTAINERS)));
+          CommandGroup.of("scripting", AclCategory.SCRIPTING, List.of(FunctionCommands.SPECS)),
+          CommandGroup.of("scripting", List.of(FunctionCommands.CONTAINERS)));
 
-  /** How long a command may take to reach every shard: several elections. */
+  /** Time allowed for a command to reach every shard: several elections. */
   public static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  private final ClusterReach cluster;
+  private final ClusterAccess cluster;
   private final Duration timeout;
   private final ClusterLibraries libraries;
 
-  /** The commands on this cluster, each with so much time. */
-  public ScriptCommands(ClusterReach cluster, Duration timeout) {
+  /** Creates the commands with the given timeout per command. */
+  public ScriptCommands(ClusterAccess cluster, Duration timeout) {
     this.cluster = cluster;
     this.timeout = timeout;
     this.libraries = new ClusterLibraries(cluster, timeout);
@@ -41,11 +43,11 @@ public final class ScriptCommands implements NodeFeature {
 
   @Override
   public void bind(Bindings bindings) {
-    new LibraryCommands(libraries).bind(bindings);
+    new FunctionCommands(libraries).bind(bindings);
     bindings
         .gate(new ScriptTextLimit())
-        .run("script|load", new ClusterErrand(Target.SHARDS, this::load))
-        .run("script|flush", new ClusterErrand(Target.SHARDS, this::flush));
+        .run("script|load", new ClusterWideCommand(Target.SHARDS, this::load))
+        .run("script|flush", new ClusterWideCommand(Target.SHARDS, this::flush));
   }
 
   private Reply load(byte[][] argv) {
@@ -54,31 +56,32 @@ public final class ScriptCommands implements NodeFeature {
   }
 
   private Reply flush(byte[][] argv) {
-    if (!LibraryCommands.isFlush(argv)) {
+    if (!FunctionCommands.isValidFlush(argv)) {
       return Reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    if (!libraries.areNotYet()) {
+    if (!libraries.isUnsupported()) {
       onEveryShard(argv);
     }
     return Reply.OK;
   }
 
-  /** Both commands may be done twice, so an unknown outcome is a reason to try again. */
+  /** Both commands are idempotent, so an unknown outcome is retried. */
   private void onEveryShard(byte[][] argv) {
-    Patience patience = new Patience(timeout);
-    if (!patience.until(() -> cluster.metadata().getFeatureLevel() >= ClusterLibraries.LEVEL)) {
+    RetryBudget budget = new RetryBudget(timeout);
+    if (!budget.retryUntil(
+        () -> cluster.metadata().getFeatureLevel() >= ClusterLibraries.MIN_FEATURE_LEVEL)) {
       throw new CommandException("CLUSTERDOWN The cluster is down");
     }
     MultiStepChange shards = new MultiStepChange();
-    patience.untilEachShard(
+    budget.retryOnEachShard(
         cluster::metadata, shard -> shards.step(() -> isDone(cluster.run(shard, argv))));
   }
 
   private static boolean isDone(LoadOutcome outcome) {
     String error = outcome.getError();
-    boolean shardIsNotFedYet =
+    boolean shardNotSyncedYet =
         error.startsWith("CLUSTERDOWN") || error.startsWith("ERR unknown command");
-    if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE || shardIsNotFedYet) {
+    if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE || shardNotSyncedYet) {
       return false;
     }
     if (!error.isEmpty()) {

@@ -1,26 +1,26 @@
 package io.flotilla.node.scripts;
 
 import io.flotilla.node.session.ClientRequest;
-import io.flotilla.node.session.Gate;
+import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.functions.Shebang;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps script texts that are too long to compile out of the log, at every feature level. */
-final class ScriptTextLimit implements Gate {
+/** Keeps scripts that are too long to compile out of the log, at every feature level. */
+final class ScriptTextLimit implements RequestGate {
   static final Reply.Error TOO_LONG = new Reply.Error("ERR " + Compiler.TEXT_TOO_LONG);
 
   @Override
-  public Station station() {
-    return Station.MODE;
+  public Stage stage() {
+    return Stage.MODE;
   }
 
   @Override
-  public @Nullable Reply refusal(Session session, ClientRequest request) {
+  public @Nullable Reply rejection(Session session, ClientRequest request) {
     byte[][] argv = request.arguments();
-    // The lengths come first, so that other commands pay for no comparison of names.
+    // Check the lengths first, so that other commands do not pay for a name comparison.
     if (argv.length < 3 || Math.max(argv[1].length, argv[2].length) <= Compiler.MAX_TOKENS) {
       return null;
     }

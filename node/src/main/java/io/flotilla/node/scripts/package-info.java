@@ -1,4 +1,4 @@
-/** Libraries of functions and texts of scripts, on their way from any node to every shard. */
+/** Distributes function libraries and scripts from any node to every shard. */
 @NullMarked
 package io.flotilla.node.scripts;
 

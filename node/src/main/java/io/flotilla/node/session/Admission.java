@@ -5,22 +5,22 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The node's own bounds, asked before a command that may grow the data goes to the log: memory,
- * disk. A refusal says that the command certainly was not run. Any thread; a few volatile reads.
+ * Checks the node's memory and disk limits before a command that may grow the data is submitted to
+ * the log. A rejected command definitely did not run. Thread-safe; costs a few volatile reads.
  */
 @FunctionalInterface
 public interface Admission {
-  /** Takes everything. */
+  /** Admits every command. */
   Admission OPEN = command -> null;
 
-  /** The error for the client, or null if the command may go on. */
-  @Nullable Reply refusal(Command command);
+  /** The error for the client, or null if the command may proceed. */
+  @Nullable Reply rejection(Command command);
 
-  /** A request above this takes a part of the heap that matters by itself. */
+  /** A request above this size uses a significant part of the heap on its own. */
   long LARGE_BYTES = 16 << 20;
 
-  /** The error for such a request, which has arrived; null if it may go on. */
-  default @Nullable Reply refusalOfLarge() {
+  /** The error for a received request above {@link #LARGE_BYTES}; null if it may proceed. */
+  default @Nullable Reply largeRequestRejection() {
     return null;
   }
 }

@@ -4,7 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.TreeSet;
 
-/** A line of CLIENT LIST under way: fields in Redis's order, and flags. */
+/** Builder for one line of CLIENT LIST: fields in Redis's order, and flags. */
 public final class ClientDescription {
   /** Redis's order of the flags. */
   private static final String FLAGS = "OSMPxbtRBdcuAUreT";
@@ -12,7 +12,7 @@ public final class ClientDescription {
   private final Map<String, Object> fields = new LinkedHashMap<>();
   private final TreeSet<Integer> flags = new TreeSet<>();
 
-  /** Adds a field behind the others, or gives one that is there its value. */
+  /** Appends a field, or sets the value of an existing one. */
   public ClientDescription set(String field, Object value) {
     fields.put(field, value);
     return this;
@@ -20,11 +20,11 @@ public final class ClientDescription {
 
   /** Adds a flag, one of Redis's letters. */
   public ClientDescription flag(char letter) {
-    int place = FLAGS.indexOf(letter);
-    if (place < 0) {
-      throw new IllegalArgumentException("Redis has no flag " + letter);
+    int position = FLAGS.indexOf(letter);
+    if (position < 0) {
+      throw new IllegalArgumentException("unknown client flag: " + letter);
     }
-    flags.add(place);
+    flags.add(position);
     return this;
   }
 
@@ -36,7 +36,7 @@ public final class ClientDescription {
   /** The flags; {@code N} if there are none. */
   public String flags() {
     StringBuilder letters = new StringBuilder();
-    flags.forEach(place -> letters.append(FLAGS.charAt(place)));
+    flags.forEach(position -> letters.append(FLAGS.charAt(position)));
     return letters.isEmpty() ? "N" : letters.toString();
   }
 

@@ -2,17 +2,14 @@ package io.flotilla.node.session;
 
 import java.util.function.Predicate;
 
-/**
- * What CLIENT LIST or KILL can choose clients by, beside its own filters: a word and a value behind
- * it.
- */
+/** An additional filter for CLIENT LIST or CLIENT KILL: a keyword followed by a value. */
 @FunctionalInterface
 public interface ClientFilter {
   /**
-   * Whom the value chooses.
+   * Returns a predicate for the clients that match the value.
    *
-   * @throws io.flotilla.statemachine.command.CommandException in Redis's words, if the value is
-   *     none
+   * @throws io.flotilla.statemachine.command.CommandException with Redis's error text if the value
+   *     is invalid
    */
   Predicate<Session> choose(byte[] value);
 }

@@ -9,44 +9,43 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the clients of a node hold: requests, replies, and the names that they watch, hear or track.
- * Where that is more than the {@link ClientMemoryLimit}, those who hold most are closed, but for
- * who has said CLIENT NO-EVICT.
+ * Tracks the memory held by a node's clients: requests, replies, and the names that they watch,
+ * subscribe to or track. Above the {@link ClientMemoryLimit}, the largest clients are disconnected,
+ * except those that set CLIENT NO-EVICT.
  *
- * <p>A client that holds little is neither counted nor closed. So usual clients never meet at the
- * sum, and an operator can always come in and raise the limit.
+ * <p>A client that holds little is neither counted nor disconnected. Typical clients therefore
+ * never contend on the total, and an operator can always connect and raise the limit.
  *
- * <p>Any thread.
+ * <p>Thread-safe.
  */
 public final class ClientMemory {
   private static final Logger log = LoggerFactory.getLogger(ClientMemory.class);
 
-  /** Less than Redis takes for a client that does nothing. */
-  static final long LITTLE_BYTES = 16 << 10;
+  /** Less than Redis uses for an idle client. */
+  static final long MIN_COUNTED_BYTES = 16 << 10;
 
   /**
-   * What a name that is remembered for a client takes beside its bytes: its objects, and its places
-   * in tables.
+   * Overhead of a name stored for a client, beyond its bytes: its objects and its table entries.
    */
-  public static final long AROUND_A_NAME_BYTES = 300;
+  public static final long NAME_OVERHEAD_BYTES = 300;
 
-  /** What a connection and its session take by themselves, roughly. */
+  /** Approximate base memory of a connection and its session. */
   private static final long CONNECTION_BYTES = 2 << 10;
 
-  private final Front front;
+  private final SessionContext context;
   private final AtomicLong total = new AtomicLong();
 
-  ClientMemory(Front front) {
-    this.front = front;
+  ClientMemory(SessionContext context) {
+    this.context = context;
   }
 
-  /** One client's part. */
+  /** One client's memory usage. */
   final class Account {
     private final Session session;
     private volatile long bytes;
     private volatile boolean ended;
 
-    /** What the sum has of it; guarded by this. */
+    /** The amount included in the total. Guarded by this. */
     private long counted;
 
     Account(Session session) {
@@ -57,14 +56,17 @@ public final class ClientMemory {
       return bytes;
     }
 
-    /** The client holds so much now; whether it may go on. On its loop. */
-    boolean holds(long heldBytes) {
+    /**
+     * Records the client's current usage; returns false if it is being disconnected. Called on its
+     * loop.
+     */
+    boolean update(long heldBytes) {
       long now = CONNECTION_BYTES + heldBytes;
       long before = bytes;
       if (now != before) {
         bytes = now;
       }
-      if (now > LITTLE_BYTES || before > LITTLE_BYTES) {
+      if (now > MIN_COUNTED_BYTES || before > MIN_COUNTED_BYTES) {
         count();
         if (isEvictable()) {
           enforce();
@@ -73,40 +75,43 @@ public final class ClientMemory {
       return !ended;
     }
 
-    /** The connection is gone, or about to be: nobody else must go for what it holds. */
+    /**
+     * Removes a closed or closing connection from the total, so that no other client is evicted for
+     * its memory.
+     */
     void end() {
       ended = true;
       count();
     }
 
     private synchronized void count() {
-      long now = ended || bytes <= LITTLE_BYTES ? 0 : bytes;
+      long now = ended || bytes <= MIN_COUNTED_BYTES ? 0 : bytes;
       total.addAndGet(now - counted);
       counted = now;
     }
 
     private boolean isEvictable() {
-      return !ended && bytes > LITTLE_BYTES && !session.client().isNoEvict();
+      return !ended && bytes > MIN_COUNTED_BYTES && !session.client().isNoEvict();
     }
   }
 
-  /** Closes clients until the rest is within the limit. */
+  /** Disconnects clients until the total is within the limit. */
   void enforce() {
-    long limit = front.settings().clientMemoryLimit().bytes(this::maxMemory);
+    long limit = context.settings().clientMemoryLimit().bytes(this::maxMemory);
     if (total.get() > limit) {
       evictDownTo(limit);
     }
   }
 
   private long maxMemory() {
-    ClusterView view = front.router().table().view();
+    ClusterView view = context.router().table().view();
     return MemorySettings.of(view.settings().values(), view.featureLevel()).maxBytes();
   }
 
   private synchronized void evictDownTo(long limit) {
     record Holder(Account account, long bytes) {} // accounts change while they are sorted
     List<Holder> largestFirst =
-        front.clients().all().stream()
+        context.clients().all().stream()
             .map(Session::memory)
             .filter(Account::isEvictable)
             .map(each -> new Holder(each, each.bytes))
@@ -118,12 +123,14 @@ public final class ClientMemory {
       }
       Session session = each.account().session;
       log.warn(
-          "client {} is closed: it holds {} bytes, and all together more than maxmemory-clients",
+          "evicting client, total client memory exceeds maxmemory-clients: client={} bytes={}",
           session.connection().remote(),
           each.bytes());
       each.account().end();
-      front.counters().evictedClients.increment();
-      front.clients().leave(session); // now, though its own loop closes it a moment later
+      context.counters().evictedClients.increment();
+      context
+          .clients()
+          .unregister(session); // immediately, although its own loop closes it a moment later
       session.kill();
     }
   }

@@ -3,17 +3,17 @@ package io.flotilla.node.session;
 import java.util.function.LongSupplier;
 
 /**
- * Redis's maxmemory-clients: what all clients of a node may hold together.
+ * Redis's maxmemory-clients: the memory limit for all clients of a node together.
  *
- * @param amount bytes, or percent of maxmemory; 0 for no bound
+ * @param amount bytes, or percent of maxmemory; 0 for no limit
  */
 public record ClientMemoryLimit(long amount, boolean isPercent) {
   static final ClientMemoryLimit NONE = new ClientMemoryLimit(0, false);
 
-  /** A lower limit counts as this, as in Redis. */
+  /** Lower limits are raised to this, as in Redis. */
   private static final long MIN_BYTES = 128 << 10;
 
-  /** The limit that {@link #toString} has written. */
+  /** Parses the output of {@link #toString}. */
   public static ClientMemoryLimit parse(String text) {
     return new ClientMemoryLimit(Long.parseLong(text.replace("%", "")), text.endsWith("%"));
   }

@@ -1,23 +1,23 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.routing.Route;
-import io.flotilla.node.session.CommandBook.BoundCommand;
-import io.flotilla.node.session.NodeCommand.Later;
+import io.flotilla.node.session.CommandRegistry.BoundCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client's request, from its arrival until its reply has left: what was asked, and its place in
- * the {@link ReplyLine}.
+ * A client's request from its arrival until its reply is written: the command, and its entry in the
+ * {@link ReplyQueue}.
  *
- * <p>It is answered once, by whoever knows the reply, at any time; the line keeps the order. On the
- * connection's loop only.
+ * <p>It is completed once, at any time, by the code that has the reply; the queue preserves the
+ * order. Confined to the connection's loop.
  */
-public final class ClientRequest implements Later {
+public final class ClientRequest implements ReplyCallback {
   static final byte[][] NO_ARGUMENTS = {};
 
-  /** The reply of what answers by pushes, or not at all; a mark, never written. */
-  private static final Reply SILENCE = new Reply.Simple("");
+  /** Sentinel for a request that replies with pushes or not at all. Never written. */
+  private static final Reply NO_REPLY = new Reply.Simple("");
 
   private final Session session;
   private final @Nullable BoundCommand entry;
@@ -26,35 +26,38 @@ public final class ClientRequest implements Later {
   private final long sinceNanos;
   private boolean muted;
 
-  /** Whether it has not run: refused or queued, so it is no call in anybody's statistics. */
+  /**
+   * Whether it was rejected or queued instead of run, so that it does not count as a call in any
+   * statistics.
+   */
   private boolean notRun;
 
-  /** Whether a part of its reply was made, and may grow old while the rest is awaited. */
-  private volatile boolean partlyAnswered;
+  /** Whether part of its reply exists, which may become stale while the rest is pending. */
+  private volatile boolean replyStarted;
 
-  /** Whether it is known to be the first in its line; see {@link ReplyFlow}. */
+  /** Whether it is known to be at the head of its reply queue; see {@link ReplyFlowControl}. */
   private volatile boolean first;
 
-  /** What {@link ReplyFlow} has counted for its reply. */
+  /** The bytes that {@link ReplyFlowControl} has counted for its reply. */
   private volatile long pendingBytes;
 
   private boolean cached;
 
-  /** Whether it is a script that goes to its shard though memory is short. */
+  /** Whether it is a script that goes to its shard although memory is over the limit. */
   private boolean overLimit;
 
   private int slot = KeySlot.NO_KEYS;
   private Route.@Nullable Local route;
   private @Nullable Reply reply;
-  private long ranNanos;
+  private long executionNanos;
 
   /**
-   * A request that has arrived.
+   * Creates a request that has just arrived.
    *
-   * @param entry its command; null if there is none of this name
-   * @param cost what it counts for among the bytes in flight
+   * @param entry its command; null if the name is unknown
+   * @param cost the bytes that it counts as in flight
    * @param muted whether the client wants no reply (CLIENT REPLY)
-   * @param sinceNanos when it was taken up, {@code nanoTime}
+   * @param sinceNanos the {@code nanoTime} at which processing started
    */
   ClientRequest(
       Session session,
@@ -71,7 +74,7 @@ public final class ClientRequest implements Later {
     this.sinceNanos = sinceNanos;
   }
 
-  // ------------------------------------------------------------------ what was asked
+  // ------------------------------------------------------------------ request
 
   void overLimit() {
     overLimit = true;
@@ -84,12 +87,12 @@ public final class ClientRequest implements Later {
   /** Its command. */
   public BoundCommand entry() {
     if (entry == null) {
-      throw new IllegalStateException("an unknown command was let through");
+      throw new IllegalStateException("an unknown command passed validation");
     }
     return entry;
   }
 
-  /** Its command; null if there is none of this name. */
+  /** Its command; null if the name is unknown. */
   @Nullable BoundCommand entryIfKnown() {
     return entry;
   }
@@ -109,17 +112,17 @@ public final class ClientRequest implements Later {
     return route;
   }
 
-  /** Of EXEC, which has no keys of its own. */
-  void concerns(int itsSlot) {
-    slot = itsSlot;
+  /** Sets the slot of EXEC, which has no keys of its own. */
+  void setSlot(int newSlot) {
+    slot = newSlot;
   }
 
-  void goesTo(int itsSlot, Route.Local itsRoute) {
-    slot = itsSlot;
-    route = itsRoute;
+  void setRoute(int newSlot, Route.Local newRoute) {
+    slot = newSlot;
+    route = newRoute;
   }
 
-  /** Says, before it runs, whether the client keeps what it reads (CLIENT TRACKING). */
+  /** Sets, before it runs, whether the client caches what it reads (CLIENT TRACKING). */
   public void cached(boolean value) {
     cached = value;
   }
@@ -136,7 +139,7 @@ public final class ClientRequest implements Later {
     return muted;
   }
 
-  /** CLIENT REPLY decides on its own reply too. */
+  /** CLIENT REPLY also controls its own reply. */
   void muted(boolean value) {
     muted = value;
   }
@@ -145,30 +148,34 @@ public final class ClientRequest implements Later {
     return sinceNanos;
   }
 
-  // ------------------------------------------------------------------ what became of it
+  // ------------------------------------------------------------------ outcome
 
-  /** Answers it; the reply leaves when those before it have left. */
+  /** Completes the request. The reply is written after all earlier ones. */
   @Override
-  public void answer(Reply value) {
-    put(value);
-    session.answered();
-  }
-
-  /** Ends it without a reply, for what has answered by {@link Session#push}, or need not. */
-  public void answerNothing() {
-    answer(SILENCE);
+  public void complete(Reply value) {
+    setReply(value);
+    session.flushCompleted();
   }
 
   /**
-   * A part of its reply is there: nothing that is newer may reach the client before it. Any thread.
+   * Completes the request without a reply, for commands that replied with {@link Session#push} or
+   * need no reply.
    */
-  void partlyAnswered() {
-    partlyAnswered = true;
+  public void completeWithoutReply() {
+    complete(NO_REPLY);
   }
 
-  /** Whether its reply, or a part of it, is there. */
-  boolean isBegun() {
-    return partlyAnswered || reply != null;
+  /**
+   * Records that part of its reply exists, so nothing newer may reach the client before it. May be
+   * called from any thread.
+   */
+  void replyStarted() {
+    replyStarted = true;
+  }
+
+  /** Whether its reply, or part of it, exists. */
+  boolean hasStartedReply() {
+    return replyStarted || reply != null;
   }
 
   boolean isFirst() {
@@ -187,42 +194,45 @@ public final class ClientRequest implements Later {
     pendingBytes = bytes;
   }
 
-  /** Answers what has not run: it was refused, or queued. */
-  void answerNotRun(Reply value) {
+  /** Completes a request that was rejected or queued instead of run. */
+  void completeNotRun(Reply value) {
     notRun = true;
-    answer(value);
+    complete(value);
   }
 
-  /** Fills its place; whoever fills several lets the replies leave behind the last one. */
-  void put(Reply value) {
+  /**
+   * Sets the reply without writing it. A caller that sets several triggers the write after the last
+   * one.
+   */
+  void setReply(Reply value) {
     if (reply != null) {
-      throw new IllegalStateException("a request was answered twice");
+      throw new IllegalStateException("request completed twice");
     }
     reply = value;
   }
 
-  /** The reply; null while it is awaited. */
+  /** The reply; null while it is pending. */
   @Nullable Reply reply() {
     return reply;
   }
 
-  @SuppressWarnings("ReferenceEquality") // a mark
+  @SuppressWarnings("ReferenceEquality") // a sentinel
   boolean isSilent() {
-    return muted || reply == SILENCE;
+    return muted || reply == NO_REPLY;
   }
 
   boolean hasRun() {
     return !notRun && entry != null;
   }
 
-  /** A machine, or the node, was busy with it for so long, or for so long more. */
+  /** Adds execution time spent in a state machine or on the node. */
   @Override
-  public void ran(long nanos) {
-    ranNanos += nanos;
+  public void addExecutionTime(long nanos) {
+    executionNanos += nanos;
   }
 
-  /** How long a machine, or the node, was busy with it: what SLOWLOG tells. */
-  long ranNanos() {
-    return ranNanos;
+  /** The execution time in a state machine or on the node, as reported by SLOWLOG. */
+  long executionNanos() {
+    return executionNanos;
   }
 }

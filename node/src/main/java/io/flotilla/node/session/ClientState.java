@@ -4,15 +4,16 @@ import io.flotilla.node.resp.Protocol;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What a client has told of itself and what it is doing: what CLIENT LIST shows of other sessions.
+ * A client's self-reported attributes and current activity, as CLIENT LIST shows them to other
+ * sessions.
  *
- * <p>Written on the connection's loop, read by any thread, which may see it a moment old.
+ * <p>Written on the connection's loop. Any thread may read it and may see slightly stale values.
  */
 public final class ClientState {
   private static final byte[] NO_NAME = {};
 
-  private final Front front;
-  private final long bornNanos;
+  private final SessionContext context;
+  private final long createdNanos;
   private volatile byte[] name = NO_NAME;
   private volatile String libraryName = "";
   private volatile String libraryVersion = "";
@@ -26,10 +27,10 @@ public final class ClientState {
   private volatile long lastNanos;
   private volatile String lastCommand = "NULL";
 
-  ClientState(Front front) {
-    this.front = front;
-    this.bornNanos = front.nanoTime();
-    this.lastNanos = bornNanos;
+  ClientState(SessionContext context) {
+    this.context = context;
+    this.createdNanos = context.nanoTime();
+    this.lastNanos = createdNanos;
   }
 
   /** The name that the client gave itself; empty if none. */
@@ -77,7 +78,7 @@ public final class ClientState {
     noTouch = value;
   }
 
-  /** READONLY and READWRITE: whether its reads may be answered by a replica. */
+  /** Whether a replica may serve its reads; set by READONLY and READWRITE. */
   public boolean isReadOnly() {
     return readOnly;
   }
@@ -96,7 +97,7 @@ public final class ClientState {
     protocol = value;
   }
 
-  /** Its class, which decides on its limits. */
+  /** Its client type, which determines its limits. */
   public ClientType type() {
     return type;
   }
@@ -105,7 +106,7 @@ public final class ClientState {
     type = value;
   }
 
-  /** Whether it is told of every command: MONITOR. */
+  /** Whether it is in MONITOR mode. */
   public boolean isMonitoring() {
     return monitoring;
   }
@@ -114,7 +115,7 @@ public final class ClientState {
     monitoring = value;
   }
 
-  /** How many commands are queued behind MULTI; −1 outside. */
+  /** The number of commands queued after MULTI; −1 outside a transaction. */
   public int queuedCommands() {
     return queuedCommands;
   }
@@ -128,15 +129,18 @@ public final class ClientState {
     return lastCommand;
   }
 
-  /** What others see costs a fence to write, and mostly it is the same again. */
-  @SuppressWarnings("ReferenceEquality") // of one table: the same command, the same string
+  /**
+   * Skips the write if the value is unchanged, as it usually is, because a volatile write costs a
+   * fence.
+   */
+  @SuppressWarnings("ReferenceEquality") // a command's name is always the same instance
   void lastCommand(String value) {
     if (lastCommand != value) {
       lastCommand = value;
     }
   }
 
-  /** Requests have arrived. */
+  /** Records that requests have arrived. */
   void active(long nowNanos) {
     lastNanos = nowNanos;
   }
@@ -147,15 +151,15 @@ public final class ClientState {
 
   /** Seconds since the last request. */
   public long idleSeconds() {
-    return TimeUnit.NANOSECONDS.toSeconds(Math.max(0, idleNanos(front.nanoTime())));
+    return TimeUnit.NANOSECONDS.toSeconds(Math.max(0, idleNanos(context.nanoTime())));
   }
 
   /** Seconds since the connection was opened. */
   public long ageSeconds() {
-    return TimeUnit.NANOSECONDS.toSeconds(front.nanoTime() - bornNanos);
+    return TimeUnit.NANOSECONDS.toSeconds(context.nanoTime() - createdNanos);
   }
 
-  /** RESET: as on a new connection. */
+  /** Restores the state of a new connection, for RESET. */
   void reset() {
     name(NO_NAME);
     noEvict(false);

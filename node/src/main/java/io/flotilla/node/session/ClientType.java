@@ -1,12 +1,12 @@
 package io.flotilla.node.session;
 
-/** The classes of clients that Redis tells apart, in CLIENT LIST and in the limits of output. */
+/** The client classes that Redis distinguishes in CLIENT LIST and in output buffer limits. */
 public enum ClientType {
   NORMAL,
-  /** Nobody is one here: replicas follow the log. */
+  /** Never used by a client here, because replicas follow the Raft log. */
   MASTER,
   /** As {@link #MASTER}. */
   REPLICA,
-  /** It subscribes to something. */
+  /** A client with at least one subscription. */
   PUBSUB
 }

@@ -1,52 +1,52 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.session.NodeCommand.Later;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 
 /**
- * How a command runs, once it has passed every station of the {@link CommandPath}.
+ * Executes a command that has passed every check of the {@link CommandDispatcher}.
  *
- * <p>What the node answers by itself is a {@link NodeCommand}, and what a shard answers needs
- * nothing; a runner of its own is for what does more, as a command that lets its client wait. It is
- * bound to the command's name by {@link CommandBook.Bindings#run}. Called on the connection's loop;
- * must not block.
+ * <p>A command that the node executes is a {@link NodeCommand}, and one that a shard executes needs
+ * no binding. A custom runner is for commands that do more, such as blocking their client. It is
+ * bound to the command's name with {@link CommandRegistry.Bindings#run}. Called on the connection's
+ * loop; must not block.
  */
 public interface CommandRunner {
-  /** Where a command goes. */
+  /** The destination of a command. */
   enum Target {
-    /** To the shard of its keys, or to any if it turns out to have none. */
+    /** The shard of its keys, or any shard if it turns out to have none. */
     KEYS,
-    /** To the shard of the slot that it names as its second argument. */
+    /** The shard of the slot given as its second argument. */
     SLOT,
-    /** To the shards that the node leads; it has no keys. */
+    /** The shards that the node leads; the command has no keys. */
     SHARDS,
-    /** Nowhere: the node answers. */
+    /** The node itself. */
     NODE
   }
 
-  /** When a command may run while earlier replies of its connection are awaited. */
-  enum Turn {
-    /** At once: it depends on nothing else, or its shard keeps the order. */
-    AT_ONCE,
-    /** When each WATCH before it has its answer. */
-    BEHIND_WATCHES,
-    /** When all earlier replies are there: it observes, changes or emits. */
-    IN_TURN
+  /** When a command may run relative to its connection's pending replies. */
+  enum Ordering {
+    /** Immediately: it depends on nothing else, or its shard preserves the order. */
+    IMMEDIATE,
+    /** After every earlier WATCH has completed. */
+    AFTER_WATCHES,
+    /** After all earlier replies are ready, because it observes, changes or emits. */
+    IN_ORDER
   }
 
-  /** Runs the request, and sees to it that it is answered once, now or later. */
+  /** Runs the request and ensures that it is completed exactly once, now or later. */
   void run(Session session, ClientRequest request);
 
   /**
-   * Runs a queued request at its place in EXEC. Nothing may wait for long here. Never called for
-   * what a shard answers, for that is in EXEC's entry.
+   * Runs a queued request at its position in EXEC. Must not wait for long. Never called for shard
+   * commands, which are part of EXEC's entry.
    *
-   * @param later takes the reply for EXEC's array, once
+   * @param callback receives the reply for EXEC's array, once
    */
-  default void runInExec(Session session, ClientRequest queued, Later later) {
-    throw new IllegalStateException(queued.entry().command().fullName() + " is for a shard");
+  default void runInExec(Session session, ClientRequest queued, ReplyCallback callback) {
+    throw new IllegalStateException(queued.entry().command().fullName() + " must run on a shard");
   }
 
   Target target();
 
-  Turn turn();
+  Ordering ordering();
 }

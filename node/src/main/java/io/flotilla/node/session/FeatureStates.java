@@ -5,8 +5,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the features remember of one session: none for most, a handful at the most, so it is
- * searched from end to end. Written on the connection's loop, read by any thread.
+ * The per-feature state of one session. Most sessions have none and the rest a handful, so lookup
+ * is linear. Written on the connection's loop, read by any thread.
  */
 final class FeatureStates {
   private static final SessionFeature[] NONE = {};

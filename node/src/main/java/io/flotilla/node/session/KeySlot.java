@@ -1,50 +1,50 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.session.CommandBook.BoundCommand;
+import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Integers;
 
-/** The slot that a request is for; a negative number says why there is none. */
+/** Computes a request's slot. A negative result gives the reason there is none. */
 final class KeySlot {
   /** There are no keys among the arguments. */
   static final int NO_KEYS = -1;
 
-  /** The keys are of several slots. */
-  static final int SEVERAL = -2;
+  /** The keys belong to several slots. */
+  static final int CROSS_SLOT = -2;
 
-  /** The arguments do not say where the keys are; the command will refuse them. */
-  static final int UNCLEAR = -3;
+  /** The keys cannot be located in the arguments; the command will reject them. */
+  static final int INVALID = -3;
 
   private KeySlot() {}
 
   /** The slot of the keys. */
   static int of(BoundCommand entry, byte[][] argv) {
-    int only = entry.onlyKeyPlace();
+    int only = entry.onlyKeyIndex();
     if (only > 0) {
       return HashSlot.of(argv[only]);
     }
-    int[] places = entry.command().keyPlaces(argv);
-    if (places == null) {
-      return UNCLEAR;
+    int[] keyIndexes = entry.command().keyIndexes(argv);
+    if (keyIndexes == null) {
+      return INVALID;
     }
     int slot = NO_KEYS;
-    for (int place : places) {
-      int each = HashSlot.of(argv[place]);
+    for (int index : keyIndexes) {
+      int each = HashSlot.of(argv[index]);
       if (slot >= 0 && each != slot) {
-        return SEVERAL;
+        return CROSS_SLOT;
       }
       slot = each;
     }
     return slot;
   }
 
-  /** The slot that a command names as its second argument. */
+  /** The slot given as a command's second argument. */
   static int named(byte[][] argv) {
     byte[] text = argv[2];
     if (!Integers.isStrict(text)) {
-      return UNCLEAR;
+      return INVALID;
     }
     long slot = Integers.parseStrict(text);
-    return slot >= 0 && slot < HashSlot.COUNT ? (int) slot : UNCLEAR;
+    return slot >= 0 && slot < HashSlot.COUNT ? (int) slot : INVALID;
   }
 }

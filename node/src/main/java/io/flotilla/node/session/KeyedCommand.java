@@ -3,15 +3,15 @@ package io.flotilla.node.session;
 import io.flotilla.node.routing.Route;
 import io.flotilla.statemachine.reply.Reply;
 
-/** Runs what the shard of its keys answers: most commands. */
+/** Runs a command on the shard of its keys, as most commands do. */
 final class KeyedCommand implements CommandRunner {
   static final KeyedCommand BY_KEYS = new KeyedCommand(Target.KEYS);
 
-  /** Names a slot instead of a key. */
+  /** For commands that take a slot instead of a key. */
   static final KeyedCommand BY_SLOT = new KeyedCommand(Target.SLOT);
 
-  /** For those whose arguments name no key, or none that can be found. */
-  private static final FanOut ANY_SHARD = new FanOut(ShardCoverage.ANY);
+  /** For requests whose arguments contain no key, or none that can be located. */
+  private static final ShardFanOut ANY_SHARD = new ShardFanOut(ShardCoverage.ANY);
 
   private final Target target;
 
@@ -29,15 +29,15 @@ final class KeyedCommand implements CommandRunner {
     }
   }
 
-  /** What a request hears whose slot is not served here. */
-  static Reply elsewhere(ClientRequest request, Route route) {
+  /** The reply to a request whose slot is not served here. */
+  static Reply notServedReply(ClientRequest request, Route route) {
     return route instanceof Route.Moved && request.entry().target() == Target.SLOT
-        ? nothing(request)
-        : Refusals.of(route);
+        ? emptyReply(request)
+        : ErrorReplies.of(route);
   }
 
-  /** What a command that names a slot finds where this node does not lead it: no keys. */
-  static Reply nothing(ClientRequest request) {
+  /** The empty reply to a slot command when this node does not lead the slot. */
+  static Reply emptyReply(ClientRequest request) {
     return request.entry().command().fullName().equals("cluster|countkeysinslot")
         ? Reply.ZERO
         : Reply.EMPTY_ARRAY;
@@ -49,7 +49,7 @@ final class KeyedCommand implements CommandRunner {
   }
 
   @Override
-  public Turn turn() {
-    return Turn.AT_ONCE;
+  public Ordering ordering() {
+    return Ordering.IMMEDIATE;
   }
 }

@@ -6,8 +6,9 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.function.Function;
 
 /**
- * Keeps the glob matching of one command on an event loop linear in the names that it looks at. An
- * unlimited match costs the product of both lengths, and would hold up the loop's heartbeats.
+ * Keeps the cost of one command's glob matching on an event loop linear in the names that it
+ * examines. An unlimited match costs the product of both lengths, and would delay the loop's
+ * heartbeats.
  */
 public final class MatchBudget {
   /** About 20 ms. */
@@ -25,8 +26,8 @@ public final class MatchBudget {
     stepsLeft += STEPS_PER_BYTE * name.length;
   }
 
-  /** Runs a command under a new budget; the reply is an error if the budget does not suffice. */
-  public static Reply answer(Function<MatchBudget, Reply> command) {
+  /** Runs a command under a new budget; returns an error reply if the budget runs out. */
+  public static Reply run(Function<MatchBudget, Reply> command) {
     try {
       return command.apply(new MatchBudget());
     } catch (CommandException tooCostly) {
@@ -45,8 +46,8 @@ public final class MatchBudget {
   }
 
   /**
-   * Matches a name against one of many patterns. Each may use half of what is left, so that a
-   * costly one does not starve the others.
+   * Matches a name against one of many patterns. Each may use half of the remaining budget, so that
+   * a costly one does not starve the others.
    *
    * @throws CommandException if the pattern needs more
    */

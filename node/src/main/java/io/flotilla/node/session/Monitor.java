@@ -4,24 +4,24 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.HexFormat;
 import java.util.Locale;
 
-/** MONITOR's lines: every command as it is run, to every monitor. */
+/** Formats each executed command and sends it to all MONITOR clients. */
 final class Monitor {
-  /** The encoder cuts a status line before this. */
+  /** The encoder truncates a status line below this length. */
   private static final int MAX_LINE_CHARS = 32 << 10;
 
   private Monitor() {}
 
-  /** Tells the monitors of a command that runs now. */
+  /** Sends a command that is about to run to the monitors. */
   static void feed(Session source, ClientRequest request) {
-    if (!source.front().clients().monitors().isEmpty() && request.entry().monitored()) {
-      feed(source.front(), source, Secrets.redacted(request));
+    if (!source.context().clients().monitors().isEmpty() && request.entry().monitored()) {
+      feed(source.context(), source, SecretRedaction.redacted(request));
     }
   }
 
-  private static void feed(Front front, Session source, byte[][] argv) {
-    Reply told = line(front.wallMillis(), source.connection().remote(), argv);
-    for (Session monitor : front.clients().monitors()) {
-      monitor.connection().loop().execute(() -> monitor.push(told));
+  private static void feed(SessionContext context, Session source, byte[][] argv) {
+    Reply message = line(context.wallMillis(), source.connection().remote(), argv);
+    for (Session monitor : context.clients().monitors()) {
+      monitor.connection().loop().execute(() -> monitor.push(message));
     }
   }
 
@@ -36,7 +36,7 @@ final class Monitor {
     return new Reply.Simple(line.toString());
   }
 
-  /** About how long the arguments are in a line. */
+  /** The approximate length of the arguments in a line. */
   static long quotedBytes(byte[][] argv) {
     long bytes = 3L * argv.length;
     for (byte[] argument : argv) {
@@ -47,7 +47,7 @@ final class Monitor {
     return bytes;
   }
 
-  /** Redis's notation of any bytes: printable ASCII in double quotes, the rest escaped. */
+  /** Quotes bytes as Redis does: printable ASCII in double quotes, the rest escaped. */
   private static void quote(StringBuilder line, byte[] bytes) {
     line.append('"');
     for (int i = 0; i < bytes.length && line.length() < MAX_LINE_CHARS; i++) {

@@ -3,28 +3,31 @@ package io.flotilla.node.session;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * What the node does for a command that it answers itself. Called on the session's loop; must not
+ * Implementation of a command that the node executes itself. Called on the session's loop; must not
  * block.
  */
 public sealed interface NodeCommand {
-  /** Answers at once. */
-  non-sealed interface Prompt extends NodeCommand {
-    /** The reply. Arity has been checked. */
-    Reply answer(Session session, byte[][] argv);
+  /** A command that replies immediately. */
+  non-sealed interface Sync extends NodeCommand {
+    /** Returns the reply. The arity has been checked. */
+    Reply execute(Session session, byte[][] argv);
   }
 
-  /** Answers in its own time. */
-  non-sealed interface Slow extends NodeCommand {
-    /** Begins; the reply goes to {@code later}, once. Arity has been checked. */
-    void begin(Session session, byte[][] argv, Later later);
+  /** A command that replies asynchronously. */
+  non-sealed interface Async extends NodeCommand {
+    /**
+     * Starts the command, which must pass its reply to {@code callback} once. The arity has been
+     * checked.
+     */
+    void begin(Session session, byte[][] argv, ReplyCallback callback);
   }
 
-  /** Where a reply that takes its time is awaited. */
-  interface Later {
-    /** Gives the reply; on the session's loop, once. */
-    void answer(Reply reply);
+  /** Receives an asynchronous reply. */
+  interface ReplyCallback {
+    /** Delivers the reply. Call once, on the session's loop. */
+    void complete(Reply reply);
 
-    /** So much of the time until then counts as work, for SLOWLOG and LATENCY. */
-    default void ran(long nanos) {}
+    /** Counts this much of the elapsed time as execution time, for SLOWLOG and LATENCY. */
+    default void addExecutionTime(long nanos) {}
   }
 }

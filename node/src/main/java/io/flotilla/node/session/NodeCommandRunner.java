@@ -1,17 +1,17 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.session.NodeCommand.Later;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 
-/** Runs what the node answers by itself. */
+/** Runs a command that the node executes itself. */
 final class NodeCommandRunner implements CommandRunner {
   private final NodeCommand command;
-  private final Turn turn;
+  private final Ordering ordering;
 
-  NodeCommandRunner(NodeCommand command, Turn turn) {
+  NodeCommandRunner(NodeCommand command, Ordering ordering) {
     this.command = command;
-    this.turn = turn;
+    this.ordering = ordering;
   }
 
   @Override
@@ -20,60 +20,60 @@ final class NodeCommandRunner implements CommandRunner {
   }
 
   @Override
-  public Turn turn() {
-    return turn;
+  public Ordering ordering() {
+    return ordering;
   }
 
   @Override
   public void run(Session session, ClientRequest request) {
     switch (command) {
-      case NodeCommand.Prompt prompt -> {
-        Front front = session.front();
-        long begun = front.nanoTime();
-        Reply reply = prompt.answer(session, request.arguments());
-        if (request.entry().ofReplies()) {
+      case NodeCommand.Sync sync -> {
+        SessionContext context = session.context();
+        long startNanos = context.nanoTime();
+        Reply reply = sync.execute(session, request.arguments());
+        if (request.entry().isClientReply()) {
           request.muted(session.isMuted());
         }
-        long nanos = front.nanoTime() - begun;
-        request.ran(nanos);
-        session.keptLoopBusy(nanos);
-        if (!session.line().isFirst(request)) {
-          session.flow().made(request, ReplySize.of(reply));
+        long nanos = context.nanoTime() - startNanos;
+        request.addExecutionTime(nanos);
+        session.addBusyTime(nanos);
+        if (!session.replyQueue().isFirst(request)) {
+          session.flow().onReplyBuilt(request, ReplySize.of(reply));
         }
-        request.answer(reply);
+        request.complete(reply);
       }
-      case NodeCommand.Slow slow -> {
-        long begun = session.front().nanoTime();
-        slow.begin(session, request.arguments(), request);
-        session.keptLoopBusy(session.front().nanoTime() - begun);
+      case NodeCommand.Async async -> {
+        long startNanos = session.context().nanoTime();
+        async.begin(session, request.arguments(), request);
+        session.addBusyTime(session.context().nanoTime() - startNanos);
       }
     }
   }
 
   @Override
-  public void runInExec(Session session, ClientRequest queued, Later later) {
+  public void runInExec(Session session, ClientRequest queued, ReplyCallback callback) {
     switch (command) {
-      case NodeCommand.Prompt prompt -> {
-        long begun = session.front().nanoTime();
-        Reply reply = prompt.answer(session, queued.arguments());
-        queued.ran(session.front().nanoTime() - begun);
-        later.answer(reply);
+      case NodeCommand.Sync sync -> {
+        long startNanos = session.context().nanoTime();
+        Reply reply = sync.execute(session, queued.arguments());
+        queued.addExecutionTime(session.context().nanoTime() - startNanos);
+        callback.complete(reply);
       }
-      case NodeCommand.Slow slow ->
-          slow.begin(session, queued.arguments(), new InExec(queued, later));
+      case NodeCommand.Async async ->
+          async.begin(session, queued.arguments(), new InExec(queued, callback));
     }
   }
 
-  /** The reply is EXEC's, the time the queued command's own. */
-  private record InExec(ClientRequest queued, Later place) implements Later {
+  /** Passes the reply to EXEC and charges the execution time to the queued command. */
+  private record InExec(ClientRequest queued, ReplyCallback target) implements ReplyCallback {
     @Override
-    public void answer(Reply reply) {
-      place.answer(reply);
+    public void complete(Reply reply) {
+      target.complete(reply);
     }
 
     @Override
-    public void ran(long nanos) {
-      queued.ran(nanos);
+    public void addExecutionTime(long nanos) {
+      queued.addExecutionTime(nanos);
     }
   }
 }

@@ -1,11 +1,11 @@
 package io.flotilla.node.session;
 
 /**
- * A feature that has a package of its own, as it is wired: it says once what its commands do, what
- * it holds back and whom it helps to choose. The package's description tells how to add one.
+ * A feature in its own package, which registers its commands, gates and client filters once at
+ * startup. The package documentation explains how to add one.
  */
 @FunctionalInterface
 public interface NodeFeature {
   /** Binds its commands, gates and filters. */
-  void bind(CommandBook.Bindings bindings);
+  void bind(CommandRegistry.Bindings bindings);
 }

@@ -5,14 +5,17 @@ import java.util.Map;
 /**
  * Redis's client-output-buffer-limit for a class of clients.
  *
- * @param hardBytes closed at once beyond it; 0 none
- * @param softBytes closed when beyond it for {@code softSeconds}; 0 none
- * @param softSeconds see there
+ * @param hardBytes the client is disconnected immediately above this; 0 disables it
+ * @param softBytes the client is disconnected after exceeding this for {@code softSeconds}; 0
+ *     disables it
+ * @param softSeconds how long the soft limit may be exceeded
  */
 public record OutputLimit(long hardBytes, long softBytes, long softSeconds) {
   static final OutputLimit NONE = new OutputLimit(0, 0, 0);
 
-  /** Redis's. Whoever subscribes has one, for nobody can hold back what others publish. */
+  /**
+   * Redis's defaults. Subscribers have a limit because publishers cannot be slowed down for them.
+   */
   static final Map<ClientType, OutputLimit> DEFAULTS =
       Map.of(
           ClientType.NORMAL, NONE,

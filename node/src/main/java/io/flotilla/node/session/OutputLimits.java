@@ -7,25 +7,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Closes a client that takes less than it asks for, by Redis's limits for its {@link ClientType}
- * and by those that protect the node.
+ * Disconnects a client that does not read its replies, according to Redis's limits for its {@link
+ * ClientType} and the limits that protect the node.
  */
 final class OutputLimits {
   private static final Logger log = LoggerFactory.getLogger(OutputLimits.class);
 
   /**
-   * A monitor that takes less than it is told is closed, since no tap can be turned on the others.
+   * A monitor that falls this far behind is disconnected, since the monitored clients cannot be
+   * slowed down for it.
    */
   private static final long MAX_MONITOR_BYTES = 64L << 20;
 
-  /** Who is told what others say may get many of these between two ticks. */
-  private static final long MUCH_BYTES = 1L << 20;
+  /**
+   * Output growth that triggers a check. A subscriber or monitor may receive many times this
+   * between two ticks.
+   */
+  private static final long CHECK_INTERVAL_BYTES = 1L << 20;
 
-  /** After two seconds without reading, a client gives way to those who wait for memory. */
+  /**
+   * After two seconds without reading, a client may be disconnected in favor of those waiting for
+   * memory.
+   */
   private static final int MAX_STALLED_TICKS = 20;
 
   private final Session session;
-  private final Front front;
+  private final SessionContext context;
   private final Connection connection;
   private final ClientState client;
   private long softLimitSinceNanos;
@@ -34,17 +41,17 @@ final class OutputLimits {
 
   OutputLimits(Session session) {
     this.session = session;
-    this.front = session.front();
+    this.context = session.context();
     this.connection = session.connection();
     this.client = session.client();
   }
 
   /**
-   * Closes the client if so many bytes are more than may ever wait; as in Redis, it then gets no
-   * part of them.
+   * Disconnects the client if this many unsent bytes exceed the hard limit. As in Redis, it then
+   * receives none of them.
    */
   boolean maySend(long output) {
-    long hard = front.settings().outputLimit(client.type()).hardBytes();
+    long hard = context.settings().outputLimit(client.type()).hardBytes();
     if (hard > 0 && output > hard) {
       disconnect(output, false);
       return false;
@@ -52,60 +59,62 @@ final class OutputLimits {
     return true;
   }
 
-  /** Looks at once if much has come since the last look. */
-  void checkAfterMuch() {
-    if (outputBytes() - checkedBytes > MUCH_BYTES) {
-      check(front.nanoTime());
+  /** Checks the limits immediately if the output has grown substantially since the last check. */
+  void checkIfGrown() {
+    if (outputBytes() - checkedBytes > CHECK_INTERVAL_BYTES) {
+      check(context.nanoTime());
     }
   }
 
-  /** Looks at what the client has not taken, and closes it if that is too much. */
+  /** Checks the client's unread output, and disconnects it if that exceeds a limit. */
   void check(long nowNanos) {
     long output = outputBytes();
     checkedBytes = output;
-    boolean share = output > 0 && holdsTooMuchOfTheNode();
+    boolean overNodeShare = output > 0 && exceedsNodeShare();
     boolean monitor = client.isMonitoring() && output > MAX_MONITOR_BYTES;
-    if (isOver(front.settings().outputLimit(client.type()), output, nowNanos) || share || monitor) {
-      disconnect(output, share);
+    if (exceedsLimit(context.settings().outputLimit(client.type()), output, nowNanos)
+        || overNodeShare
+        || monitor) {
+      disconnect(output, overNodeShare);
     }
   }
 
   private long outputBytes() {
-    return connection.outputBytes() + session.line().pushBytes();
+    return connection.outputBytes() + session.replyQueue().pushBytes();
   }
 
   /**
-   * At the node's limit large reads wait, so a client that keeps reading is left alone. Messages
-   * and the replies to writes cannot wait, so at the hard limit it is not.
+   * At the node's limit large reads wait, so a client that keeps reading stays connected. Messages
+   * and replies to writes cannot wait, so at the hard limit it is disconnected anyway.
    */
-  private boolean holdsTooMuchOfTheNode() {
-    int clients = Math.max(1, front.clients().count());
-    ReplyMemory memory = front.replyMemory();
+  private boolean exceedsNodeShare() {
+    int clients = Math.max(1, context.clients().count());
+    ReplyMemory memory = context.replyMemory();
     long held = connection.heldOutputBytes();
     if (memory.bytes() > memory.hardLimitBytes() && held > memory.bytes() / clients) {
       return true;
     }
-    PendingReplies pending = front.pendingReplies();
+    PendingReplies pending = context.pendingReplies();
     return connection.stalledTicks() >= MAX_STALLED_TICKS
         && pending.isFull(false)
         && held + session.flow().pendingBytes() > pending.totalBytes() / clients;
   }
 
-  private void disconnect(long output, boolean share) {
+  private void disconnect(long output, boolean overNodeShare) {
     if (disconnected) {
       return;
     }
     disconnected = true;
-    front.counters().outputLimitDisconnections.increment();
+    context.counters().outputLimitDisconnections.increment();
     log.warn(
-        "client {} is closed: it has left {} bytes of replies unread{}",
+        "closing client, output limit exceeded: client={} unreadBytes={}{}",
         connection.remote(),
         output,
-        share ? ", and all clients together more than the heap allows" : "");
+        overNodeShare ? " (the unread replies of all clients exceed the heap allowance)" : "");
     connection.abort();
   }
 
-  private boolean isOver(OutputLimit limit, long output, long nowNanos) {
+  private boolean exceedsLimit(OutputLimit limit, long output, long nowNanos) {
     boolean over = limit.hardBytes() > 0 && output > limit.hardBytes();
     if (limit.softBytes() == 0 || output <= limit.softBytes()) {
       softLimitSinceNanos = 0;

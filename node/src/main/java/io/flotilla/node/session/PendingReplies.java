@@ -4,19 +4,19 @@ import io.flotilla.node.resp.ReplyMemory;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The replies of a node that shards have made and that have not reached their connections, and
- * whether there is room for more.
+ * Tracks a node's replies that shards have built but that have not reached their connections, and
+ * whether there is capacity for more.
  *
- * <p>A reply that waits for an earlier one cannot be sent, so it must not keep that one from being
- * made. The first request of a {@link ReplyLine} is therefore held back only by replies that can be
- * sent. The others are held back by all replies, and may fill half of the limit.
+ * <p>A reply that waits for an earlier one cannot be sent, so it must not prevent that one from
+ * being built. The first request of a {@link ReplyQueue} is therefore limited only by replies that
+ * can be sent. The others are limited by all replies, and may fill half of the limit.
  *
- * <p>Any thread.
+ * <p>Thread-safe.
  */
 final class PendingReplies {
   private final ReplyMemory memory;
 
-  /** Of requests that are known to be the first in their lines. */
+  /** Reply bytes of requests known to be at the head of their queues. */
   private final AtomicLong firstBytes = new AtomicLong();
 
   private final AtomicLong otherBytes = new AtomicLong();
@@ -37,7 +37,7 @@ final class PendingReplies {
     return sendable + others >= limit || others >= limit / 2;
   }
 
-  /** What all replies take that are made and not sent. */
+  /** The memory used by all replies that are built but not sent. */
   long totalBytes() {
     return memory.bytes() + firstBytes.get() + otherBytes.get();
   }

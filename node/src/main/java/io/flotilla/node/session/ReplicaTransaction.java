@@ -1,50 +1,53 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.proposal.Request.Kind;
+import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * A transaction that only reads, on a replica, for a client that wants that (READONLY).
+ * A read-only transaction that runs on a replica, for a READONLY client.
  *
- * <p>A replica writes nothing to the log, so the commands are sent one by one, and the watched keys
- * before them. They run in one turn of the shard's loop, so they all see the same moment, as those
- * of an entry do, and they share one limit on replies and work.
+ * <p>A replica cannot write to the log, so the watched keys and then the commands are submitted as
+ * individual reads. They run in one pass of the shard loop, so they all see the same state, like
+ * the commands of an entry, and they share one limit on replies and work.
  *
  * @param exec the client's request
  * @param watched the keys that must not have changed
  * @param reads the commands
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record ReplicaTransaction(ClientRequest exec, List<Item.Watched> watched, List<byte[][]> reads) {
+record ReplicaTransaction(
+    ClientRequest exec, List<BatchItem.Watched> watched, List<byte[][]> reads) {
   private static final byte[] WATCH = Ascii.bytes("WATCH");
 
   /**
-   * Begins.
+   * Starts the transaction.
    *
-   * @param then takes what a leader's machine would answer: an array, or what is said instead
+   * @param callback receives the reply that a leader's state machine would give: an array, or the
+   *     reply that replaces it
    */
-  void begin(Session session, Shard shard, int slot, Consumer<Reply> then) {
-    CommandBook book = session.front().book();
+  void begin(Session session, Shard shard, int slot, Consumer<Reply> callback) {
+    CommandRegistry registry = session.context().registry();
     Kind kind = session.shards().replicaRead();
-    ShardRound round = new ShardRound(session, exec, replies -> then.accept(result(replies)));
-    for (Item.Watched each : watched) {
+    SubRequestGroup group =
+        new SubRequestGroup(session, exec, replies -> callback.accept(result(replies)));
+    for (BatchItem.Watched each : watched) {
       byte[][] argv = {WATCH, each.key()};
-      round.add(shard, slot, kind, book.command(argv), argv);
+      group.add(shard, slot, kind, registry.command(argv), argv);
     }
     for (byte[][] argv : reads) {
-      round.add(shard, slot, kind, book.command(argv), argv);
+      group.add(shard, slot, kind, registry.command(argv), argv);
     }
-    round.beginAsTransaction();
+    group.beginAsTransaction();
   }
 
   private Reply result(List<Reply> replies) {
     for (Reply each : replies) {
-      if (Refusals.isRefusal(each)) {
+      if (ErrorReplies.isRejection(each)) {
         return each;
       }
     }

@@ -7,37 +7,38 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.commands.keys.Scan;
+import io.flotilla.statemachine.commands.keys.ScanCommand;
 import io.flotilla.statemachine.commands.keys.ScanCursor;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One call of SCAN at a node that may lead several shards: which of them it asks, for which slots,
- * and where the cursor goes then.
+ * One SCAN call on a node that may lead several shards: the shard to query, the slot range, and the
+ * next cursor.
  *
- * <p>The order of the walk is that of the slots, whoever leads them: the cursor names a slot, so a
- * slot that moves between two calls is neither passed over nor walked twice. A call stays within
+ * <p>The walk follows slot order, regardless of which shard owns a slot. The cursor names a slot,
+ * so a slot that moves between two calls is neither skipped nor scanned twice. A call stays within
  * adjacent slots of one shard.
  *
- * <p>A walk may lead on into a shard that the node has ceased to lead. Clients know no redirection
- * of SCAN, and to pass over those keys would lose them in silence; so the node's replica goes on,
- * having asked the leader how far it must have applied.
+ * <p>A walk may continue into a shard that the node no longer leads. Clients do not handle
+ * redirects for SCAN, and skipping those keys would lose them silently, so the local replica
+ * continues after getting a read index from the leader.
  *
- * @param shard the shard to ask
- * @param allHeld whether the walk is over all shards that the node holds, not those that it leads
- * @param ofReplica whether the node has ceased to lead it
+ * @param shard the shard to query
+ * @param allHeld whether the walk covers all shards with a local replica, not just those that the
+ *     node leads
+ * @param ofReplica whether the node no longer leads the shard
  * @param first the first slot of the range
- * @param last its last slot
+ * @param last the last slot of the range
  */
 record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int last) {
-  /** The end of a walk over no slots at all. */
-  static final Reply NOTHING = Reply.array(Reply.bulk("0"), Reply.EMPTY_ARRAY);
+  /** The reply that ends a walk over no slots. */
+  static final Reply EMPTY_REPLY = Reply.array(Reply.bulk("0"), Reply.EMPTY_ARRAY);
 
   /**
-   * The step from this cursor; null if this node walks no slot from there on.
+   * The step that starts at this cursor; null if this node scans no slot from there on.
    *
-   * @throws CommandException if the walk cannot go on here
+   * @throws CommandException if the walk cannot continue on this node
    */
   static @Nullable ScanStep from(RouteTable routes, boolean allHeld, byte[][] argv) {
     ScanCursor cursor = cursor(argv);
@@ -62,23 +63,23 @@ record ScanStep(Shard shard, boolean allHeld, boolean ofReplica, int first, int 
     try {
       return ScanCursor.at(new Arguments(argv), 1);
     } catch (CommandException noCursor) {
-      return ScanCursor.of(0); // whichever shard is asked will say so
+      return ScanCursor.of(0); // the shard will report the invalid cursor
     }
   }
 
   private static void checkReplica(Route route) {
     if (!(route instanceof Route.Local)) {
       throw new CommandException(
-          route instanceof Route.Moved ? Refusals.CURSOR_LOST : Refusals.of(route));
+          route instanceof Route.Moved ? ErrorReplies.CURSOR_LOST : ErrorReplies.of(route));
     }
   }
 
-  /** SCAN of the step's slots. */
+  /** The SCAN command restricted to the step's slots. */
   Command command() {
-    return Scan.within(first, last);
+    return ScanCommand.within(first, last);
   }
 
-  /** The shard's reply, its cursor led on to the next slots that are walked here. */
+  /** The shard's reply, with its cursor advanced to the next slots that this node scans. */
   Reply next(RouteTable routes, Reply reply) {
     if (!(reply instanceof Reply.Array array)
         || array.elements().size() != 2

@@ -1,7 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.proposal.ConnectionListener;
-import io.flotilla.node.proposal.LocalShard;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -9,7 +7,9 @@ import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.WaitReasons.Reason;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.node.shard.LocalShard;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -17,35 +17,35 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection's conversation: what the socket and the shards call, handed to the parts that know
- * what to do.
+ * One client connection's session. Receives the calls from the socket and the shards, and delegates
+ * them to its components.
  *
  * <pre>
- *   socket ─▶ Session ─▶ CommandPath ─▶ CommandRunner ─▶ ShardRequests ─▶ shards
- *     ▲                      │               │                              │
- *     └──── ReplyLine ◀──────┴───────────────┴──────────────────────────────┘
+ *   socket ─▶ Session ─▶ CommandDispatcher ─▶ CommandRunner ─▶ ShardRequests ─▶ shards
+ *     ▲                          │                  │                             │
+ *     └──── ReplyQueue ◀─────────┴──────────────────┴─────────────────────────────┘
  * </pre>
  *
- * <p>The package's description says how a feature is added; this class need not change for one.
+ * <p>The package documentation explains how to add a feature, which needs no change to this class.
  *
- * <p>Threads: everything on the connection's loop, but for what says "any thread".
+ * <p>Confined to the connection's loop, except for methods documented as thread-safe.
  */
 public final class Session implements ConnectionHandler, ConnectionListener {
   /** How long a connection's commands run before the loop serves its other sockets. */
   static final long MAX_BUSY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  private final Front front;
+  private final SessionContext context;
   private final Connection connection;
   private final long id;
   private final ClientState client;
-  private final ReplyFlow flow;
-  private final ReplyLine line;
+  private final ReplyFlowControl flow;
+  private final ReplyQueue replyQueue;
   private final WaitReasons waits;
   private final OutputLimits outputLimits;
   private final ClientMemory.Account memory;
-  private final Transactions transactions;
+  private final TransactionState transactions;
   private final ShardRequests shards;
-  private final CommandPath path;
+  private final CommandDispatcher dispatcher;
   private final FeatureStates features = new FeatureStates();
 
   private boolean authenticated;
@@ -55,7 +55,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean blockedInShard;
   private boolean closed;
 
-  /** When the requests of this pass over the socket arrived; 0 until it is asked for. */
+  /** Arrival time of the requests in the current pass over the socket; 0 until it is needed. */
   private long passNanos;
 
   /** How long the node's own commands have run in this pass. */
@@ -66,67 +66,67 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private long reportedReads;
   private long reportedOut;
 
-  Session(Front front, Connection connection) {
-    this.front = front;
+  Session(SessionContext context, Connection connection) {
+    this.context = context;
     this.connection = connection;
-    this.id = front.clients().nextId();
-    this.client = new ClientState(front);
-    this.flow = new ReplyFlow(this);
-    this.line = new ReplyLine(front, connection, client, flow);
+    this.id = context.clients().nextId();
+    this.client = new ClientState(context);
+    this.flow = new ReplyFlowControl(this);
+    this.replyQueue = new ReplyQueue(context, connection, client, flow);
     this.waits = new WaitReasons(connection);
     this.outputLimits = new OutputLimits(this);
-    this.memory = front.clientMemory().new Account(this);
-    this.transactions = new Transactions(this);
+    this.memory = context.clientMemory().new Account(this);
+    this.transactions = new TransactionState(this);
     this.shards = new ShardRequests(this);
-    this.path = new CommandPath(this);
-    authenticate(front.book().logins().isOpen(front));
+    this.dispatcher = new CommandDispatcher(this);
+    authenticate(context.registry().authenticator().isOpen(context));
   }
 
-  // ------------------------------------------------------------------ what comes from the socket
+  // ------------------------------------------------------------------ socket events
 
   @Override
   public void request(byte[][] argv, long cost) {
-    if (cost > ClientMemory.LITTLE_BYTES) {
+    if (cost > ClientMemory.MIN_COUNTED_BYTES) {
       countMemory();
     }
-    if (waits.has(Reason.LEAVING)) {
-      connection.settled(cost);
+    if (waits.has(Reason.CLOSING)) {
+      connection.releaseRequest(cost);
       return;
     }
     if (passNanos == 0) {
-      passNanos = front.nanoTime();
+      passNanos = context.nanoTime();
       client.active(passNanos);
     }
     requests++;
-    path.arrive(argv, cost, takeMuted(), passNanos);
-    if (!line.isEmpty()) {
+    dispatcher.onRequest(argv, cost, takeMuted(), passNanos);
+    if (!replyQueue.isEmpty()) {
       drain();
     }
   }
 
   @Override
-  public void dropped(Drop why) {
+  public void dropped(Drop reason) {
     requests++;
-    transactions.spoil();
-    answerUnread(
+    transactions.markDirty();
+    rejectUnparsed(
         takeMuted(),
-        switch (why) {
-          case TOO_LARGE -> Refusals.TOO_LARGE;
-          case OVERLOADED -> Refusals.OVERLOADED;
+        switch (reason) {
+          case TOO_LARGE -> ErrorReplies.TOO_LARGE;
+          case OVERLOADED -> ErrorReplies.OVERLOADED;
         });
   }
 
   @Override
   public void malformed(ProtocolException error) {
-    answerUnread(false, Reply.error(error.reply()));
-    leave();
+    rejectUnparsed(false, Reply.error(error.reply()));
+    closeAfterReply();
   }
 
-  private void answerUnread(boolean muted, Reply reply) {
-    ClientRequest unread =
-        new ClientRequest(this, null, ClientRequest.NO_ARGUMENTS, 0, muted, front.nanoTime());
-    line.add(unread);
-    unread.answerNotRun(reply);
+  private void rejectUnparsed(boolean muted, Reply reply) {
+    ClientRequest unparsed =
+        new ClientRequest(this, null, ClientRequest.NO_ARGUMENTS, 0, muted, context.nanoTime());
+    replyQueue.add(unparsed);
+    unparsed.completeNotRun(reply);
   }
 
   @Override
@@ -135,8 +135,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     busyNanos = 0;
   }
 
-  /** A command has kept the loop busy. A long pipeline of such lets the other sockets in. */
-  public void keptLoopBusy(long nanos) {
+  /**
+   * Records time that a command spent on the loop, so that a long pipeline of slow commands yields
+   * to other sockets.
+   */
+  public void addBusyTime(long nanos) {
     busyNanos += nanos;
     if (busyNanos > MAX_BUSY_NANOS && !waits.has(Reason.YIELDING)) {
       waits.begin(Reason.YIELDING);
@@ -157,16 +160,16 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Override
   public void flushed() {
-    outputLimits.checkAfterMuch();
+    outputLimits.checkIfGrown();
     countMemory();
     flow.wake(false);
   }
 
   private void countMemory() {
     // Unread replies count in full, as in Redis and in tot-mem, even if they share their bytes.
-    if (!memory.holds(
+    if (!memory.update(
         connection.requestBytes() + connection.outputBytes() + features.heldBytes())) {
-      waits.begin(Reason.LEAVING);
+      waits.begin(Reason.CLOSING);
     }
   }
 
@@ -177,7 +180,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     endIfBlocked();
   }
 
-  /** As in Redis: nobody would take what the client waits for. */
+  /**
+   * Closes a blocked client whose input has ended, as Redis does: it would never receive what it
+   * waits for.
+   */
   private void endIfBlocked() {
     if (inputEnded && waits.has(Reason.BLOCKED) && !blockedInShard) {
       connection.closeAfterReplies();
@@ -186,10 +192,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
 
   @Override
   public void tick() {
-    long now = front.nanoTime();
+    long now = context.nanoTime();
     reportTraffic();
-    path.tick(now);
-    shards().forgetClosed();
+    dispatcher.tick(now);
+    shards().releaseClosedReplicas();
     if (isIdleTooLong(now)
         || (!authenticated
             && connection.outputBytes() > RequestLimits.MAX_UNAUTHENTICATED_OUTPUT_BYTES)) {
@@ -200,12 +206,12 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
-  /** Who listens to others may be silent himself. */
+  /** Subscribers and monitors are exempt from the idle timeout. */
   private boolean isIdleTooLong(long nowNanos) {
-    long seconds = front.settings().timeoutSeconds();
+    long seconds = context.settings().timeoutSeconds();
     return seconds > 0
-        && line.isEmpty()
-        && !path.keepsRequest()
+        && replyQueue.isEmpty()
+        && !dispatcher.holdsRequest()
         && !closed
         && !client.isMonitoring()
         && client.type() != ClientType.PUBSUB
@@ -217,84 +223,89 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     closed = true;
     reportTraffic();
     memory.end();
-    waits.begin(Reason.LEAVING);
-    path.close();
-    line.clear();
-    transactions.forget();
+    waits.begin(Reason.CLOSING);
+    dispatcher.close();
+    replyQueue.clear();
+    transactions.close();
     features.forEach(SessionFeature::closed);
-    front.clients().leave(this);
+    context.clients().unregister(this);
     flow.close();
   }
 
   private void reportTraffic() {
     long in = connection.bytesIn();
     long out = connection.bytesOut();
-    front.counters().bytesIn.add(in - reportedIn);
-    front.counters().bytesOut.add(out - reportedOut);
-    front.counters().reads.add(connection.reads() - reportedReads);
+    context.counters().bytesIn.add(in - reportedIn);
+    context.counters().bytesOut.add(out - reportedOut);
+    context.counters().reads.add(connection.reads() - reportedReads);
     reportedReads = connection.reads();
     reportedIn = in;
     reportedOut = out;
   }
 
-  // ------------------------------------------------------------------ what comes from the shards
+  // ------------------------------------------------------------------ shard events
 
   @Override
-  public void settled() {
+  public void onRequestsCompleted() {
     if (!closed) {
-      line.inRun(true);
+      replyQueue.inRun(true);
       drain();
-      line.inRun(false);
+      replyQueue.inRun(false);
       connection.flush();
     }
   }
 
   @Override
-  public void relieved() {
-    waits.end(Reason.PRESSED);
+  public void onBackpressureReleased() {
+    waits.end(Reason.BACKPRESSURE);
     waits.resume();
   }
 
   @Override
   public void whenDrained(Runnable task) {
-    flow.whenRoom(null, task);
+    flow.whenCapacityAvailable(null, task);
   }
 
-  /** A request was answered by something else than a run of a shard's completions. */
-  void answered() {
-    if (!path.isBusy() && !closed) {
+  /**
+   * Writes the ready replies after a request has completed outside a shard's run of completions.
+   */
+  void flushCompleted() {
+    if (!dispatcher.isBusy() && !closed) {
       drain();
       connection.flush();
     }
   }
 
-  /** Lets the replies leave that are next in order, and goes on with who waited for them. */
+  /** Writes the replies that are next in order, and dispatches any request that waited for them. */
   private void drain() {
     do {
-      line.drain();
-    } while (line.isEmpty() && goOn());
+      replyQueue.drain();
+    } while (replyQueue.isEmpty() && continueAfterDrain());
   }
 
-  private boolean goOn() {
-    if (waits.has(Reason.LEAVING)) {
+  private boolean continueAfterDrain() {
+    if (waits.has(Reason.CLOSING)) {
       connection.closeAfterReplies();
       return false;
     }
-    return path.takeInTurn();
+    return dispatcher.dispatchInOrder();
   }
 
-  /** Something that a request may have waited for has changed. Any thread. */
-  void lookAgainSoon() {
-    connection.loop().execute(path::lookAgain);
+  /**
+   * Schedules a recheck of waiting requests after something they may wait for has changed.
+   * Thread-safe.
+   */
+  void scheduleRecheck() {
+    connection.loop().execute(dispatcher::recheck);
   }
 
-  // ------------------------------------------------------------------ the parts
+  // ------------------------------------------------------------------ components
 
-  ReplyLine line() {
-    return line;
+  ReplyQueue replyQueue() {
+    return replyQueue;
   }
 
-  ReplyFlow flow() {
+  ReplyFlowControl flow() {
     return flow;
   }
 
@@ -302,7 +313,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return waits;
   }
 
-  Transactions transactions() {
+  TransactionState transactions() {
     return transactions;
   }
 
@@ -314,18 +325,18 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return memory;
   }
 
-  /** The bytes that the node holds for this client, as of its last read or reply. Any thread. */
+  /** The bytes that the node holds for this client, as of its last read or reply. Thread-safe. */
   public long heldBytes() {
     return memory.bytes();
   }
 
-  CommandPath path() {
-    return path;
+  CommandDispatcher dispatcher() {
+    return dispatcher;
   }
 
-  /** What all sessions share. Any thread. */
-  public Front front() {
-    return front;
+  /** The state shared by all sessions. Thread-safe. */
+  public SessionContext context() {
+    return context;
   }
 
   /** The socket. */
@@ -333,63 +344,73 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return connection;
   }
 
-  /** The client's number, never used again. Any thread. */
+  /** The client ID, which is never reused. Thread-safe. */
   public long id() {
     return id;
   }
 
-  /** What the client has told of itself, and what it is doing. Any thread may read it. */
+  /** The client's attributes and current activity. May be read from any thread. */
   public ClientState client() {
     return client;
   }
 
   // ------------------------------------------------------------------ for features
 
-  /** What a feature remembers of this session, made now if there is nothing yet. */
-  public <T extends SessionFeature> T feature(Class<T> type, Function<Session, T> maker) {
+  /** Returns a feature's state for this session, creating it on first use. */
+  public <T extends SessionFeature> T feature(Class<T> type, Function<Session, T> factory) {
     T known = features.find(type);
-    return known == null ? features.add(maker.apply(this)) : known;
+    return known == null ? features.add(factory.apply(this)) : known;
   }
 
-  /** What a feature remembers of this session; null if it never was used. Any thread. */
+  /**
+   * Returns a feature's state for this session; null if the feature was never used. Thread-safe.
+   */
   public <T extends SessionFeature> @Nullable T featureIfUsed(Class<T> type) {
     return features.find(type);
   }
 
-  /** What its user may do now. */
-  Rights rights() {
-    return front.book().logins().rights(this);
+  /** The current permissions of its user. */
+  Permissions permissions() {
+    return context.registry().authenticator().permissions(this);
   }
 
-  /** Its user may have lost rights: features end what goes on without them. */
-  public void recheck(Rights rights) {
-    features.forEach(each -> each.recheck(rights));
+  /**
+   * Called when its user may have lost permissions, so that features stop what is no longer
+   * allowed.
+   */
+  public void recheck(Permissions permissions) {
+    features.forEach(each -> each.recheck(permissions));
   }
 
-  /** Adds to a line of CLIENT LIST what the features know. Any thread. */
+  /** Adds the features' fields to a line of CLIENT LIST. Thread-safe. */
   public void describe(ClientDescription description) {
     features.forEach(each -> each.describe(description));
   }
 
   /**
-   * Sends something that no request asked for: at once, unless an answered reply still waits for
-   * those before it; then behind the last such one. Heard by those too who want no replies.
+   * Sends an unsolicited message: immediately or, if completed replies are still waiting for
+   * earlier ones, after the last of those. Also delivered to clients that turned replies off.
    */
   public void push(Reply reply) {
-    pushMore(reply);
-    if (!closed && !path.isBusy()) {
+    queuePush(reply);
+    if (!closed && !dispatcher.isBusy()) {
       connection.flush();
     }
   }
 
-  /** As {@link #push}, but it leaves with {@link #flushPushes}: for whoever says much at once. */
-  public void pushMore(Reply reply) {
-    if (!closed && !waits.has(Reason.LEAVING)) {
-      line.push(reply);
+  /**
+   * Like {@link #push}, but sent only by {@link #flushPushes}. For sending many messages at once.
+   */
+  public void queuePush(Reply reply) {
+    if (!closed && !waits.has(Reason.CLOSING)) {
+      replyQueue.push(reply);
     }
   }
 
-  /** Sends what {@link #pushMore} has gathered; a client that takes too little of it is closed. */
+  /**
+   * Sends the messages queued by {@link #queuePush}. A client that falls too far behind is
+   * disconnected.
+   */
   public void flushPushes() {
     if (!closed) {
       connection.flush();
@@ -397,39 +418,43 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   /**
-   * Sends a request to the shard of its keys, and answers it when the shard has, however late.
+   * Submits a request to the shard of its keys, and completes it whenever the shard replies.
    *
-   * @param told is given the shard's reply, on the loop, and says what the client is told
+   * @param replyMapper maps the shard's reply to the client's, on the loop
    */
-  public void ask(ClientRequest request, UnaryOperator<Reply> told) {
+  public void submitToShard(ClientRequest request, UnaryOperator<Reply> replyMapper) {
     Route.Local route = request.route();
     if (route == null) {
-      throw new IllegalArgumentException("a request without keys is of no shard");
+      throw new IllegalArgumentException("a request without keys has no shard");
     }
-    shards.submit(request, route, told);
+    shards.submit(request, route, replyMapper);
   }
 
-  /** Does what is done with any command of a shard. */
-  public void askAsUsual(ClientRequest request) {
+  /** Runs the request like any ordinary shard command. */
+  public void runOnShard(ClientRequest request) {
     KeyedCommand.BY_KEYS.run(this, request);
   }
 
   /**
-   * Sends a request through the log to the shard of its keys, which may let its client wait there.
+   * Submits a request through the log to the shard of its keys, where its client may block.
    *
-   * @param told is given the reply, on the loop, however late, and says what the client is told
-   * @return ends the wait, from the loop: the shard then answers as if the time were over
+   * @param replyMapper maps the shard's reply to the client's, on the loop, whenever it arrives
+   * @return a task, to run on the loop, that unblocks the client; the shard then gives the timeout
+   *     reply
    */
-  public Runnable askToWait(ClientRequest request, UnaryOperator<Reply> told) {
-    return shards.submitToWait(request, told);
+  public Runnable submitBlocking(ClientRequest request, UnaryOperator<Reply> replyMapper) {
+    return shards.submitBlocking(request, replyMapper);
   }
 
-  /** What clients that wait for keys of the request's shard take there already, bytes. */
-  public long waitingBytes(ClientRequest request) {
-    return shards.waitingBytes(request);
+  /** The bytes already used by the clients blocked on the request's shard. */
+  public long blockedBytes(ClientRequest request) {
+    return shards.blockedBytes(request);
   }
 
-  /** A command that waits blocks its connection: nothing behind it is taken until it has ended. */
+  /**
+   * Blocks or unblocks the connection for a blocking command. No later request is processed while
+   * it is blocked.
+   */
   public void block(boolean value) {
     if (value) {
       waits.begin(Reason.BLOCKED);
@@ -444,7 +469,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   /**
-   * As {@code block(true)}, for a command that may already have taken an element. The connection
+   * Like {@code block(true)}, for a command that may already have popped an element. The connection
    * stays open at the end of the input: the caller must withdraw the command and await its reply.
    */
   public void blockInShard() {
@@ -458,8 +483,8 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   /**
-   * As {@link #block}, for what ends by itself: a client that has ended its sending is still
-   * answered.
+   * Like {@link #block}, for a command that always finishes on its own: a client that has closed
+   * its sending side still gets the reply.
    */
   public void hold(boolean value) {
     if (value) {
@@ -470,64 +495,64 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
-  /** Whether the command that begins now is part of a transaction, where nothing blocks. */
+  /** Whether the command that is starting is part of a transaction, where nothing blocks. */
   public boolean isInTransaction() {
-    return transactions.isAssembling();
+    return transactions.isInExec();
   }
 
-  /** Whether the client is told nothing new any more: it has said QUIT, or is gone. */
-  public boolean isLeaving() {
-    return waits.has(Reason.LEAVING);
+  /** Whether the client gets no new messages, because it sent QUIT or disconnected. */
+  public boolean isClosing() {
+    return waits.has(Reason.CLOSING);
   }
 
-  /** How many requests have arrived, the refused ones too. */
+  /** The number of requests received, including rejected ones. */
   public long requests() {
     return requests;
   }
 
-  /** Whether the connection is gone. */
-  public boolean isGone() {
+  /** Whether the connection has closed. */
+  public boolean isClosed() {
     return closed;
   }
 
   /**
-   * How many replicas have all on disk that this connection has written, at the least: over the
-   * shards to which it wrote, or those that this node leads if it wrote to none.
+   * The minimum number of replicas that have all of this connection's writes on disk. Covers the
+   * shards it wrote to or, if there are none, those that this node leads.
    */
-  public int replicasHolding() {
-    return shards.leastReplicas(LocalShard::replicasHolding);
+  public int replicasPersisted() {
+    return shards.minReplicas(LocalShard::replicasPersisted);
   }
 
-  /** As {@link #replicasHolding}, of those that have applied it too. */
-  public int replicasShowing() {
-    return shards.leastReplicas(LocalShard::replicasShowing);
+  /** Like {@link #replicasPersisted}, counting only replicas that have also applied the writes. */
+  public int replicasApplied() {
+    return shards.minReplicas(LocalShard::replicasApplied);
   }
 
-  /** READONLY and READWRITE: whether replicas may answer this connection's reads. */
+  /** Sets whether replicas may serve this connection's reads (READONLY and READWRITE). */
   public void readReplicas(boolean value) {
     client().readOnly(value);
     shards.expectReplicaReads();
   }
 
-  // ------------------------------------------------------------------ what a client sets
+  // ------------------------------------------------------------------ client settings
 
-  /** Says whether the client has said who it is. */
+  /** Sets whether the client is authenticated. */
   public void authenticate(boolean value) {
     authenticated = value;
     connection.authenticated(value);
   }
 
-  /** Whether the client has said who it is, or need not. */
+  /** Whether the client has authenticated, or does not need to. */
   public boolean isAuthenticated() {
     return authenticated;
   }
 
-  /** CLIENT REPLY ON and OFF: whether replies are wanted from now on. */
+  /** Turns replies off or on (CLIENT REPLY OFF and ON). */
   public void mute(boolean value) {
     muteAll = value;
   }
 
-  /** CLIENT REPLY SKIP: no reply to this command, nor to the next. */
+  /** Suppresses the replies to this command and the next (CLIENT REPLY SKIP). */
   public void muteNext() {
     muteNext = !muteAll;
   }
@@ -542,50 +567,50 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return muted;
   }
 
-  /** MONITOR: the session is told of every command from now on. */
+  /** Starts sending every executed command to this session (MONITOR). */
   public void monitor() {
     client.monitoring(true);
-    front.clients().monitor(this);
+    context.clients().monitor(this);
   }
 
-  /** RESET: what the client has set is as on a new connection. */
+  /** Restores the settings of a new connection (RESET). */
   public void reset() {
     transactions.end();
     client.monitoring(false);
-    front.clients().stopMonitor(this);
+    context.clients().stopMonitor(this);
     features.forEach(SessionFeature::reset);
     client.reset();
     mute(false);
     muteNext = false;
-    authenticate(front.book().logins().isOpen(front));
+    authenticate(context.registry().authenticator().isOpen(context));
   }
 
-  // ------------------------------------------------------------------ the end
+  // ------------------------------------------------------------------ closing
 
-  /** Closes behind the reply to the command that is being answered, and takes no further one. */
-  public void leave() {
-    waits.begin(Reason.LEAVING);
-    features.forEach(SessionFeature::leaving);
-    if (!path.isBusy()) {
+  /** Closes the connection after the current command's reply, and accepts no further commands. */
+  public void closeAfterReply() {
+    waits.begin(Reason.CLOSING);
+    features.forEach(SessionFeature::closing);
+    if (!dispatcher.isBusy()) {
       drain();
     }
   }
 
-  /** As {@link #leave}, but the request that is being answered gets no reply. */
-  public void leaveWithoutReply(ClientRequest request) {
+  /** Like {@link #closeAfterReply}, but the current request gets no reply. */
+  public void closeWithoutReply(ClientRequest request) {
     request.muted(true);
-    leave();
+    closeAfterReply();
   }
 
-  /** Closes the connection from elsewhere, at once. Any thread. */
+  /** Closes the connection immediately. Thread-safe. */
   public void kill() {
     connection.loop().execute(connection::abort);
   }
 
-  /** Says why and closes, before any request. */
-  void refuse(Reply why) {
-    connection.reply(why, Protocol.RESP2);
-    waits.begin(Reason.LEAVING);
+  /** Sends an error and closes the connection, before any request. */
+  void reject(Reply error) {
+    connection.reply(error, Protocol.RESP2);
+    waits.begin(Reason.CLOSING);
     connection.closeAfterReplies();
   }
 }

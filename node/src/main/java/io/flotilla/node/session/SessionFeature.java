@@ -1,34 +1,36 @@
 package io.flotilla.node.session;
 
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.acl.Permissions;
 
 /**
- * What a feature remembers of one session: its subscriptions, its tracked keys, its user.
+ * A feature's state for one session, such as its subscriptions, tracked keys or user.
  *
- * <p>Made at first use by {@link Session#feature}, so that it costs nothing where it is not used.
- * All but {@link #describe} on the connection's loop.
+ * <p>Created on first use by {@link Session#feature}, so an unused feature costs nothing. All
+ * methods except {@link #describe} are called on the connection's loop.
  */
 public interface SessionFeature {
-  /** RESET: as on a new connection. */
+  /** Restores the state of a new connection, for RESET. */
   default void reset() {}
 
-  /** The client is told nothing new any more, though its socket may linger. */
-  default void leaving() {}
+  /**
+   * Called when the client will get no new messages, although its socket may stay open for a while.
+   */
+  default void closing() {}
 
-  /** The client has closed its sending side, and may still read replies. */
+  /** Called when the client has closed its sending side; it may still read replies. */
   default void inputEnded() {}
 
-  /** The connection is gone. Called once; nothing is called behind it. */
+  /** Called once when the connection has closed. No calls follow. */
   default void closed() {}
 
-  /** The rights of the session's user are these from now on. */
-  default void recheck(Rights rights) {}
+  /** Called with the new permissions of the session's user. */
+  default void recheck(Permissions permissions) {}
 
-  /** About the bytes that are kept for this client, for {@link ClientMemory}. Asked often. */
+  /** Approximate bytes stored for this client, for {@link ClientMemory}. Called often. */
   default long heldBytes() {
     return 0;
   }
 
-  /** Adds what CLIENT LIST shows of it. Any thread. */
+  /** Adds this feature's fields to a line of CLIENT LIST. May be called from any thread. */
   default void describe(ClientDescription client) {}
 }

@@ -9,23 +9,24 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What all sessions go by; operators may change most of it while they run, by CONFIG SET.
+ * Settings for all sessions. Operators can change most of them at run time with CONFIG SET.
  *
- * @param password the default user's; empty: none is asked for
+ * @param password the default user's password; empty if none is required
  * @param maxClients Redis's maxclients
- * @param timeoutSeconds Redis's timeout: closes a connection that has been idle for longer; 0 never
+ * @param timeoutSeconds Redis's timeout: closes a connection that has been idle for longer; 0
+ *     disables it
  * @param clientMemoryLimit Redis's maxmemory-clients
- * @param outputLimits Redis's client-output-buffer-limit, for each class that it knows
- * @param slowLogMicros Redis's slowlog-log-slower-than; negative: nothing is logged
+ * @param outputLimits Redis's client-output-buffer-limit, for each of its client classes
+ * @param slowLogMicros Redis's slowlog-log-slower-than; negative disables the slow log
  * @param slowLogLength Redis's slowlog-max-len
  * @param denialLogLength Redis's acllog-max-len
  * @param linearizableReplicaReads whether reads on READONLY connections are as fresh as the
  *     leader's
- * @param debugCommand whether DEBUG is answered
- * @param parkMillis how long a command waits for its shard to have a leader that serves: see {@link
- *     Parking}; from the node's file
- * @param maxTransactionBytes what a MULTI queue may hold: it is one log entry, so it is bounded as
- *     a single request is; from the node's file
+ * @param debugCommand whether DEBUG is allowed
+ * @param parkMillis how long a command waits for its shard to have a ready leader (see {@link
+ *     ParkedRequests}); from the node's configuration file
+ * @param maxTransactionBytes size limit of a MULTI queue, which is one log entry and is therefore
+ *     limited like a single request; from the node's configuration file
  */
 @RecordBuilder
 public record SessionSettings(
@@ -58,7 +59,7 @@ public record SessionSettings(
           1_500,
           RequestLimits.DEFAULT_MAX_REQUEST_BYTES);
 
-  /** What clients of this class may leave untaken. */
+  /** The output buffer limit for clients of this class. */
   public OutputLimit outputLimit(ClientType type) {
     return outputLimits.getOrDefault(type, OutputLimit.NONE);
   }
@@ -67,12 +68,12 @@ public record SessionSettings(
     return TimeUnit.MILLISECONDS.toNanos(parkMillis);
   }
 
-  /** The same with this limit for normal clients. */
+  /** Returns a copy with this limit for normal clients. */
   public SessionSettings withOutputLimit(long hardBytes, long softBytes, long softSeconds) {
     return withOutputLimit(ClientType.NORMAL, new OutputLimit(hardBytes, softBytes, softSeconds));
   }
 
-  /** The same with this limit for clients of the class. */
+  /** Returns a copy with this limit for clients of the given class. */
   public SessionSettings withOutputLimit(ClientType type, OutputLimit limit) {
     Map<ClientType, OutputLimit> changed = new EnumMap<>(outputLimits);
     changed.put(type, limit);

@@ -9,14 +9,13 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * How a command without keys covers the shards that this node leads, and one reply is made of
- * theirs.
+ * Selects the shards that a keyless command runs on, and merges their replies into one.
  *
- * <p>A Redis node is one keyspace; a Flotilla node may lead several shards or none. To a client the
- * node's shards together look like the one keyspace that it expects.
+ * <p>A Redis node is one keyspace, whereas a Flotilla node may lead several shards or none. To a
+ * client, the node's shards together look like the single keyspace that it expects.
  */
 enum ShardCoverage {
-  /** All shards; the sum of their numbers. */
+  /** All shards; sums their integers. */
   SUM {
     @Override
     Reply fold(List<Reply> replies) {
@@ -31,8 +30,8 @@ enum ShardCoverage {
     }
   },
   /**
-   * All shards; OK if all succeed, and an error that promises no effect only if all refuse. Clients
-   * retry after such an error, which would delete what was acknowledged in between.
+   * All shards; OK if all succeed, and an error that promises no effect only if all reject the
+   * command. Clients retry after such an error, which would delete writes acknowledged in between.
    */
   ALL {
     @Override
@@ -40,7 +39,7 @@ enum ShardCoverage {
       List<Reply.Error> errors = new ArrayList<>();
       for (Reply reply : replies) {
         if (reply instanceof Reply.Error error) {
-          if (Refusals.isOutcomeUnknown(error)) {
+          if (ErrorReplies.isOutcomeUnknown(error)) {
             return error;
           }
           errors.add(error);
@@ -54,7 +53,7 @@ enum ShardCoverage {
       return replies.isEmpty() ? READ_ONLY : replies.get(0);
     }
   },
-  /** All shards; their arrays as one. */
+  /** All shards; concatenates their arrays. */
   CONCATENATION {
     @Override
     Reply fold(List<Reply> replies) {
@@ -71,10 +70,10 @@ enum ShardCoverage {
       return Reply.array(all);
     }
   },
-  /** All shards; what one of them has, drawn by how many keys each has. */
+  /** All shards; picks one shard's reply at random, weighted by key count. */
   CHOICE {
     @Override
-    Reply fold(List<Reply> replies) { // each shard's choice and, behind it, its number of keys
+    Reply fold(List<Reply> replies) { // each shard's choice, followed by its key count
       long all = 0;
       for (int i = 0; i < replies.size(); i += 2) {
         all += weight(replies, i);
@@ -94,47 +93,47 @@ enum ShardCoverage {
       return some && replies.get(at + 1) instanceof Reply.Int keys ? keys.value() : 0;
     }
   },
-  /** One shard after the other, in the order of slots: see {@link ScanStep}. */
+  /** One shard at a time, in slot order; see {@link ScanStep}. */
   WALK {
     @Override
     Reply fold(List<Reply> replies) {
-      return replies.isEmpty() ? ScanStep.NOTHING : replies.get(0);
+      return replies.isEmpty() ? ScanStep.EMPTY_REPLY : replies.get(0);
     }
   },
-  /** All shards; each number is the smallest that one of them says. */
-  LEAST {
+  /** All shards; takes the element-wise minimum of their arrays. */
+  MIN {
     @Override
     Reply fold(List<Reply> replies) {
-      List<Reply> least = new ArrayList<>();
+      List<Reply> min = new ArrayList<>();
       for (Reply reply : replies) {
         if (!(reply instanceof Reply.Array array)) {
           return reply;
         }
         for (int i = 0; i < array.elements().size(); i++) {
           Reply each = array.elements().get(i);
-          if (i == least.size()) {
-            least.add(each);
+          if (i == min.size()) {
+            min.add(each);
           } else if (each instanceof Reply.Int number
-              && least.get(i) instanceof Reply.Int other
+              && min.get(i) instanceof Reply.Int other
               && number.value() < other.value()) {
-            least.set(i, each);
+            min.set(i, each);
           }
         }
       }
-      return Reply.array(least);
+      return Reply.array(min);
     }
 
     @Override
-    Reply ofNone(byte[][] argv) {
+    Reply replyWithoutShards(byte[][] argv) {
       return Reply.array(Collections.nCopies(argv.length - 2, Reply.ZERO));
     }
   },
 
-  /** Any one shard: the answer is the same everywhere. */
+  /** Any one shard, because the reply is the same on all. */
   ANY {
     @Override
     Reply fold(List<Reply> replies) {
-      return replies.isEmpty() ? Refusals.CLUSTER_DOWN : replies.get(0);
+      return replies.isEmpty() ? ErrorReplies.CLUSTER_DOWN : replies.get(0);
     }
   };
 
@@ -145,7 +144,7 @@ enum ShardCoverage {
     return switch (fullName) {
       case "dbsize" -> SUM;
       case "flushall", "flushdb" -> ALL;
-      case "script|exists" -> LEAST;
+      case "script|exists" -> MIN;
 
       case "keys" -> CONCATENATION;
       case "randomkey" -> CHOICE;
@@ -154,26 +153,26 @@ enum ShardCoverage {
     };
   }
 
-  /** One reply of the shards' replies; none if no shard was asked. */
+  /** Merges the shards' replies, of which there are none if no shard was queried. */
   abstract Reply fold(List<Reply> replies);
 
-  /** The reply where this node leads no shard. */
-  Reply ofNone(byte[][] argv) {
+  /** The reply if this node leads no shard. */
+  Reply replyWithoutShards(byte[][] argv) {
     return fold(List.of());
   }
 
-  /** Whether it tells of keys, as a replica can too. */
+  /** Whether the command only reads keys, so that a replica can serve it. */
   boolean readsKeys() {
     return this == SUM || this == CONCATENATION || this == CHOICE || this == WALK;
   }
 
-  /** The shards to ask; none where this node leads none. */
+  /** The shards to query; empty if this node leads none. */
   List<Shard> shards(RouteTable routes) {
     List<Shard> led = routes.led();
     return switch (this) {
       case ANY -> led.isEmpty() ? led : led.subList(0, 1);
-      case SUM, ALL, CONCATENATION, CHOICE, LEAST -> led;
-      case WALK -> throw new IllegalStateException("SCAN asks one shard after the other");
+      case SUM, ALL, CONCATENATION, CHOICE, MIN -> led;
+      case WALK -> throw new IllegalStateException("SCAN queries one shard at a time");
     };
   }
 }

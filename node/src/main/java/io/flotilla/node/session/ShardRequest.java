@@ -1,30 +1,30 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.admin.AdminException.Kind;
+import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.proposal.Failure;
-import io.flotilla.node.proposal.ReplyRoom;
-import io.flotilla.node.proposal.Request;
-import io.flotilla.statemachine.access.Denial;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.shard.Request;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request on its way to a shard: what becomes of it is told to {@link #fill}, in the client's
- * words.
+ * A session's request to a shard. Its outcome is converted to a client reply and passed to {@link
+ * #complete}.
  */
 abstract class ShardRequest extends Request {
-  /** Of a request without a key: it is bound to its shard, so nobody else can be named. */
+  /** The slot of a keyless request, which is bound to its shard and cannot be redirected. */
   static final int NO_SLOT = -1;
 
   final Session session;
 
-  /** Another one once the request has followed its slot. */
+  /** Changes when the request follows its slot to another shard. */
   Shard shard;
 
   /** The slot of its keys, or {@link #NO_SLOT}. */
@@ -35,21 +35,21 @@ abstract class ShardRequest extends Request {
 
   private final boolean usesKeys;
 
-  /** What its scripts were denied; handed over with the reply. */
+  /** The calls denied to its scripts; reported with the reply. */
   private @Nullable List<Denial> denials;
 
-  /** Whether the shard has told the size of the reply. */
+  /** Whether the shard has reported the size of the reply. */
   private boolean measured;
 
   ShardRequest(Session session, Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
-    super(kind, command, argv, command.runsScript() ? session.rights() : Rights.ALL);
+    super(kind, command, argv, command.runsScript() ? session.permissions() : Permissions.ALL);
     this.session = session;
     this.shard = shard;
     this.slot = slot;
     this.usesKeys = !session.client().isNoTouch();
   }
 
-  ShardRequest(Session session, Shard shard, int slot, Item.Transaction transaction) {
+  ShardRequest(Session session, Shard shard, int slot, BatchItem.Transaction transaction) {
     super(transaction);
     this.session = session;
     this.shard = shard;
@@ -57,22 +57,22 @@ abstract class ShardRequest extends Request {
     this.usesKeys = !session.client().isNoTouch();
   }
 
-  /** Whether it holds versions that only the shard which told them can compare. */
+  /** Whether it carries WATCH versions, which only the shard that issued them can compare. */
   boolean watches() {
     return false;
   }
 
-  /** Takes the reply, once. */
-  abstract void fill(Reply reply);
+  /** Receives the reply, once. */
+  abstract void complete(Reply reply);
 
-  /** The request in the line of replies that it is for; null where that is alone in the line. */
-  abstract @Nullable ClientRequest place();
+  /** Its entry in the reply queue; null if that is the only entry. */
+  abstract @Nullable ClientRequest queueEntry();
 
-  /** Whether the reply is there. */
-  abstract boolean isFilled();
+  /** Whether it has its reply. */
+  abstract boolean isComplete();
 
-  /** What the client has asked: this, or more. */
-  abstract ClientRequest whole();
+  /** The client request that this is all or part of. */
+  abstract ClientRequest clientRequest();
 
   @Override
   protected final long clientId() {
@@ -86,28 +86,28 @@ abstract class ShardRequest extends Request {
 
   @Override
   protected final boolean isCached() {
-    return whole().isCached();
+    return clientRequest().isCached();
   }
 
   @Override
-  protected final void begun() {
-    whole().partlyAnswered();
+  protected final void orderPushesAfterReply() {
+    clientRequest().replyStarted();
   }
 
   @Override
-  protected final ReplyRoom room() {
-    return session.flow().room(whole());
+  protected final ReplyCapacity replyCapacity() {
+    return session.flow().capacity(clientRequest());
   }
 
   @Override
-  protected final void whenRoom(Runnable task) {
-    session.flow().whenRoom(this, task);
+  protected final void whenCapacityAvailable(Runnable task) {
+    session.flow().whenCapacityAvailable(this, task);
   }
 
   @Override
-  protected final void made(long replyBytes) {
+  protected final void onReplyBuilt(long replyBytes) {
     measured = true;
-    session.flow().made(whole(), replyBytes);
+    session.flow().onReplyBuilt(clientRequest(), replyBytes);
   }
 
   @Override
@@ -116,18 +116,20 @@ abstract class ShardRequest extends Request {
   }
 
   @Override
-  protected final void answered(Reply reply) {
+  protected final void onReply(Reply reply) {
     if (denials != null) {
-      session.front().book().logins().deniedInScripts(session, denials);
+      session.context().registry().authenticator().deniedInScripts(session, denials);
     }
     if (reply instanceof Reply.Elsewhere elsewhere) {
       failed(new Failure.NotOwned(elsewhere.slot()));
       return;
     }
-    if (!measured && !(reply instanceof Reply.Simple) && !session.line().isFirst(whole())) {
-      made(ReplySize.of(reply));
+    if (!measured
+        && !(reply instanceof Reply.Simple)
+        && !session.replyQueue().isFirst(clientRequest())) {
+      onReplyBuilt(ReplySize.of(reply));
     }
-    fill(reply);
+    complete(reply);
   }
 
   @Override

@@ -1,15 +1,15 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.proposal.Failure;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LocalShard;
-import io.flotilla.node.proposal.Request.Kind;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.node.proposal.Strand;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.node.shard.LocalShard;
+import io.flotilla.node.shard.Request.Kind;
+import io.flotilla.node.shard.Strand;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HashMap;
@@ -19,31 +19,29 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a connection asks of shards: the way there, by a {@link Strand} for each, which keeps the
- * order, and what becomes of a request that was refused.
+ * Submits a connection's requests to shards, through one order-preserving {@link Strand} per shard,
+ * and handles their failures.
  *
- * <p>What was handed to the log is never submitted a second time. What certainly did not happen is
- * answered by what is known of the shard's leader, or waits until something is known: see {@link
- * Parking}, and {@link Refusals} for the words.
+ * <p>A request that was submitted to the log is never resubmitted. One that definitely had no
+ * effect gets a reply based on the known leader, or waits until a leader is known. See {@link
+ * ParkedRequests}, and {@link ErrorReplies} for the error texts.
  */
 final class ShardRequests {
   private final Session session;
-  private final Front front;
+  private final SessionContext context;
   private final Map<GroupId, OpenStrand> strands = new HashMap<>();
 
-  /** The one that was used last. */
+  /** The most recently used strand. */
   private @Nullable OpenStrand lastStrand;
 
-  /**
-   * A strand, and the replica that it leads to: another object once the replica has been rebuilt.
-   */
+  /** A strand and its replica. The replica is a different object after it has been rebuilt. */
   private record OpenStrand(LocalShard shard, Strand strand) {}
 
-  private final Parking parking;
+  private final ParkedRequests parked;
 
   /**
-   * The shard that was looked up last, of one view, and its replica; forgotten when a request
-   * fails, as at one that was closed.
+   * Caches the last shard looked up, from one view, and its replica. Cleared when a request fails,
+   * as it does on a closed replica.
    */
   private @Nullable Shard lastShard;
 
@@ -51,45 +49,49 @@ final class ShardRequests {
 
   ShardRequests(Session session) {
     this.session = session;
-    this.front = session.front();
-    this.parking = new Parking(session, this);
+    this.context = session.context();
+    this.parked = new ParkedRequests(session, this);
   }
 
-  /** Requests that came back undone, until it is known where they belong. */
-  Parking parking() {
-    return parking;
+  /** The requests that failed without effect and are waiting to be retried or redirected. */
+  ParkedRequests parked() {
+    return parked;
   }
 
-  // ------------------------------------------------------------------ the way there
+  // ------------------------------------------------------------------ submission
 
-  /** See {@link Session#ask}. */
-  void submit(ClientRequest request, Route.Local route, @Nullable UnaryOperator<Reply> told) {
-    submit(new PlacedRequest(session, route.shard(), kind(request, route.leader()), request, told));
+  /** See {@link Session#submitToShard}. */
+  void submit(
+      ClientRequest request, Route.Local route, @Nullable UnaryOperator<Reply> replyMapper) {
+    submit(
+        new SingleShardRequest(
+            session, route.shard(), kind(request, route.leader()), request, replyMapper));
   }
 
-  /** See {@link Session#askToWait}. */
-  Runnable submitToWait(ClientRequest request, UnaryOperator<Reply> told) {
+  /** See {@link Session#submitBlocking}. */
+  Runnable submitBlocking(ClientRequest request, UnaryOperator<Reply> replyMapper) {
     Shard shard = shardOf(request);
-    PlacedRequest placed = new PlacedRequest(session, shard, Kind.WRITE, request, told);
-    placed.blocking = true;
-    submit(placed);
+    SingleShardRequest shardRequest =
+        new SingleShardRequest(session, shard, Kind.WRITE, request, replyMapper);
+    shardRequest.blocking = true;
+    submit(shardRequest);
     return () -> {
-      LocalShard local = front.shards().local(placed.shard.group());
+      LocalShard local = context.shards().local(shardRequest.shard.group());
       if (local != null) {
-        strand(local).withdraw(placed);
+        strand(local).withdraw(shardRequest);
       }
     };
   }
 
-  long waitingBytes(ClientRequest request) {
-    LocalShard local = front.shards().local(shardOf(request).group());
-    return local == null ? 0 : local.waitingBytes();
+  long blockedBytes(ClientRequest request) {
+    LocalShard local = context.shards().local(shardOf(request).group());
+    return local == null ? 0 : local.blockedBytes();
   }
 
   private static Shard shardOf(ClientRequest request) {
     Route.Local route = request.route();
     if (route == null) {
-      throw new IllegalArgumentException("a request without keys is of no shard");
+      throw new IllegalArgumentException("a request without keys has no shard");
     }
     return route.shard();
   }
@@ -101,22 +103,22 @@ final class ShardRequests {
     return leader ? Kind.READ : replicaRead();
   }
 
-  /** How clients read replicas. */
+  /** The request kind for replica reads. */
   Kind replicaRead() {
-    return front.settings().linearizableReplicaReads() ? Kind.REPLICA_READ : Kind.STALE_READ;
+    return context.settings().linearizableReplicaReads() ? Kind.REPLICA_READ : Kind.STALE_READ;
   }
 
   void submit(ShardRequest request) {
-    front.slotLoad().count(request.slot);
+    context.slotLoad().count(request.slot);
     LocalShard local = replicaOf(request.shard);
     if (local == null) {
       failed(request, new Failure.NotLeader(null));
     } else if (!strand(local).submit(request)) {
-      session.waits().begin(Reason.PRESSED);
+      session.waits().begin(Reason.BACKPRESSURE);
     }
   }
 
-  @SuppressWarnings("ReferenceEquality") // a rebuilt replica is another one
+  @SuppressWarnings("ReferenceEquality") // a rebuilt replica is a different object
   private Strand strand(LocalShard local) {
     OpenStrand open = lastStrand;
     if (open == null || open.shard() != local) {
@@ -130,41 +132,41 @@ final class ShardRequests {
     return open.strand();
   }
 
-  @SuppressWarnings("ReferenceEquality") // of the very view
+  @SuppressWarnings("ReferenceEquality") // same instance within one view
   private @Nullable LocalShard replicaOf(Shard shard) {
     if (shard != lastShard || lastReplica == null) {
       lastShard = shard;
-      lastReplica = front.shards().local(shard.group());
+      lastReplica = context.shards().local(shard.group());
     }
     return lastReplica;
   }
 
   /**
-   * Lets go of replicas that have left this node: an idle connection would keep their data in
-   * memory.
+   * Releases replicas that were removed from this node; an idle connection would otherwise keep
+   * their data in memory.
    */
-  void forgetClosed() {
+  void releaseClosedReplicas() {
     strands
         .values()
-        .removeIf(open -> !open.shard().equals(front.shards().local(open.shard().group())));
+        .removeIf(open -> !open.shard().equals(context.shards().local(open.shard().group())));
     lastStrand = null;
     lastReplica = null;
   }
 
-  /** Whether every request that went to this shard has come back. */
+  /** Whether every request to this shard has completed. */
   boolean isIdle(LocalShard local) {
     return strand(local).isIdle();
   }
 
-  /** Whether the replica here is too far behind after its start to be read. */
+  /** Whether the local replica is still too far behind after startup to serve reads. */
   boolean isCatchingUp(Shard shard) {
-    LocalShard local = front.shards().local(shard.group());
+    LocalShard local = context.shards().local(shard.group());
     return local == null || !local.hasCaughtUp();
   }
 
   /**
-   * Whether this connection's reads without keys are of the replicas here: it reads replicas, and
-   * the node is a master to nobody.
+   * Whether this connection's keyless reads use the local replicas: it is READONLY, and the node
+   * leads no shard.
    */
   boolean coversReplicas(RouteTable routes) {
     return session.client().isReadOnly() && routes.led().isEmpty();
@@ -172,101 +174,104 @@ final class ShardRequests {
 
   /** See {@link Session#readReplicas}. */
   void expectReplicaReads() {
-    RouteTable routes = front.router().table();
+    RouteTable routes = context.router().table();
     if (!coversReplicas(routes)) {
-      return; // clients say READONLY to masters too, whose replicas they never read
+      return; // clients also send READONLY to masters, whose replicas they never read
     }
     for (Shard shard : routes.held()) {
-      LocalShard local = front.shards().local(shard.group());
+      LocalShard local = context.shards().local(shard.group());
       if (local != null) {
         local.expectReplicaReads();
       }
     }
   }
 
-  /** The least of a count of replicas, by shard and the index of this connection's last write. */
-  int leastReplicas(ToIntBiFunction<LocalShard, Long> count) {
-    int least = Integer.MAX_VALUE;
+  /**
+   * The minimum of a replica count over the shards, each at the index of this connection's last
+   * write.
+   */
+  int minReplicas(ToIntBiFunction<LocalShard, Long> count) {
+    int min = Integer.MAX_VALUE;
     for (OpenStrand open : strands.values()) {
       long index = open.strand().lastIndex();
       if (index > 0) {
-        least = Math.min(least, count.applyAsInt(open.shard(), index));
+        min = Math.min(min, count.applyAsInt(open.shard(), index));
       }
     }
-    if (least == Integer.MAX_VALUE) {
-      for (Shard shard : front.router().table().led()) {
-        LocalShard local = front.shards().local(shard.group());
-        least = Math.min(least, local == null ? 0 : count.applyAsInt(local, 0L));
+    if (min == Integer.MAX_VALUE) {
+      for (Shard shard : context.router().table().led()) {
+        LocalShard local = context.shards().local(shard.group());
+        min = Math.min(min, local == null ? 0 : count.applyAsInt(local, 0L));
       }
     }
-    return least == Integer.MAX_VALUE ? 0 : least;
+    return min == Integer.MAX_VALUE ? 0 : min;
   }
 
-  // ------------------------------------------------------------------ what comes back undone
+  // ------------------------------------------------------------------ failures
 
   /**
-   * There is no reply of the machine: says why, or waits until the shard has a leader that serves.
+   * Handles a request that got no reply from the state machine: replies with an error, or waits
+   * until the shard has a ready leader.
    */
   void failed(ShardRequest request, Failure failure) {
     lastReplica = null;
     switch (failure) {
-      case Failure.NotLeader refused -> {
-        learn(request.shard, refused.hint());
-        parking.park(request, failure);
+      case Failure.NotLeader notLeader -> {
+        updateHints(request.shard, notLeader.hint());
+        parked.park(request, failure);
       }
-      case Failure.NotOwned notOwned when request.watches() -> request.fill(Reply.NIL_ARRAY);
-      case Failure.NotOwned notOwned -> parking.park(request, failure);
-      case Failure.NotReady notReady -> parking.park(request, failure);
-      case Failure.Overloaded overloaded -> request.fill(Refusals.of(failure));
-      case Failure.TooLarge tooLarge -> request.fill(Refusals.of(failure));
-      case Failure.Unknown unknown -> request.fill(Refusals.of(failure));
-      case Failure.Unconfirmed unconfirmed -> request.fill(Refusals.of(failure));
+      case Failure.NotOwned notOwned when request.watches() -> request.complete(Reply.NIL_ARRAY);
+      case Failure.NotOwned notOwned -> parked.park(request, failure);
+      case Failure.NotReady notReady -> parked.park(request, failure);
+      case Failure.Overloaded overloaded -> request.complete(ErrorReplies.of(failure));
+      case Failure.TooLarge tooLarge -> request.complete(ErrorReplies.of(failure));
+      case Failure.Unknown unknown -> request.complete(ErrorReplies.of(failure));
+      case Failure.Unconfirmed unconfirmed -> request.complete(ErrorReplies.of(failure));
     }
   }
 
   /**
-   * Takes what a refusal says of the leader into the hints. Where the local replica knows of no
-   * leader, its own word is taken back; where it names itself, it is handing its leadership over
-   * just now, and may keep it. A refusal may be older than the word: it is asked again what it
-   * knows.
+   * Updates the leader hints from a rejection. If the local replica knows no leader, the hint that
+   * names this node is withdrawn. If it names itself, it is transferring leadership and may keep
+   * it. A rejection may be older than the current hint, so the replica is queried again first.
    */
-  private void learn(Shard shard, @Nullable LeaderHint hint) {
-    RouteTable routes = front.router().table();
+  private void updateHints(Shard shard, @Nullable LeaderHint hint) {
+    RouteTable routes = context.router().table();
     if (hint != null) {
       if (!hint.node().equals(routes.self())) {
-        front.hints().offer(shard.group(), hint);
+        context.hints().offer(shard.group(), hint);
       }
       return;
     }
-    LeaderHint known = front.hints().leader(shard.group());
-    LocalShard local = front.shards().local(shard.group());
+    LeaderHint known = context.hints().leader(shard.group());
+    LocalShard local = context.shards().local(shard.group());
     if (known != null
         && known.node().equals(routes.self())
         && (local == null || !known.equals(local.leader()))) {
-      front.hints().refused(shard.group(), known);
-      front.router().refresh();
+      context.hints().rejected(shard.group(), known);
+      context.router().refresh();
     }
   }
 
   /**
-   * Whether the local replica has seen a newer term than the hint that routes go by: the leader
-   * that they name has been voted out, and to send a client there would be to send it back and
+   * Whether the local replica has seen a newer term than the hint behind the routes. The leader
+   * that they name has then been deposed, and a redirect to it would bounce the client back and
    * forth.
    */
   boolean isOutdated(RouteTable routes, int slot) {
     Shard shard = routes.view().shardOf(slot);
-    LocalShard local = shard == null ? null : front.shards().local(shard.group());
+    LocalShard local = shard == null ? null : context.shards().local(shard.group());
     return (shard != null && local != null && local.term() > routes.leaderTerm(shard))
         || isArriving(routes, slot);
   }
 
   /**
-   * Whether a shard that is led here has the slot or is about to, before this node has heard of it
-   * from the metadata group.
+   * Whether a shard led by this node owns the slot or is about to, before the metadata group's
+   * update has reached this node.
    */
   private boolean isArriving(RouteTable routes, int slot) {
     for (Shard shard : routes.led()) {
-      LocalShard local = front.shards().local(shard.group());
+      LocalShard local = context.shards().local(shard.group());
       if (local != null && (local.slots().served().has(slot) || local.slots().isArriving(slot))) {
         return true;
       }
@@ -274,7 +279,7 @@ final class ShardRequests {
     return false;
   }
 
-  /** Whether the shard cannot tell at the moment if the slot is its own. */
+  /** Whether the shard currently cannot determine if it owns the slot. */
   boolean isInCutOver(Shard shard, int slot) {
     LocalShard local = replicaOf(shard);
     return local != null && local.slots().inCutOver().has(slot);

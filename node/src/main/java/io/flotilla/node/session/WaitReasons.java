@@ -5,41 +5,40 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * Why a session takes no further request: as long as there is a reason, nothing is decoded, so what
- * came behind waits too.
+ * The reasons a session accepts no further requests. While any reason is set nothing is decoded, so
+ * later requests wait too.
  *
  * <pre>
- *   IN_TURN    a request waits for the replies before it, because it observes, changes or emits
- *              what they may still change                        ── those replies are there
- *   NO_LEADER  a request waits for the shard of its keys to have a leader that this node knows of,
- *              or for the end of its slot's cut-over
- *                                                   ── a new view or leader; or the deadline
- *   PAUSED     a request waits for the end of CLIENT PAUSE       ── UNPAUSE, or its time is over
- *   UNDONE     requests came back undone: see {@link Parking}    ── each has its reply
- *   BLOCKED    a command has begun that lets its client wait     ── its reply is there
- *   HELD       a command is under way that nothing may overtake  ── its reply is there
- *   PRESSED    a shard has asked for a rest                      ── it is relieved
- *   YIELDING   its commands have kept the loop busy for long     ── the loop's next pass
- *   EXECUTING  the node commands of an EXEC take several passes  ── the last has begun
- *   LEAVING    the connection ends behind its replies            ── never
+ *   IN_ORDER      a request observes, changes or emits what       ── the earlier replies are ready
+ *                 earlier requests may still change
+ *   NO_LEADER     a request waits for its shard to have a known   ── a new view or leader, or timeout
+ *                 leader, or for its slot's cutover to end
+ *   PAUSED        a request waits for CLIENT PAUSE to end         ── UNPAUSE, or the pause expires
+ *   PARKED        requests failed without effect: {@link ParkedRequests} ── each has its reply
+ *   BLOCKED       a blocking command has started                  ── its reply is ready
+ *   HELD          a running command must not be overtaken         ── its reply is ready
+ *   BACKPRESSURE  a shard has applied backpressure                ── the shard releases it
+ *   YIELDING      its commands have kept the loop busy too long   ── the loop's next pass
+ *   EXECUTING     an EXEC's node commands take several passes     ── the last one has started
+ *   CLOSING       the connection closes after its replies         ── never
  * </pre>
  *
- * <p>The first three keep the request ({@link CommandPath}): at most one, since nothing is decoded
- * behind it. At the end of such a wait the request is looked at from the beginning, so it may run
- * into another reason.
+ * <p>The first three hold the request in the {@link CommandDispatcher}; there is at most one, since
+ * nothing is decoded after it. When such a wait ends, the request is dispatched again from the
+ * start and may hit another reason.
  */
 final class WaitReasons {
   enum Reason {
-    IN_TURN,
+    IN_ORDER,
     NO_LEADER,
     PAUSED,
-    UNDONE,
+    PARKED,
     BLOCKED,
     HELD,
-    PRESSED,
+    BACKPRESSURE,
     YIELDING,
     EXECUTING,
-    LEAVING
+    CLOSING
   }
 
   private final Connection connection;
@@ -58,12 +57,14 @@ final class WaitReasons {
     connection.stall();
   }
 
-  /** Ends a reason; whoever has done so for good calls {@link #resume}. */
+  /**
+   * Clears a reason. The caller must call {@link #resume} once it has finished changing reasons.
+   */
   void end(Reason reason) {
     reasons.remove(reason);
   }
 
-  /** Lets requests come again if nothing speaks against it. */
+  /** Resumes decoding requests if no reason remains. */
   void resume() {
     if (reasons.isEmpty()) {
       connection.resume();

@@ -1,8 +1,8 @@
 package io.flotilla.node.tls;
 
 import io.flotilla.node.config.ConfigException;
-import io.flotilla.node.config.Key;
-import io.flotilla.node.config.Keys;
+import io.flotilla.node.config.ConfigKey;
+import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -18,92 +18,92 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a node shows and whom it trusts, as its files said when they last made sense.
+ * A node's certificate and trusted CAs, from the last valid version of their files.
  *
- * <p>Files are compared by content: Kubernetes renews them by turning a link, and a copy may keep
- * its time. Each change makes new contexts, so no session is resumed that a withdrawn authority
- * vouched for. Any thread.
+ * <p>Files are compared by content, because Kubernetes renews them by swapping a symlink and a copy
+ * may keep its timestamp. Each change creates new contexts, so a session that relied on a removed
+ * CA cannot be resumed. Thread-safe.
  */
 final class Certificates {
   private static final Logger log = LoggerFactory.getLogger(Certificates.class);
 
-  private record Texts(
+  private record PemFiles(
       String certificate, String key, String nodeAuthorities, String clientAuthorities) {}
 
-  /** Both show the same certificate, and trust different authorities. */
+  /** Both contexts present the same certificate but trust different CAs. */
   record Contexts(SSLContext forNodes, SSLContext forClients, Instant expires) {}
 
   private final NodeConfig config;
   private volatile Contexts contexts;
-  private Texts seen;
-  private String told = "";
+  private PemFiles lastRead;
+  private String lastError = "";
 
   Certificates(NodeConfig config) throws ConfigException {
     this.config = config;
-    this.seen = read(config);
-    this.contexts = contextsOf(config, seen);
+    this.lastRead = read(config);
+    this.contexts = contextsOf(config, lastRead);
   }
 
   Contexts current() {
     return contexts;
   }
 
-  /** Takes files that have changed; what makes no sense is logged once, and changes nothing. */
-  synchronized void look() {
+  /** Reloads the files if they changed. Invalid content is logged once and ignored. */
+  synchronized void reloadIfChanged() {
     try {
-      Texts now = read(config);
-      if (!now.equals(seen)) {
-        seen = now;
+      PemFiles now = read(config);
+      if (!now.equals(lastRead)) {
+        lastRead = now;
         contexts = contextsOf(config, now);
-        told = "";
+        lastError = "";
         log.info(
-            "new connections use the new files of TLS; the certificate expires at {}",
+            "TLS files reloaded for new connections: certificate expires at {}",
             contexts.expires());
       }
     } catch (ConfigException e) {
-      String why = String.valueOf(e.getMessage());
-      if (!why.equals(told)) {
-        told = why;
-        log.warn("the certificates in use stay: {}", why);
+      String error = String.valueOf(e.getMessage());
+      if (!error.equals(lastError)) {
+        lastError = error;
+        log.warn("TLS reload failed, keeping the current certificates: cause={}", error);
       }
     }
   }
 
-  private static Texts read(NodeConfig config) throws ConfigException {
-    return new Texts(
-        config.fileText(Keys.TLS_CERTIFICATE_FILE),
-        config.fileText(Keys.TLS_KEY_FILE),
-        config.fileText(Keys.TLS_CA_FILE),
-        config.fileText(Keys.TLS_CLIENT_CA_FILE));
+  private static PemFiles read(NodeConfig config) throws ConfigException {
+    return new PemFiles(
+        config.fileText(ConfigKeys.TLS_CERTIFICATE_FILE),
+        config.fileText(ConfigKeys.TLS_KEY_FILE),
+        config.fileText(ConfigKeys.TLS_CA_FILE),
+        config.fileText(ConfigKeys.TLS_CLIENT_CA_FILE));
   }
 
-  private static Contexts contextsOf(NodeConfig config, Texts texts) throws ConfigException {
-    Key<String> file = Keys.TLS_CERTIFICATE_FILE;
+  private static Contexts contextsOf(NodeConfig config, PemFiles files) throws ConfigException {
+    ConfigKey<String> file = ConfigKeys.TLS_CERTIFICATE_FILE;
     try {
-      List<Certificate> chain = Pem.certificates(texts.certificate());
-      X509Certificate own = (X509Certificate) chain.getFirst();
-      file = Keys.TLS_KEY_FILE;
+      List<Certificate> chain = Pem.certificates(files.certificate());
+      X509Certificate leaf = (X509Certificate) chain.getFirst();
+      file = ConfigKeys.TLS_KEY_FILE;
       KeyStore store = emptyStore();
       store.setKeyEntry(
           "node",
-          Pem.key(texts.key(), own.getPublicKey()),
+          Pem.key(files.key(), leaf.getPublicKey()),
           new char[0],
           chain.toArray(Certificate[]::new));
       KeyManagerFactory keys =
           KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
       keys.init(store, new char[0]);
-      file = Keys.TLS_CA_FILE;
-      SSLContext forNodes = context(keys, authorities(config.of(file), texts.nodeAuthorities()));
-      file = Keys.TLS_CLIENT_CA_FILE;
+      file = ConfigKeys.TLS_CA_FILE;
+      SSLContext forNodes = context(keys, authorities(config.of(file), files.nodeAuthorities()));
+      file = ConfigKeys.TLS_CLIENT_CA_FILE;
       SSLContext forClients =
-          context(keys, authorities(config.of(file), texts.clientAuthorities()));
-      return new Contexts(forNodes, forClients, own.getNotAfter().toInstant());
+          context(keys, authorities(config.of(file), files.clientAuthorities()));
+      return new Contexts(forNodes, forClients, leaf.getNotAfter().toInstant());
     } catch (GeneralSecurityException | IOException e) {
       throw new ConfigException(config.of(file), List.of(file + ": " + e.getMessage()));
     }
   }
 
-  /** None where no file is named: never those that the machine trusts. */
+  /** Returns no CAs if no file is configured; the host's trust store is never used. */
   private static List<Certificate> authorities(String file, String text)
       throws GeneralSecurityException {
     return file.isEmpty() ? List.of() : Pem.certificates(text);

@@ -1,11 +1,11 @@
 package io.flotilla.node.tls;
 
 import io.flotilla.node.config.ConfigException;
-import io.flotilla.node.config.Keys;
+import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.PeerAuthentication;
 import io.flotilla.node.config.TlsMode;
-import io.flotilla.node.metrics.Seldom;
+import io.flotilla.node.metrics.LogThrottle;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
@@ -20,29 +20,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the nodes of a cluster know and others do not: the admin token (decision 0020). At the raft
- * and peer ports it is not shown; a node sends a proof, which is an HMAC (RFC 2104) under the token
- * of some statement. Any thread.
+ * The secret shared by a cluster's nodes: the admin token (decision 0020). It is never sent on the
+ * Raft and peer ports; a node sends a proof instead, an HMAC (RFC 2104) of a statement keyed with
+ * the token. Thread-safe.
  */
 public final class ClusterSecret {
-  /** Of a cluster without a token: everybody is let in. */
+  /** For a cluster without a token: all connections are accepted. */
   public static final ClusterSecret NONE =
       new ClusterSecret(List.of(), PeerAuthentication.ACCEPTED);
 
   private static final Logger log = LoggerFactory.getLogger(ClusterSecret.class);
 
-  /** Programs of lower feature levels prove nothing. */
-  private static final int LEVEL = 2;
+  /** Versions at lower feature levels send no proof. */
+  private static final int MIN_FEATURE_LEVEL = 2;
 
   private static final String ALGORITHM = "HmacSHA256";
 
   private final List<String> tokens;
   private final PeerAuthentication mode;
-  private final AtomicLong refusals = new AtomicLong();
-  private final Seldom lines = new Seldom(Duration.ofSeconds(10));
+  private final AtomicLong rejections = new AtomicLong();
+  private final LogThrottle logThrottle = new LogThrottle(Duration.ofSeconds(10));
   private volatile boolean required;
 
-  /** All these tokens are taken, and the first is used. */
+  /** Accepts all of the given tokens and uses the first for its own proofs. */
   public ClusterSecret(List<String> tokens, PeerAuthentication mode) {
     this.tokens = List.copyOf(tokens);
     this.mode = mode;
@@ -52,43 +52,50 @@ public final class ClusterSecret {
   /** Reads the files that the settings name. */
   public static ClusterSecret of(NodeConfig config) throws ConfigException {
     List<String> tokens =
-        Stream.of(config.secret(Keys.ADMIN_TOKEN_FILE), config.secret(Keys.ADMIN_SECOND_TOKEN_FILE))
+        Stream.of(
+                config.secret(ConfigKeys.ADMIN_TOKEN_FILE),
+                config.secret(ConfigKeys.ADMIN_SECOND_TOKEN_FILE))
             .filter(Objects::nonNull)
             .toList();
-    boolean hidden =
-        config.of(Keys.LISTEN_RAFT).isLoopback() && config.of(Keys.LISTEN_PEER).isLoopback();
-    if (tokens.isEmpty() && !hidden && config.of(Keys.TLS_NODES) != TlsMode.REQUIRED) {
+    boolean loopbackOnly =
+        config.of(ConfigKeys.LISTEN_RAFT).isLoopback()
+            && config.of(ConfigKeys.LISTEN_PEER).isLoopback();
+    if (tokens.isEmpty() && !loopbackOnly && config.of(ConfigKeys.TLS_NODES) != TlsMode.REQUIRED) {
       log.warn(
-          "whoever reaches the raft and peer ports can pose as a node: set {}, or keep them on loopback",
-          Keys.ADMIN_TOKEN_FILE);
+          "anyone who can reach the raft and peer ports can impersonate a node: set {},"
+              + " or bind them to loopback",
+          ConfigKeys.ADMIN_TOKEN_FILE);
     }
-    return new ClusterSecret(tokens, config.of(Keys.PEERS_AUTHENTICATION));
+    return new ClusterSecret(tokens, config.of(ConfigKeys.PEERS_AUTHENTICATION));
   }
 
-  /** Whether this node has one. */
+  /** Whether this node has a secret. */
   public boolean exists() {
     return !tokens.isEmpty();
   }
 
-  /** The tokens that are taken; the first is this node's own. */
+  /** Returns the accepted tokens; the first is this node's own. */
   public List<String> tokens() {
     return tokens;
   }
 
-  /** The cluster has reached this feature level. */
-  public synchronized void reached(int featureLevel) {
-    if (!required && mode == PeerAuthentication.AUTO && exists() && featureLevel >= LEVEL) {
+  /** Records that the cluster has reached this feature level. */
+  public synchronized void onFeatureLevel(int featureLevel) {
+    if (!required
+        && mode == PeerAuthentication.AUTO
+        && exists()
+        && featureLevel >= MIN_FEATURE_LEVEL) {
       required = true;
-      log.info("other nodes must prove that they know the cluster's secret");
+      log.info("peer authentication is now required");
     }
   }
 
-  /** Whether nobody is a node without a proof; once true, it stays so. */
+  /** Whether peers must present a proof. Once true, it stays true. */
   public boolean isRequired() {
     return required;
   }
 
-  /** This node's proof; only where a secret {@link #exists}. */
+  /** Returns this node's proof. Requires that a secret {@link #exists}. */
   public byte[] proof(byte[] statement) {
     return proof(tokens.getFirst(), statement);
   }
@@ -99,29 +106,31 @@ public final class ClusterSecret {
       mac.init(new SecretKeySpec(token.getBytes(StandardCharsets.UTF_8), ALGORITHM));
       return mac.doFinal(statement);
     } catch (GeneralSecurityException e) {
-      throw new AssertionError("every JDK has " + ALGORITHM, e);
+      throw new AssertionError("every JDK provides " + ALGORITHM, e);
     }
   }
 
-  /** Whether that is another node's proof; in a time that does not tell where it differs. */
-  public boolean isProof(byte[] given, byte[] statement) {
+  /** Verifies another node's proof with a constant-time comparison. */
+  public boolean verify(byte[] given, byte[] statement) {
     return tokens.stream().anyMatch(token -> MessageDigest.isEqual(proof(token, statement), given));
   }
 
-  /** Counts somebody who is turned away, and logs few enough that nobody fills a disk by trying. */
-  public void refused(String who) {
-    long all = refusals.incrementAndGet();
-    if (lines.isDue(System.nanoTime())) {
+  /**
+   * Counts a rejected peer. Logging is throttled, so that repeated attempts cannot fill the disk.
+   */
+  public void recordRejection(String peer) {
+    long total = rejections.incrementAndGet();
+    if (logThrottle.isDue(System.nanoTime())) {
       log.warn(
-          "{} is refused, for want of the token of {} ({} in all)",
-          who,
-          Keys.ADMIN_TOKEN_FILE,
-          all);
+          "rejected {}: no valid proof of the token in {} (total={})",
+          peer,
+          ConfigKeys.ADMIN_TOKEN_FILE,
+          total);
     }
   }
 
-  /** How many were turned away. */
-  public long refusals() {
-    return refusals.get();
+  /** Returns the number of rejected peers. */
+  public long rejections() {
+    return rejections.get();
   }
 }

@@ -14,33 +14,35 @@ import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A port that speaks TLS, and perhaps plain TCP beside it.
+ * A port that uses TLS and may also accept plaintext.
  *
  * <pre>
  *   first byte ─ 22 ───▶ handshake ─ done ───▶ admitted
  *       │                    └────── failed ─▶ closed
- *       └─ another, or none in time ─────────▶ admitted; closed where TLS is required
+ *       └─ other byte, or timeout ───────────▶ admitted; closed if TLS is required
  * </pre>
  *
- * <p>No request of RESP, no greeting of a peer and no preface of HTTP/2 begins with that byte.
+ * <p>No RESP request, peer handshake or HTTP/2 preface starts with that byte.
  */
-record EncryptedPort(TlsMode mode, Rejections rejections, Engines engines) implements PortTls {
-  /** Begins a handshake (RFC 8446, 5.1). */
+record EncryptedPort(TlsMode mode, TlsRejections rejections, EngineFactory engines)
+    implements PortTls {
+  /** First byte of a TLS handshake record (RFC 8446, 5.1). */
   private static final int HANDSHAKE = 22;
 
   /**
-   * A client of TLS speaks at once; a plain one may lie in a pool, and must be counted some time.
+   * A TLS client sends immediately; a plaintext client may idle in a pool, and must be counted
+   * eventually.
    */
   private static final long FIRST_BYTE_SECONDS = 10;
 
-  /** Makes one end of a connection, by the newest certificates. */
-  interface Engines {
-    SSLEngine make(boolean connects);
+  /** Creates the engine for one side of a connection, using the latest certificates. */
+  interface EngineFactory {
+    SSLEngine create(boolean clientMode);
   }
 
   @Override
   public void accepted(Channel socket, Runnable admitted) {
-    socket.pipeline().addFirst(new Entrance(admitted));
+    socket.pipeline().addFirst(new TlsDetector(admitted));
   }
 
   @Override
@@ -51,86 +53,86 @@ record EncryptedPort(TlsMode mode, Rejections rejections, Engines engines) imple
   }
 
   /**
-   * Signatures take milliseconds: they are made beside the loop, on which heartbeats travel too.
+   * Signatures take milliseconds, so they run off the event loop, which also carries heartbeats.
    */
-  private SslHandler handler(boolean connects) {
-    return new SslHandler(engines.make(connects), Thread::startVirtualThread);
+  private SslHandler handler(boolean clientMode) {
+    return new SslHandler(engines.create(clientMode), Thread::startVirtualThread);
   }
 
-  /** Stands in a socket's pipeline until it is admitted. */
-  private final class Entrance extends ChannelInboundHandlerAdapter {
+  /** Stays in a socket's pipeline until the connection is admitted. */
+  private final class TlsDetector extends ChannelInboundHandlerAdapter {
     private final Runnable admitted;
-    private @Nullable Future<?> silence;
+    private @Nullable Future<?> firstByteTimeout;
     private boolean encrypted;
 
-    Entrance(Runnable admitted) {
+    TlsDetector(Runnable admitted) {
       this.admitted = admitted;
     }
 
     @Override
-    public void handlerAdded(ChannelHandlerContext here) {
-      silence = here.executor().schedule(() -> plain(here), FIRST_BYTE_SECONDS, TimeUnit.SECONDS);
+    public void handlerAdded(ChannelHandlerContext ctx) {
+      firstByteTimeout =
+          ctx.executor().schedule(() -> handlePlaintext(ctx), FIRST_BYTE_SECONDS, TimeUnit.SECONDS);
     }
 
     @Override
-    public void handlerRemoved(ChannelHandlerContext here) {
-      endSilence();
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+      cancelTimeout();
     }
 
-    private void endSilence() {
-      if (silence != null) {
-        silence.cancel(false);
+    private void cancelTimeout() {
+      if (firstByteTimeout != null) {
+        firstByteTimeout.cancel(false);
       }
     }
 
     @Override
-    public void channelRead(ChannelHandlerContext here, Object message) {
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
       ByteBuf bytes = (ByteBuf) message;
-      endSilence();
+      cancelTimeout();
       if (!encrypted && bytes.getByte(bytes.readerIndex()) == HANDSHAKE) {
         encrypted = true;
-        here.pipeline().addFirst(handler(false)).fireChannelRead(bytes);
-      } else if (!encrypted && plain(here)) {
-        here.pipeline().fireChannelRead(bytes);
+        ctx.pipeline().addFirst(handler(false)).fireChannelRead(bytes);
+      } else if (!encrypted && handlePlaintext(ctx)) {
+        ctx.pipeline().fireChannelRead(bytes);
       } else {
         bytes.release();
       }
     }
 
-    /** Whether it was admitted. */
-    private boolean plain(ChannelHandlerContext here) {
+    /** Handles a plaintext connection; returns whether it was admitted. */
+    private boolean handlePlaintext(ChannelHandlerContext ctx) {
       if (mode == TlsMode.REQUIRED) {
-        rejections.reject(here.channel(), "it does not speak TLS");
+        rejections.reject(ctx.channel(), "TLS is required");
         return false;
       }
-      admit(here);
+      admit(ctx);
       return true;
     }
 
-    private void admit(ChannelHandlerContext here) {
+    private void admit(ChannelHandlerContext ctx) {
       admitted.run();
-      here.fireChannelActive();
-      here.pipeline().remove(this);
+      ctx.fireChannelActive();
+      ctx.pipeline().remove(this);
     }
 
     @Override
-    public void userEventTriggered(ChannelHandlerContext here, Object event) {
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
       if (event instanceof SslHandshakeCompletionEvent handshake) {
         if (handshake.isSuccess()) {
-          admit(here);
+          admit(ctx);
         } else {
-          rejections.reject(
-              here.channel(), "its handshake failed: " + handshake.cause().getMessage());
+          rejections.reject(ctx.channel(), "handshake failed: " + handshake.cause().getMessage());
         }
       } else if (event instanceof ChannelInputShutdownEvent) {
-        var unused = here.close();
+        var unused = ctx.close();
       }
     }
 
-    /** A failed handshake is told by its event; the rest are sockets that broke. */
+    /** Handshake failures are reported through their event; other exceptions are broken sockets. */
     @Override
-    public void exceptionCaught(ChannelHandlerContext here, Throwable cause) {
-      var unused = here.close();
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+      var unused = ctx.close();
     }
   }
 }

@@ -14,25 +14,28 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.util.AsciiString;
 import java.util.function.BiConsumer;
 
-/** Puts a {@link PortTls} below gRPC, whose own TLS cannot share a port with plain callers. */
+/**
+ * Installs a {@link PortTls} underneath gRPC, whose own TLS cannot share a port with plaintext
+ * callers.
+ */
 public final class GrpcTls {
   private GrpcTls() {}
 
-  /** For a server. */
+  /** Installs TLS on a server. */
   public static void install(PortTls tls, NettyServerBuilder server) {
     if (tls instanceof EncryptedPort) {
       server.protocolNegotiator(
-          new Below(InternalProtocolNegotiators.serverPlaintext(), tls::accepted));
+          new DeferredNegotiator(InternalProtocolNegotiators.serverPlaintext(), tls::accepted));
     }
   }
 
-  /** For a channel that is plain so far. */
+  /** Installs TLS on a plaintext channel. */
   public static void install(PortTls tls, NettyChannelBuilder channel) {
     if (tls instanceof EncryptedPort) {
       InternalNettyChannelBuilder.setProtocolNegotiatorFactory(
           channel,
           () ->
-              new Below(
+              new DeferredNegotiator(
                   InternalProtocolNegotiators.plaintext(),
                   (socket, then) -> {
                     tls.connecting(socket);
@@ -41,20 +44,20 @@ public final class GrpcTls {
     }
   }
 
-  /** Lets gRPC's plain negotiation begin when the socket is prepared. */
-  private record Below(ProtocolNegotiator plain, BiConsumer<Channel, Runnable> prepare)
+  /** Starts gRPC's plaintext negotiation once the socket is prepared. */
+  private record DeferredNegotiator(ProtocolNegotiator plain, BiConsumer<Channel, Runnable> prepare)
       implements ProtocolNegotiator {
     @Override
     public ChannelHandler newHandler(GrpcHttp2ConnectionHandler grpc) {
       return new ChannelInboundHandlerAdapter() {
         @Override
-        public void userEventTriggered(ChannelHandlerContext here, Object event) {
+        public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
           if (event instanceof ProtocolNegotiationEvent) {
             prepare.accept(
-                here.channel(),
+                ctx.channel(),
                 () -> {
-                  here.pipeline().replace(this, null, plain.newHandler(grpc));
-                  here.fireUserEventTriggered(event);
+                  ctx.pipeline().replace(this, null, plain.newHandler(grpc));
+                  ctx.fireUserEventTriggered(event);
                 });
           }
         }

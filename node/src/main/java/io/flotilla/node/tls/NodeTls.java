@@ -2,7 +2,7 @@ package io.flotilla.node.tls;
 
 import io.flotilla.node.config.ClientCertificates;
 import io.flotilla.node.config.ConfigException;
-import io.flotilla.node.config.Keys;
+import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.TlsMode;
 import java.util.function.Function;
@@ -11,91 +11,97 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
 
-/** The TLS of all of a node's ports, as its settings say. Any thread. */
+/** The TLS setup of all of a node's ports, according to its configuration. Thread-safe. */
 public final class NodeTls {
   private final NodeConfig config;
   private final @Nullable Certificates certificates;
-  private final Rejections rejections = new Rejections();
+  private final TlsRejections rejections = new TlsRejections();
 
-  /** Reads the files, if any are named. */
+  /** Reads the TLS files, if any are configured. */
   public NodeTls(NodeConfig config) throws ConfigException {
     this.config = config;
     this.certificates =
-        config.of(Keys.TLS_CERTIFICATE_FILE).isEmpty() ? null : new Certificates(config);
+        config.of(ConfigKeys.TLS_CERTIFICATE_FILE).isEmpty() ? null : new Certificates(config);
   }
 
-  /** For Redis clients. */
+  /** Returns the TLS setup of the Redis client port. */
   public PortTls clients() {
     return port(
-        config.of(Keys.TLS_CLIENTS),
+        config.of(ConfigKeys.TLS_CLIENTS),
         Certificates.Contexts::forClients,
-        config.of(Keys.TLS_AUTH_CLIENTS));
+        config.of(ConfigKeys.TLS_AUTH_CLIENTS));
   }
 
   /**
-   * For the raft and peer ports. Names are not compared, since nodes move: the authority says who
-   * is one.
+   * Returns the TLS setup of the Raft and peer ports. Host names are not verified, because node
+   * addresses change; the CA alone identifies nodes.
    */
   public PortTls peers() {
-    return port(config.of(Keys.TLS_NODES), Certificates.Contexts::forNodes, ClientCertificates.YES);
+    return port(
+        config.of(ConfigKeys.TLS_NODES), Certificates.Contexts::forNodes, ClientCertificates.YES);
   }
 
-  /** For the admin port, whose callers show the token. */
+  /** Returns the TLS setup of the admin port, whose callers authenticate with the token. */
   public PortTls admin() {
     return port(
-        config.of(Keys.TLS_NODES), Certificates.Contexts::forNodes, ClientCertificates.NO, "h2");
+        config.of(ConfigKeys.TLS_NODES),
+        Certificates.Contexts::forNodes,
+        ClientCertificates.NO,
+        "h2");
   }
 
-  /** For metrics and health; null if they are plain. */
+  /** Returns the context for the metrics and health endpoints, or null if they use plain HTTP. */
   public @Nullable SSLContext http() {
-    Certificates own = certificates;
-    return own != null && config.of(Keys.TLS_HTTP)
-        ? new RenewedContext(() -> own.current().forClients())
+    Certificates loaded = certificates;
+    return loaded != null && config.of(ConfigKeys.TLS_HTTP)
+        ? new ReloadingSslContext(() -> loaded.current().forClients())
         : null;
   }
 
-  /** Whether no Redis client gets in without a certificate. */
-  public boolean knowsItsClients() {
-    return config.of(Keys.TLS_CLIENTS) == TlsMode.REQUIRED
-        && config.of(Keys.TLS_AUTH_CLIENTS) == ClientCertificates.YES;
+  /** Whether every Redis client must present a certificate. */
+  public boolean requiresClientCertificates() {
+    return config.of(ConfigKeys.TLS_CLIENTS) == TlsMode.REQUIRED
+        && config.of(ConfigKeys.TLS_AUTH_CLIENTS) == ClientCertificates.YES;
   }
 
-  /** Reads the files again; called now and then. */
-  public void look() {
+  /** Reloads the files if they changed. Called periodically. */
+  public void reloadIfChanged() {
     if (certificates != null) {
-      certificates.look();
+      certificates.reloadIfChanged();
     }
   }
 
-  /** When the certificate in use expires, Unix seconds; 0 if there is none. */
+  /**
+   * Returns the expiration time of the current certificate in Unix seconds, or 0 if there is none.
+   */
   public long expiresSeconds() {
     return certificates == null ? 0 : certificates.current().expires().getEpochSecond();
   }
 
-  /** How many connections were closed for being plain, or for a handshake that failed. */
+  /** Returns the number of connections closed for using plaintext or failing the handshake. */
   public long rejected() {
     return rejections.count();
   }
 
   private PortTls port(
       TlsMode mode,
-      Function<Certificates.Contexts, SSLContext> which,
-      ClientCertificates callers,
+      Function<Certificates.Contexts, SSLContext> contextSelector,
+      ClientCertificates clientAuth,
       String... protocols) {
-    Certificates own = certificates;
-    if (own == null || mode == TlsMode.OFF) {
+    Certificates loaded = certificates;
+    if (loaded == null || mode == TlsMode.OFF) {
       return PortTls.PLAIN;
     }
     return new EncryptedPort(
         mode,
         rejections,
-        connects -> {
-          SSLEngine engine = which.apply(own.current()).createSSLEngine();
-          engine.setUseClientMode(connects);
+        clientMode -> {
+          SSLEngine engine = contextSelector.apply(loaded.current()).createSSLEngine();
+          engine.setUseClientMode(clientMode);
           SSLParameters parameters = engine.getSSLParameters();
           parameters.setProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
           parameters.setApplicationProtocols(protocols);
-          switch (callers) {
+          switch (clientAuth) {
             case YES -> parameters.setNeedClientAuth(true);
             case OPTIONAL -> parameters.setWantClientAuth(true);
             case NO -> {}

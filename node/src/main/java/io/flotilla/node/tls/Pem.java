@@ -19,14 +19,17 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Certificates and keys as OpenSSL, cert-manager and their kin write them (RFC 7468). */
+/**
+ * Parses PEM certificates and keys (RFC 7468) as written by OpenSSL, cert-manager and similar
+ * tools.
+ */
 final class Pem {
   private static final Pattern CERTIFICATE =
       Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END");
   private static final Pattern KEY =
       Pattern.compile("-----BEGIN (RSA |EC )?PRIVATE KEY-----([^-]*)-----END");
 
-  // Of DER.
+  // DER encoding.
   private static final int SEQUENCE = 0x30;
   private static final int OCTETS = 0x04;
   private static final int LONG_LENGTH = 0x80;
@@ -34,7 +37,7 @@ final class Pem {
 
   private Pem() {}
 
-  /** All that stand in the text, at least one. */
+  /** Returns all certificates in the text; there must be at least one. */
   static List<Certificate> certificates(String text) throws GeneralSecurityException {
     List<Certificate> all = new ArrayList<>();
     for (Matcher block = CERTIFICATE.matcher(text); block.find(); ) {
@@ -43,37 +46,38 @@ final class Pem {
               .generateCertificate(new ByteArrayInputStream(bytes(block.group(1)))));
     }
     if (all.isEmpty()) {
-      throw new GeneralSecurityException("there is no certificate in PEM in it");
+      throw new GeneralSecurityException("the file contains no certificate in PEM format");
     }
     return all;
   }
 
-  /** The key in the text, if it is the other half of this one. */
-  static PrivateKey key(String text, PublicKey half) throws GeneralSecurityException {
+  /** Returns the private key in the text, which must match the given public key. */
+  static PrivateKey key(String text, PublicKey publicKey) throws GeneralSecurityException {
     Matcher block = KEY.matcher(text);
     if (!block.find()) {
       throw new GeneralSecurityException(
           text.contains("ENCRYPTED")
-              ? "the key has a passphrase; `openssl pkey` writes it without"
-              : "there is no private key in PEM in it");
+              ? "the key has a passphrase; remove it with `openssl pkey`"
+              : "the file contains no private key in PEM format");
     }
-    byte[] written = bytes(block.group(2));
-    byte[] pkcs8 = block.group(1) == null ? written : withAlgorithmOf(half, written);
-    String another = "it is not the key of the certificate";
+    byte[] encoded = bytes(block.group(2));
+    byte[] pkcs8 = block.group(1) == null ? encoded : toPkcs8(publicKey, encoded);
+    String mismatch = "the private key does not match the certificate";
     try {
       PrivateKey key =
-          KeyFactory.getInstance(half.getAlgorithm())
+          KeyFactory.getInstance(publicKey.getAlgorithm())
               .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
-      if (!fit(key, half)) {
-        throw new GeneralSecurityException(another);
+      if (!isKeyPair(key, publicKey)) {
+        throw new GeneralSecurityException(mismatch);
       }
       return key;
     } catch (InvalidKeySpecException | SignatureException e) {
-      throw new GeneralSecurityException(another, e);
+      throw new GeneralSecurityException(mismatch, e);
     }
   }
 
-  private static boolean fit(PrivateKey key, PublicKey half) throws GeneralSecurityException {
+  private static boolean isKeyPair(PrivateKey key, PublicKey publicKey)
+      throws GeneralSecurityException {
     Signature signature =
         Signature.getInstance(
             switch (key.getAlgorithm()) {
@@ -81,12 +85,12 @@ final class Pem {
               case "EC" -> "SHA256withECDSA";
               default -> key.getAlgorithm();
             });
-    byte[] anything = half.getEncoded();
+    byte[] data = publicKey.getEncoded();
     signature.initSign(key);
-    signature.update(anything);
+    signature.update(data);
     byte[] signed = signature.sign();
-    signature.initVerify(half);
-    signature.update(anything);
+    signature.initVerify(publicKey);
+    signature.update(data);
     return signature.verify(signed);
   }
 
@@ -94,19 +98,19 @@ final class Pem {
     try {
       return Base64.getMimeDecoder().decode(base64);
     } catch (IllegalArgumentException e) {
-      throw new GeneralSecurityException("it is damaged", e);
+      throw new GeneralSecurityException("the file contains invalid Base64", e);
     }
   }
 
   /**
-   * The JDK reads PKCS #8 only, which is an older key behind the name of its algorithm. A public
-   * key begins with that name.
+   * Wraps a traditional key in PKCS #8, the only format that the JDK reads, by prefixing the
+   * algorithm identifier. The identifier is copied from the start of the public key.
    */
-  private static byte[] withAlgorithmOf(PublicKey half, byte[] olderKey) {
-    byte[] info = half.getEncoded();
-    int at = 2 + ((info[1] & LONG_LENGTH) == 0 ? 0 : info[1] & (LONG_LENGTH - 1));
-    byte[] algorithm = Arrays.copyOfRange(info, at, at + 2 + info[at + 1]);
-    return der(SEQUENCE, VERSION_ZERO, algorithm, der(OCTETS, olderKey));
+  private static byte[] toPkcs8(PublicKey publicKey, byte[] traditionalKey) {
+    byte[] info = publicKey.getEncoded();
+    int offset = 2 + ((info[1] & LONG_LENGTH) == 0 ? 0 : info[1] & (LONG_LENGTH - 1));
+    byte[] algorithm = Arrays.copyOfRange(info, offset, offset + 2 + info[offset + 1]);
+    return der(SEQUENCE, VERSION_ZERO, algorithm, der(OCTETS, traditionalKey));
   }
 
   private static byte[] der(int tag, byte[]... parts) {

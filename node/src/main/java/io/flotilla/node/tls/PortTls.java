@@ -2,9 +2,12 @@ package io.flotilla.node.tls;
 
 import io.netty.channel.Channel;
 
-/** What stands between the sockets of one port and its protocol. On each socket's own loop. */
+/**
+ * The optional TLS layer between a port's sockets and its protocol. Called on each socket's event
+ * loop.
+ */
 public interface PortTls {
-  /** Nothing does. */
+  /** No TLS. */
   PortTls PLAIN =
       new PortTls() {
         @Override
@@ -17,13 +20,13 @@ public interface PortTls {
       };
 
   /**
-   * Somebody has connected.
+   * Handles an accepted connection.
    *
-   * @param admitted adds the protocol's handlers, which are then told that the socket is active;
-   *     never called for whoever is refused
+   * @param admitted adds the protocol's handlers, which are then notified that the socket is
+   *     active; never called for a rejected connection
    */
   void accepted(Channel socket, Runnable admitted);
 
-  /** This node is about to connect to the same port of another one. */
+  /** Prepares an outgoing connection to the same port of another node. */
   void connecting(Channel socket);
 }

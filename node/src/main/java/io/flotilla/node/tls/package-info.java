@@ -1,6 +1,5 @@
 /**
- * TLS on each of the node's ports: its certificates, read again when they change, and who is let
- * in.
+ * TLS for the node's ports: certificate loading and reloading, and authentication of connections.
  */
 @NullMarked
 package io.flotilla.node.tls;

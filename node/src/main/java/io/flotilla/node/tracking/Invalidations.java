@@ -11,14 +11,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way of invalidations to one client, or to the connection that it has named for them. All that
- * gather while that connection's loop is busy cost one task and one flush.
+ * Queue of invalidation messages for one client or its redirect target. All messages that
+ * accumulate while the target's loop is busy cost one task and one flush.
  *
- * <p>Any thread.
+ * <p>Thread-safe.
  */
 final class Invalidations {
-  /** More messages than these do not wait for a loop: the client is told to forget all instead. */
-  private static final int MOST_WAITING = 1 << 16;
+  /** Queue limit; beyond it, the messages are replaced by one that invalidates everything. */
+  private static final int MAX_PENDING = 1 << 16;
 
   private static final Reply INVALIDATE = Reply.bulk("invalidate");
   private static final Reply MESSAGE = Reply.bulk("message");
@@ -26,7 +26,7 @@ final class Invalidations {
 
   private final Session owner;
   private final long redirect;
-  private List<Reply> waiting = new ArrayList<>();
+  private List<Reply> pending = new ArrayList<>();
   private volatile boolean broken;
 
   Invalidations(Session owner, long redirect) {
@@ -34,56 +34,59 @@ final class Invalidations {
     this.redirect = redirect;
   }
 
-  /** Whether something could not be told, since the connection named for it is gone. */
+  /** Whether an invalidation could not be sent because the redirect target is gone. */
   boolean isBroken() {
     return broken;
   }
 
-  void of(Collection<String> keys) {
+  void invalidate(Collection<String> keys) {
     add(Reply.array(keys.stream().<Reply>map(key -> Reply.bulk(Ascii.bytes(key))).toList()));
   }
 
-  void ofAll() {
+  void invalidateAll() {
     add(Reply.NIL);
   }
 
   private synchronized void add(Reply keys) {
-    if (waiting.size() == MOST_WAITING) {
-      waiting.clear();
-      waiting.add(Reply.NIL);
+    if (pending.size() == MAX_PENDING) {
+      pending.clear();
+      pending.add(Reply.NIL);
     }
-    waiting.add(keys);
-    if (waiting.size() == 1) {
-      Session target = redirect == 0 ? owner : owner.front().clients().find(redirect);
+    pending.add(keys);
+    if (pending.size() == 1) {
+      Session target = redirect == 0 ? owner : owner.context().clients().find(redirect);
       (target == null ? owner : target).connection().loop().execute(() -> send(target));
     }
   }
 
-  private synchronized List<Reply> take() {
-    List<Reply> taken = waiting;
-    waiting = new ArrayList<>();
+  private synchronized List<Reply> drain() {
+    List<Reply> taken = pending;
+    pending = new ArrayList<>();
     return taken;
   }
 
-  /** RESP2 has no pushes: there only a subscriber that was named for it can be told. */
+  /**
+   * RESP2 has no pushes, so a RESP2 target receives invalidations only if it is a subscriber named
+   * with REDIRECT.
+   */
   private void send(@Nullable Session target) {
-    List<Reply> all = take();
-    if (target == null || target.isLeaving()) {
+    List<Reply> all = drain();
+    if (target == null || target.isClosing()) {
       broken = true;
-      owner.connection().loop().execute(this::tellBroken);
+      owner.connection().loop().execute(this::notifyBrokenRedirect);
       return;
     }
     for (Reply keys : all) {
       if (target.client().protocol() == Protocol.RESP3) {
-        target.pushMore(new Reply.Push(List.of(INVALIDATE, keys)));
+        target.queuePush(new Reply.Push(List.of(INVALIDATE, keys)));
       } else if (redirect != 0 && target.client().type() == ClientType.PUBSUB) {
-        target.pushMore(new Reply.Push(List.of(MESSAGE, CHANNEL, keys)));
+        target.queuePush(new Reply.Push(List.of(MESSAGE, CHANNEL, keys)));
       }
     }
     target.flushPushes();
   }
 
-  private void tellBroken() {
+  private void notifyBrokenRedirect() {
     if (owner.client().protocol() == Protocol.RESP3) {
       owner.push(
           new Reply.Push(List.of(Reply.bulk("tracking-redir-broken"), Reply.integer(redirect))));

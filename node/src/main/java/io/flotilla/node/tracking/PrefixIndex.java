@@ -22,7 +22,7 @@ final class PrefixIndex<T> {
 
     final Set<T> listeners = new HashSet<>(2);
 
-    /** By the first character of their labels. */
+    /** Keyed by the first character of their labels. */
     final Map<Integer, Node<T>> children = new HashMap<>(2);
 
     Node(String label) {
@@ -56,7 +56,10 @@ final class PrefixIndex<T> {
     node.listeners.add(listener);
   }
 
-  /** Adds a child for the start of the text, and splits a label that only begins like it. */
+  /**
+   * Adds a child for the start of the text, splitting an existing label that shares only a prefix
+   * with it.
+   */
   private Node<T> branch(Node<T> parent, String text) {
     Node<T> added = new Node<>(text);
     Node<T> other = parent.children.get((int) text.charAt(0));

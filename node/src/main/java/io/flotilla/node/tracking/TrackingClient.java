@@ -7,16 +7,16 @@ import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
-import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection's tracking: its options, and which of its requests it keeps the replies of.
+ * The tracking state of one connection: its options, and which of its requests it caches.
  *
- * <p>Threads: the connection's loop, but for {@link #describe}.
+ * <p>Confined to the connection's event loop, except for {@link #describe}.
  */
 final class TrackingClient implements SessionFeature {
   private final Session session;
@@ -27,10 +27,10 @@ final class TrackingClient implements SessionFeature {
 
   private volatile Invalidations invalidations;
 
-  /** Whether CLIENT CACHING has made an exception of the next command or transaction. */
-  private boolean excepted;
+  /** Whether CLIENT CACHING has overridden the default for the next command or transaction. */
+  private boolean cachingOverride;
 
-  /** The number of the request that was looked at last. */
+  /** The number of the last request examined. */
   private long lastRequest;
 
   private boolean wasInMulti;
@@ -49,99 +49,101 @@ final class TrackingClient implements SessionFeature {
       return Reply.OK;
     }
     if (!arguments.is(2, "ON")) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
-    TrackingOptions next = given.after(options);
-    Invalidations way = new Invalidations(session, next.redirect());
-    if (!table.maybeEnter(session, next, way)) {
+    TrackingOptions next = given.mergeWith(options);
+    Invalidations queue = new Invalidations(session, next.redirect());
+    if (!table.tryRegister(session, next, queue)) {
       return Reply.error("ERR too many tracked prefixes on this node (client.tracking-mebibytes)");
     }
     if (session.isInTransaction()) {
-      way.ofAll(); // the transaction's reads have run before this, unnoted
+      queue.invalidateAll(); // the transaction's reads have already run, untracked
     }
     options = next;
     prefixBytes =
         next.prefixes().stream()
-            .mapToLong(prefix -> prefix.length() + ClientMemory.AROUND_A_NAME_BYTES)
+            .mapToLong(prefix -> prefix.length() + ClientMemory.NAME_OVERHEAD_BYTES)
             .sum();
-    invalidations = way;
+    invalidations = queue;
     return Reply.OK;
   }
 
   /** CLIENT CACHING. */
   Reply caching(Arguments arguments) {
-    TrackingOptions now = options;
-    if (now == null) {
+    TrackingOptions current = options;
+    if (current == null) {
       return Reply.error(
           "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
     }
     boolean yes = arguments.is(2, "YES");
     if (!yes && !arguments.is(2, "NO")) {
-      return Errors.SYNTAX;
+      return RedisErrors.SYNTAX;
     }
-    if (yes ? !now.optIn() : !now.optOut()) {
+    if (yes ? !current.optIn() : !current.optOut()) {
       return Reply.error(
           "ERR CLIENT CACHING %s is only valid when tracking is enabled in %s mode."
               .formatted(yes ? "YES" : "NO", yes ? "OPTIN" : "OPTOUT"));
     }
-    excepted |= !session.isInTransaction();
+    cachingOverride |= !session.isInTransaction();
     return Reply.OK;
   }
 
   /**
-   * Marks a request whose reply the client keeps. As in Redis an exception outlasts other CLIENT
-   * commands and a whole transaction, and is used up by anything else, even by what is refused.
+   * Marks a request whose reply the client caches. As in Redis, a CLIENT CACHING override lasts
+   * through other CLIENT commands and a whole transaction, and is consumed by any other command,
+   * even a rejected one.
    */
   void mark(ClientRequest request) {
-    TrackingOptions now = options;
+    TrackingOptions current = options;
     long sinceLast = session.requests() - lastRequest;
-    if (now == null || sinceLast == 0) {
-      return; // a request that had to wait comes by again
+    if (current == null || sinceLast == 0) {
+      return; // a request that had to wait passes through again
     }
     lastRequest = session.requests();
     String name = request.entry().command().fullName();
     boolean inMulti = session.client().queuedCommands() >= 0;
     if (inMulti) {
-      excepted |= now.optIn() && name.equals("client|caching"); // it will run behind the reads
+      cachingOverride |=
+          current.optIn() && name.equals("client|caching"); // it will run after the reads
     } else if (sinceLast > 1 || wasInMulti) {
-      excepted = false;
+      cachingOverride = false;
     }
     wasInMulti = inMulti;
-    request.cached(now.optIn() ? excepted : !(now.optOut() && excepted));
-    excepted &= inMulti || name.equals("multi") || name.startsWith("client|");
+    request.cached(current.optIn() ? cachingOverride : !(current.optOut() && cachingOverride));
+    cachingOverride &= inMulti || name.equals("multi") || name.startsWith("client|");
   }
 
   /** CLIENT GETREDIR. */
   long redirect() {
-    TrackingOptions now = options;
-    return now == null ? -1 : now.redirect();
+    TrackingOptions current = options;
+    return current == null ? -1 : current.redirect();
   }
 
   /** CLIENT TRACKINGINFO. */
   Reply info() {
-    TrackingOptions now = options;
+    TrackingOptions current = options;
     return new Reply.Map(
         List.of(
             Reply.bulk("flags"),
-            new Reply.Set(bulks(now == null ? List.of("off") : flags(now))),
+            new Reply.Set(bulks(current == null ? List.of("off") : flags(current))),
             Reply.bulk("redirect"),
             Reply.integer(redirect()),
             Reply.bulk("prefixes"),
-            Reply.array(bulks(now == null ? List.of() : now.prefixes()))));
+            Reply.array(bulks(current == null ? List.of() : current.prefixes()))));
   }
 
-  private List<String> flags(TrackingOptions now) {
+  private List<String> flags(TrackingOptions current) {
     List<String> flags = new ArrayList<>(List.of("on"));
-    if (now.broadcast()) {
+    if (current.broadcast()) {
       flags.add("bcast");
     }
-    if (now.optIn() || now.optOut()) {
-      flags.add(now.optIn() ? "optin" : "optout");
-      if (excepted) {
-        flags.add(now.optIn() ? "caching-yes" : "caching-no");
+    if (current.optIn() || current.optOut()) {
+      flags.add(current.optIn() ? "optin" : "optout");
+      if (cachingOverride) {
+        flags.add(current.optIn() ? "caching-yes" : "caching-no");
       }
     }
-    if (now.noLoop()) {
+    if (current.noLoop()) {
       flags.add("noloop");
     }
     if (invalidations.isBroken()) {
@@ -156,10 +158,10 @@ final class TrackingClient implements SessionFeature {
 
   @Override
   public void reset() {
-    table.leave(session);
+    table.unregister(session);
     options = null;
     prefixBytes = 0;
-    excepted = false;
+    cachingOverride = false;
   }
 
   @Override
@@ -168,7 +170,7 @@ final class TrackingClient implements SessionFeature {
   }
 
   @Override
-  public void leaving() {
+  public void closing() {
     reset();
   }
 
@@ -179,10 +181,10 @@ final class TrackingClient implements SessionFeature {
 
   @Override
   public void describe(ClientDescription client) {
-    TrackingOptions now = options;
-    if (now != null) {
-      client.flag('t').set("redir", now.redirect());
-      if (now.broadcast()) {
+    TrackingOptions current = options;
+    if (current != null) {
+      client.flag('t').set("redir", current.redirect());
+      if (current.broadcast()) {
         client.flag('B');
       }
       if (invalidations.isBroken()) {

@@ -1,21 +1,21 @@
 package io.flotilla.node.tracking;
 
 import io.flotilla.node.session.ClientRequest;
-import io.flotilla.node.session.CommandBook.Bindings;
-import io.flotilla.node.session.Gate;
+import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeFeature;
+import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
-/** CLIENT TRACKING and its kin, bound to the {@link TrackingTable}. */
+/** Binds CLIENT TRACKING and related subcommands to the {@link TrackingTable}. */
 public final class TrackingCommands implements NodeFeature {
   private final TrackingTable table;
 
-  /** The feature, over this node's table. */
+  /** Creates the feature for this node's table. */
   public TrackingCommands(TrackingTable table) {
     this.table = table;
   }
@@ -23,19 +23,19 @@ public final class TrackingCommands implements NodeFeature {
   @Override
   public void bind(Bindings bindings) {
     bindings
-        .inTurn("client|tracking", (NodeCommand.Prompt) this::tracking)
-        .atOnce(
+        .inOrder("client|tracking", (NodeCommand.Sync) this::tracking)
+        .immediate(
             "client|caching",
-            (NodeCommand.Prompt) (session, argv) -> of(session).caching(new Arguments(argv)))
-        .inTurn(
+            (NodeCommand.Sync) (session, argv) -> of(session).caching(new Arguments(argv)))
+        .inOrder(
             "client|getredir",
-            (NodeCommand.Prompt) (session, argv) -> Reply.integer(of(session).redirect()))
-        .inTurn("client|trackinginfo", (NodeCommand.Prompt) (session, argv) -> of(session).info())
+            (NodeCommand.Sync) (session, argv) -> Reply.integer(of(session).redirect()))
+        .inOrder("client|trackinginfo", (NodeCommand.Sync) (session, argv) -> of(session).info())
         .gauge("tracking_clients", table::clients)
         .gauge("tracking_total_keys", table::keys)
         .gauge("tracking_total_items", table::items)
         .gauge("tracking_total_prefixes", table::prefixes)
-        .gate(new Marking());
+        .gate(new MarkingGate());
   }
 
   private TrackingClient of(Session session) {
@@ -45,21 +45,21 @@ public final class TrackingCommands implements NodeFeature {
   private Reply tracking(Session session, byte[][] argv) {
     try {
       return of(session)
-          .track(new Arguments(argv), TrackingOptions.parse(argv, session.front().clients()));
-    } catch (CommandException refused) {
-      return refused.reply();
+          .track(new Arguments(argv), TrackingOptions.parse(argv, session.context().clients()));
+    } catch (CommandException e) {
+      return e.reply();
     }
   }
 
-  /** Refuses nothing: it stands where all requests come by in the order of their arrival. */
-  private static final class Marking implements Gate {
+  /** Never rejects a request; it is a gate only to see all requests in arrival order. */
+  private static final class MarkingGate implements RequestGate {
     @Override
-    public Gate.Station station() {
-      return Gate.Station.RIGHTS;
+    public RequestGate.Stage stage() {
+      return RequestGate.Stage.PERMISSIONS;
     }
 
     @Override
-    public @Nullable Reply refusal(Session session, ClientRequest request) {
+    public @Nullable Reply rejection(Session session, ClientRequest request) {
       TrackingClient client = session.featureIfUsed(TrackingClient.class);
       if (client != null) {
         client.mark(request);

@@ -1,6 +1,6 @@
 package io.flotilla.node.tracking;
 
-import io.flotilla.node.session.Clients;
+import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
@@ -14,14 +14,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What CLIENT TRACKING was told.
+ * The options of CLIENT TRACKING.
  *
- * @param redirect the client that is told instead; 0 for none
- * @param broadcast whether all changes under the prefixes are told, whatever was read
- * @param optIn whether only reads behind CLIENT CACHING YES are kept
- * @param optOut whether reads behind CLIENT CACHING NO are not kept
- * @param noLoop whether the client's own changes are left out
- * @param prefixes Latin-1 text, one char a byte
+ * @param redirect the ID of the client that receives the invalidations instead; 0 for none
+ * @param broadcast whether all changes under the prefixes are reported, regardless of what was read
+ * @param optIn whether only reads after CLIENT CACHING YES are tracked
+ * @param optOut whether reads after CLIENT CACHING NO are not tracked
+ * @param noLoop whether the client's own changes are not reported
+ * @param prefixes Latin-1 strings, one char per byte
  */
 record TrackingOptions(
     long redirect,
@@ -30,72 +30,73 @@ record TrackingOptions(
     boolean optOut,
     boolean noLoop,
     List<String> prefixes) {
-  /** Of one client: they are compared in pairs, on its event loop. */
-  private static final int MOST_PREFIXES = 1024;
+  /** Limit per client, because prefixes are compared pairwise on its event loop. */
+  private static final int MAX_PREFIXES = 1024;
 
   /**
-   * Reads the arguments behind ON or OFF.
+   * Parses the arguments after ON or OFF.
    *
-   * @throws CommandException in Redis's words
+   * @throws CommandException with Redis's error text
    */
-  static TrackingOptions parse(byte[][] argv, Clients clients) {
+  static TrackingOptions parse(byte[][] argv, ClientRegistry clients) {
     Arguments arguments = new Arguments(argv);
     long redirect = 0;
-    Set<String> words = new HashSet<>();
+    Set<String> flags = new HashSet<>();
     List<String> prefixes = new ArrayList<>();
     for (int i = 3; i < argv.length; i++) {
-      String word = Ascii.text(argv[i]).toUpperCase(Locale.ROOT);
+      String option = Ascii.text(argv[i]).toUpperCase(Locale.ROOT);
       boolean hasValue = i + 1 < argv.length;
-      if (word.equals("REDIRECT") && hasValue) {
-        refuseIf(redirect != 0, "A client can only redirect to a single other client");
+      if (option.equals("REDIRECT") && hasValue) {
+        rejectIf(redirect != 0, "A client can only redirect to a single other client");
         redirect = arguments.integer(++i);
-        refuseIf(
+        rejectIf(
             clients.find(redirect) == null, "The client ID you want redirect to does not exist");
-      } else if (word.equals("PREFIX") && hasValue) {
+      } else if (option.equals("PREFIX") && hasValue) {
         prefixes.add(Ascii.text(argv[++i]));
-      } else if (Set.of("BCAST", "OPTIN", "OPTOUT", "NOLOOP").contains(word)) {
-        words.add(word);
+      } else if (Set.of("BCAST", "OPTIN", "OPTOUT", "NOLOOP").contains(option)) {
+        flags.add(option);
       } else {
         throw arguments.syntaxError();
       }
     }
     return new TrackingOptions(
         redirect,
-        words.contains("BCAST"),
-        words.contains("OPTIN"),
-        words.contains("OPTOUT"),
-        words.contains("NOLOOP"),
+        flags.contains("BCAST"),
+        flags.contains("OPTIN"),
+        flags.contains("OPTOUT"),
+        flags.contains("NOLOOP"),
         prefixes);
   }
 
   /**
-   * What is in force when these follow on those before: prefixes add up, the rest is replaced.
+   * Merges these options with the previous ones: prefixes accumulate, and everything else is
+   * replaced.
    *
    * @param before null if tracking was off
-   * @throws CommandException if they do not go together
+   * @throws CommandException if the options conflict
    */
-  TrackingOptions after(@Nullable TrackingOptions before) {
-    refuseIf(!broadcast && !prefixes.isEmpty(), "PREFIX option requires BCAST mode to be enabled");
+  TrackingOptions mergeWith(@Nullable TrackingOptions before) {
+    rejectIf(!broadcast && !prefixes.isEmpty(), "PREFIX option requires BCAST mode to be enabled");
     String offFirst =
         " before disabling tracking for this client, and then re-enabling it with a different mode.";
-    refuseIf(
+    rejectIf(
         before != null && before.broadcast != broadcast,
         "You can't switch BCAST mode on/off" + offFirst);
-    refuseIf(broadcast && (optIn || optOut), "OPTIN and OPTOUT are not compatible with BCAST");
-    refuseIf(optIn && optOut, "You can't specify both OPTIN mode and OPTOUT mode");
-    refuseIf(
+    rejectIf(broadcast && (optIn || optOut), "OPTIN and OPTOUT are not compatible with BCAST");
+    rejectIf(optIn && optOut, "You can't specify both OPTIN mode and OPTOUT mode");
+    rejectIf(
         before != null && ((optIn && before.optOut) || (optOut && before.optIn)),
         "You can't switch OPTIN/OPTOUT mode" + offFirst);
     List<String> existing = before == null ? List.of() : before.prefixes;
-    refuseIf(
-        existing.size() + prefixes.size() > MOST_PREFIXES,
-        "a client can track " + MOST_PREFIXES + " prefixes at most");
+    rejectIf(
+        existing.size() + prefixes.size() > MAX_PREFIXES,
+        "a client can track at most " + MAX_PREFIXES + " prefixes");
     Set<String> overlapping = overlapping(existing, prefixes);
     for (int i = 0; i < prefixes.size(); i++) {
       String prefix = prefixes.get(i);
       if (overlapping.contains(prefix)) {
-        refuseOverlap(prefix, existing, "an existing");
-        refuseOverlap(prefix, prefixes.subList(i + 1, prefixes.size()), "another provided");
+        rejectOverlap(prefix, existing, "an existing");
+        rejectOverlap(prefix, prefixes.subList(i + 1, prefixes.size()), "another provided");
       }
     }
     Set<String> all = new TreeSet<>(existing);
@@ -118,20 +119,20 @@ record TrackingOptions(
     return overlapping;
   }
 
-  private static void refuseOverlap(String prefix, List<String> others, String which) {
+  private static void rejectOverlap(String prefix, List<String> others, String which) {
     for (String other : others) {
       if (prefix.startsWith(other) || other.startsWith(prefix)) {
-        String words =
+        String message =
             "ERR Prefix '%s' overlaps with %s prefix '%s'. Prefixes for a single client must not overlap."
                 .formatted(prefix, which, other);
-        throw new CommandException(words.replace('\r', ' ').replace('\n', ' '));
+        throw new CommandException(message.replace('\r', ' ').replace('\n', ' '));
       }
     }
   }
 
-  private static void refuseIf(boolean wrong, String words) {
-    if (wrong) {
-      throw new CommandException("ERR " + words);
+  private static void rejectIf(boolean invalid, String message) {
+    if (invalid) {
+      throw new CommandException("ERR " + message);
     }
   }
 }

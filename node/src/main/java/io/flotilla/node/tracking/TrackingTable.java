@@ -1,8 +1,8 @@
 package io.flotilla.node.tracking;
 
-import io.flotilla.node.proposal.ClientCaches;
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.shard.hooks.ClientCaches;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -14,26 +14,27 @@ import java.util.SequencedMap;
 import java.util.Set;
 
 /**
- * Which clients of this node keep which keys, and which want to hear of all keys with a prefix.
+ * Records which clients of this node cache which keys, and which have registered key prefixes.
  *
- * <p>A key is noted on its shard's loop when the read runs, and taken out there when it changes, so
- * no change falls between the two. The table is bounded: the keys that were noted first make room.
+ * <p>A key is added on its shard's loop when the read runs, and removed on that loop when it
+ * changes, so no change can be missed in between. The table is bounded: the oldest keys are evicted
+ * first.
  *
- * <p>Invariant: no key of a client that tracks leaves the table without the client being told.
+ * <p>Invariant: a tracking client's key never leaves the table without an invalidation being sent.
  *
- * <p>Any thread, under one lock, which nobody takes for a command while no client tracks. Keys are
- * Latin-1 text, one char a byte.
+ * <p>Thread-safe under a single lock, which commands do not take while no client is tracking. Keys
+ * are Latin-1 strings, one char per byte.
  */
 public final class TrackingTable implements ClientCaches {
-  /** What one client's key or prefix takes beside its bytes, about. */
+  /** Approximate memory per client key or prefix, excluding its bytes. */
   private static final long OVERHEAD_BYTES = 300;
 
-  /** A client that tracks. */
+  /** A client with tracking enabled. */
   private static final class Cache {
     final Session session;
     final Set<String> keys = new HashSet<>();
 
-    /** The shards from which it has read since it was last told to forget all. */
+    /** The shards that it has read from since its last full invalidation. */
     final Set<GroupId> sources = new HashSet<>();
 
     TrackingOptions options;
@@ -45,8 +46,11 @@ public final class TrackingTable implements ClientCaches {
       this.invalidations = invalidations;
     }
 
-    /** Each node follows others' shards; who listens at all nodes should hear of a change once. */
-    boolean hears(GroupId shard, boolean asLeader) {
+    /**
+     * Nodes also follow shards that other nodes lead; a client connected to all nodes should be
+     * notified of a change only once.
+     */
+    boolean isInterestedIn(GroupId shard, boolean asLeader) {
       return asLeader
           || sources.contains(shard)
           || (options.broadcast() && session.client().isReadOnly());
@@ -57,38 +61,41 @@ public final class TrackingTable implements ClientCaches {
     }
   }
 
-  /** One message of broadcasting mode. */
+  /** One invalidation message in broadcasting mode. */
   private record Broadcast(Cache to, String prefix) {}
 
-  private final long mostBytes;
+  private final long maxBytes;
   private final Map<Long, Cache> caches = new HashMap<>();
   private final SequencedMap<String, Set<Cache>> readers = new LinkedHashMap<>();
   private final PrefixIndex<Cache> prefixes = new PrefixIndex<>();
-  private long mostKeys = Long.MAX_VALUE;
+  private long maxKeys = Long.MAX_VALUE;
   private long items;
   private long keyBytes;
   private long prefixBytes;
   private volatile int clients;
 
-  /** An empty table, whose keys and prefixes may take so many bytes. */
-  public TrackingTable(long mostBytes) {
-    this.mostBytes = mostBytes;
+  /** Creates an empty table with the given memory limit for keys and prefixes. */
+  public TrackingTable(long maxBytes) {
+    this.maxBytes = maxBytes;
   }
 
-  /** Bounds the number of keys from now on; 0 for no other bound than that of bytes. */
-  public synchronized void mostKeys(long count) {
-    mostKeys = count == 0 ? Long.MAX_VALUE : count;
-    makeRoom();
+  /** Sets the maximum number of keys; 0 leaves only the memory limit. */
+  public synchronized void maxKeys(long count) {
+    maxKeys = count == 0 ? Long.MAX_VALUE : count;
+    evictOverLimit();
   }
 
   // ------------------------------------------------------------------ clients
 
-  /** A client tracks by these options from now on; false if there is no room for its prefixes. */
-  synchronized boolean maybeEnter(
+  /**
+   * Enables or updates tracking for a client. Returns false if its prefixes exceed the memory
+   * limit.
+   */
+  synchronized boolean tryRegister(
       Session session, TrackingOptions options, Invalidations invalidations) {
     Cache known = caches.get(session.id());
     long more = bytes(options) - (known == null ? 0 : bytes(known.options));
-    if (prefixBytes + more > mostBytes) {
+    if (prefixBytes + more > maxBytes) {
       return false;
     }
     Cache cache = known == null ? new Cache(session, options, invalidations) : known;
@@ -98,11 +105,11 @@ public final class TrackingTable implements ClientCaches {
     clients = caches.size();
     options.prefixes().forEach(prefix -> prefixes.add(prefix, cache));
     prefixBytes += more;
-    makeRoom();
+    evictOverLimit();
     return true;
   }
 
-  synchronized void leave(Session session) {
+  synchronized void unregister(Session session) {
     Cache cache = caches.remove(session.id());
     if (cache != null) {
       clients = caches.size();
@@ -115,49 +122,49 @@ public final class TrackingTable implements ClientCaches {
   // ------------------------------------------------------------------ shards
 
   @Override
-  public boolean anyIsKept() {
+  public boolean hasTrackingClients() {
     return clients > 0;
   }
 
   @Override
-  public synchronized void used(
+  public synchronized void keysAccessed(
       GroupId shard, boolean asLeader, long client, List<ClientCaches.KeyUse> uses) {
     Map<Broadcast, Set<String>> broadcasts = new LinkedHashMap<>();
     for (ClientCaches.KeyUse each : uses) {
       String key = Ascii.text(each.key());
       if (each.use() == ClientCaches.Use.READ) {
-        note(shard, client, key);
+        trackRead(shard, client, key);
         continue;
       }
-      long author = each.use() == ClientCaches.Use.WRITTEN ? client : NOBODY;
+      long author = each.use() == ClientCaches.Use.WRITTEN ? client : NO_CLIENT;
       invalidate(key, author);
       prefixes.forEachOf(
           key,
           (prefix, cache) -> {
-            if (cache.hears(shard, asLeader) && !cache.ignores(author)) {
+            if (cache.isInterestedIn(shard, asLeader) && !cache.ignores(author)) {
               broadcasts
                   .computeIfAbsent(new Broadcast(cache, prefix), any -> new LinkedHashSet<>())
                   .add(key);
             }
           });
     }
-    broadcasts.forEach((broadcast, keys) -> broadcast.to().invalidations.of(keys));
-    makeRoom();
+    broadcasts.forEach((broadcast, keys) -> broadcast.to().invalidations.invalidate(keys));
+    evictOverLimit();
   }
 
   @Override
-  public synchronized void voided(GroupId shard, boolean asLeader) {
+  public synchronized void invalidateAll(GroupId shard, boolean asLeader) {
     for (Cache cache : caches.values()) {
-      if (cache.hears(shard, asLeader)) {
+      if (cache.isInterestedIn(shard, asLeader)) {
         forgetKeys(cache);
-        cache.invalidations.ofAll();
+        cache.invalidations.invalidateAll();
       }
     }
   }
 
   // ------------------------------------------------------------------ keys
 
-  private void note(GroupId shard, long client, String key) {
+  private void trackRead(GroupId shard, long client, String key) {
     Cache cache = caches.get(client);
     if (cache == null) {
       return;
@@ -170,13 +177,13 @@ public final class TrackingTable implements ClientCaches {
     }
   }
 
-  /** An author that is not told may keep what he wrote, so his key stays noted. */
+  /** A writer that is not notified (NOLOOP) may cache what it wrote, so its key stays tracked. */
   private void invalidate(String key, long author) {
     for (Cache cache : List.copyOf(readers.getOrDefault(key, Set.of()))) {
       if (!cache.ignores(author)) {
         cache.keys.remove(key);
         removeReader(key, cache);
-        cache.invalidations.of(List.of(key));
+        cache.invalidations.invalidate(List.of(key));
       }
     }
   }
@@ -193,9 +200,9 @@ public final class TrackingTable implements ClientCaches {
     keyBytes -= bytes(key);
   }
 
-  private void makeRoom() {
-    while (readers.size() > mostKeys || keyBytes + prefixBytes > mostBytes) {
-      invalidate(readers.sequencedKeySet().getFirst(), NOBODY);
+  private void evictOverLimit() {
+    while (readers.size() > maxKeys || keyBytes + prefixBytes > maxBytes) {
+      invalidate(readers.sequencedKeySet().getFirst(), NO_CLIENT);
     }
   }
 

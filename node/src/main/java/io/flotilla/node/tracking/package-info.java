@@ -1,4 +1,7 @@
-/** Client-side caching: which client keeps which keys, and telling it when they change. */
+/**
+ * Client-side caching: tracks which keys each client caches and sends invalidations when they
+ * change.
+ */
 @NullMarked
 package io.flotilla.node.tracking;
 

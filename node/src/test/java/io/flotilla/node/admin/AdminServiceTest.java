@@ -3,12 +3,13 @@ package io.flotilla.node.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.FakeLog;
 import io.flotilla.node.metadata.MetadataClient;
-import io.flotilla.node.metadata.Views;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainRequest;
@@ -32,7 +33,7 @@ import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.admin.VerifyVerdict;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.UpdateNode;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -45,7 +46,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What an operator's calls say of the whole cluster, whatever single nodes do. */
+/** Tests the cluster-wide results of admin calls under various behaviors of individual nodes. */
 @Tag("slow")
 class AdminServiceTest {
   private static final String N1 = ModelCluster.id(1);
@@ -57,9 +58,9 @@ class AdminServiceTest {
   private AdminBlockingStub admin;
 
   @BeforeEach
-  void begin() throws IOException {
+  void setUp() throws IOException {
     cluster = new ModelCluster();
-    ModelCluster.Process asked = cluster.process(N1);
+    ModelCluster.Process entryNode = cluster.process(N1);
     FakeLog elsewhere = new FakeLog(new NodeId(N2));
     elsewhere.leading = false;
     cluster.hints.offer(FakeLog.GROUP, new LeaderHint(1, new NodeId(N1)));
@@ -67,22 +68,23 @@ class AdminServiceTest {
         new MetadataClient(
             elsewhere.group(new ClusterViews(), cluster.hints),
             cluster.hints,
-            node -> new Endpoint("127.0.0.1", asked.port),
-            cluster.links,
+            node -> new Endpoint("127.0.0.1", entryNode.port),
+            cluster.nodeClient,
             executor);
-    asked.service.joined(
+    entryNode.service.joined(
         new ClusterContext(ModelCluster.METADATA, cluster::state, cluster.hints, client));
-    admin = cluster.links.admin(new Endpoint("127.0.0.1", asked.port), Duration.ofSeconds(30));
+    admin =
+        cluster.nodeClient.admin(new Endpoint("127.0.0.1", entryNode.port), Duration.ofSeconds(30));
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     cluster.close();
     executor.shutdownNow();
   }
 
   @Test
-  void verifyComparesTheMetadataOfAllNodesToo() {
+  void verifyAlsoComparesMetadataReplicas() {
     VerifyResponse all = admin.verify(VerifyRequest.getDefaultInstance());
     assertThat(cluster.process(N1).verified.agreed()).as("counted for the metrics").isPositive();
     assertThat(all.getShardsList())
@@ -104,7 +106,7 @@ class AdminServiceTest {
   }
 
   @Test
-  void upgradeStatusShowsARolledBackNodeBeforeItRegistersAgain() {
+  void upgradeStatusShowsRolledBackNodeBeforeItRegistersAgain() {
     cluster.apply(
         MetadataEntry.newBuilder()
             .setUpdateNode(
@@ -118,7 +120,7 @@ class AdminServiceTest {
   }
 
   @Test
-  void verifyTellsSilenceFromDifference() {
+  void verifyDistinguishesMissingDigestFromMismatch() {
     cluster.process(N2).digest = null;
     assertThat(admin.verify(VerifyRequest.getDefaultInstance()).getMetadata().getVerdict())
         .isEqualTo(VerifyVerdict.VERIFY_VERDICT_INCOMPLETE);
@@ -129,29 +131,34 @@ class AdminServiceTest {
   }
 
   @Test
-  void aNewNodeAtALostOnesAddressDoesNotAnswerForIt() throws Exception {
+  void newNodeAtLostNodeAddressDoesNotCountAsLostNode() throws Exception {
     assertThat(status().getHealth()).isEqualTo(Health.HEALTH_OK);
     int port = cluster.process(N2).port;
     cluster.kill(N2);
     cluster.start(ModelCluster.id(9), "n2", port);
     ClusterStatus status = status();
     assertThat(status.getHealth()).isEqualTo(Health.HEALTH_DEGRADED);
-    assertThat(status.getProblemsList()).contains("node n2 does not answer");
+    assertThat(status.getProblemsList()).contains("node n2 is unreachable");
   }
 
-  /** Seen in a chaos run: "ok" was said of a cluster one of whose shards had ceased to commit. */
+  /**
+   * Regression test from a chaos run: a cluster was reported as "ok" although one shard had stopped
+   * committing.
+   */
   @Test
-  void aLeaderThatCommitsNothingIsAnOutage() {
+  void stalledLeaderIsReportedAsDown() {
     ModelCluster.Group shard =
-        Objects.requireNonNull(cluster.groups.get(Views.group(cluster.state().getShards(1))));
+        Objects.requireNonNull(
+            cluster.groups.get(ClusterViewBuilder.group(cluster.state().getShards(1))));
     shard.waitsMillis = 5_000;
-    assertThat(status().getHealth()).as("an election, perhaps").isEqualTo(Health.HEALTH_OK);
+    assertThat(status().getHealth()).as("may be an election").isEqualTo(Health.HEALTH_OK);
     shard.waitsMillis = 7_300;
     ClusterStatus status = status();
     assertThat(status.getHealth()).isEqualTo(Health.HEALTH_DOWN);
     assertThat(status.getProblemsList())
         .containsExactly(
-            "shard 1 has committed nothing for 7 s, though entries wait: 8192 slots take no writes");
+            "shard 1 has committed nothing for 7 s despite pending entries: 8192 slots"
+                + " accept no writes");
     assertThat(status.getSlotsServed()).isEqualTo(8192);
     assertThat(status.getShards(1).getHealth()).isEqualTo(Health.HEALTH_DOWN);
     shard.waitsMillis = 0;
@@ -159,16 +166,16 @@ class AdminServiceTest {
   }
 
   @Test
-  void entriesThatOnlySomeReplicasPassAreAProblem() {
+  void entriesSkippedByOnlySomeReplicasAreReported() {
     String entry = "00000000-0000-0002-0000-000000000000/3/17";
-    cluster.process(N1).passes.add(entry);
-    cluster.process(N3).passes.add(entry);
+    cluster.process(N1).skippedEntries.add(entry);
+    cluster.process(N3).skippedEntries.add(entry);
     assertThat(status().getProblemsList())
         .singleElement()
         .asString()
         .contains(entry)
         .contains("not by n2");
-    cluster.process(N2).passes.add(entry);
+    cluster.process(N2).skippedEntries.add(entry);
     assertThat(status().getProblemsList()).isEmpty();
   }
 
@@ -177,37 +184,37 @@ class AdminServiceTest {
   }
 
   @Test
-  void aLeadershipIsHandedToWhomIsNamedOrToAnother() {
+  void leadershipTransfersToNamedOrAnyOtherNode() {
     TransferLeaderResponse named =
         admin.transferLeader(
             TransferLeaderRequest.newBuilder().setShard("0").setToNode("n3").build());
     assertThat(named.getFromNodeId()).isEqualTo(N1);
     assertThat(named.getToNodeId()).isEqualTo(N3);
     assertThat(cluster.state().getShards(0).getPreferredLeader())
-        .as("nobody brings it back")
+        .as("the balancer will not undo it")
         .isEqualTo(N3);
     TransferLeaderResponse any =
         admin.transferLeader(TransferLeaderRequest.newBuilder().setShard("metadata").build());
     assertThat(any.getFromNodeId()).isEqualTo(N1);
     assertThat(any.getToNodeId()).isNotEqualTo(N1);
-    refused(
+    assertRejected(
         Status.Code.NOT_FOUND,
         () ->
             admin.transferLeader(
                 TransferLeaderRequest.newBuilder().setShard("0").setToNode("n9").build()));
-    refused(
+    assertRejected(
         Status.Code.NOT_FOUND,
         () -> admin.transferLeader(TransferLeaderRequest.newBuilder().setShard("7").build()));
   }
 
   @Test
-  void refusedTransferHasAnUnknownOutcomeIfItChangedThePreferredLeader() {
-    cluster.refusesTransfers = true;
+  void rejectedTransferHasUnknownOutcomeIfPreferredLeaderChanged() {
+    cluster.rejectsTransfers = true;
     TransferLeaderRequest request =
         TransferLeaderRequest.newBuilder().setShard("0").setToNode("n3").build();
-    refused(Status.Code.DEADLINE_EXCEEDED, () -> admin.transferLeader(request));
+    assertRejected(Status.Code.DEADLINE_EXCEEDED, () -> admin.transferLeader(request));
     assertThat(cluster.state().getShards(0).getPreferredLeader()).isEqualTo(N3);
-    refused(Status.Code.FAILED_PRECONDITION, () -> admin.transferLeader(request));
+    assertRejected(Status.Code.FAILED_PRECONDITION, () -> admin.transferLeader(request));
   }
 
   private String length() {
@@ -236,12 +243,12 @@ class AdminServiceTest {
   }
 
   @Test
-  void aSettingIsChangedAndTakenBackToItsDefaultWhichIsThenKeptNowhere() {
+  void resetRestoresDefaultAndRemovesStoredSetting() {
     assertThat(length()).isEqualTo("128");
     long first = setLength("7", 0);
     assertThat(length()).isEqualTo("7");
 
-    refused(Status.Code.ABORTED, () -> admin.resetConfig(reset("length", first + 1)));
+    assertRejected(Status.Code.ABORTED, () -> admin.resetConfig(reset("length", first + 1)));
     assertThat(length()).isEqualTo("7");
     ResetConfigResponse back = admin.resetConfig(reset("length", first));
     assertThat(back.getPreviousValue()).isEqualTo("7");
@@ -255,46 +262,49 @@ class AdminServiceTest {
   }
 
   @Test
-  void aSettingThatIsNotTheClustersIsNeitherChangedNorReset() {
-    refused(Status.Code.INVALID_ARGUMENT, () -> setLength("long", 0));
+  void invalidUnknownAndNodeSettingsAreRejected() {
+    assertRejected(Status.Code.INVALID_ARGUMENT, () -> setLength("long", 0));
     assertThatThrownBy(() -> admin.resetConfig(reset("lenght", 0)))
         .isInstanceOfSatisfying(
             StatusRuntimeException.class,
             e -> {
               assertThat(e.getStatus().getCode()).isEqualTo(Status.Code.NOT_FOUND);
               assertThat(e.getStatus().getDescription())
-                  .contains("no setting of the cluster is called \"lenght\"");
+                  .contains("unknown cluster setting \"lenght\"");
             });
     assertThatThrownBy(() -> admin.resetConfig(reset("node.name", 0)))
         .isInstanceOfSatisfying(
             StatusRuntimeException.class,
             e -> {
               assertThat(e.getStatus().getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
-              assertThat(e.getStatus().getDescription()).contains("each node's own file");
+              assertThat(e.getStatus().getDescription()).contains("each node's config file");
             });
     assertThat(cluster.state().getSettingsList()).isEmpty();
   }
 
-  /** Nobody asked the others, so nothing is known against them. */
+  /** The other nodes were not queried, so they must not be reported as failed. */
   @Test
-  void whatOneNodeKnowsIsNoDownfall() {
+  void localOnlyStatusReportsNoProblems() {
     ClusterStatus local = admin.status(StatusRequest.newBuilder().setLocalOnly(true).build());
     assertThat(local.getProblemsList()).isEmpty();
     assertThat(local.getHealth()).isEqualTo(Health.HEALTH_OK);
   }
 
-  /** It was told as done, and undone within a second. */
+  /** Regression test: the transfer was reported as done and then undone within a second. */
   @Test
-  void aDrainedNodeIsGivenNoLeadership() {
+  void transferToDrainedNodeIsRejected() {
     cluster.process(N2).drain(false);
     TransferLeaderRequest request =
         TransferLeaderRequest.newBuilder().setShard("0").setToNode("n2").build();
     assertThatThrownBy(() -> admin.transferLeader(request)).hasMessageContaining("n2 is drained");
   }
 
-  /** With all of them drained leaderships went round, and no node was ready for a balancer. */
+  /**
+   * Regression test: with all nodes drained, leaderships kept moving and no node was ready for a
+   * load balancer.
+   */
   @Test
-  void theLastNodeThatCanLeadIsNotDrained() {
+  void lastEligibleLeaderCannotBeDrained() {
     cluster.process(N2).drain(false);
     assertThat(admin.drain(DrainRequest.getDefaultInstance()).getTransferred()).isZero();
     DrainRequest undrain = DrainRequest.newBuilder().setUndrain(true).build();
@@ -306,12 +316,12 @@ class AdminServiceTest {
             e -> {
               assertThat(e.getStatus().getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
               assertThat(e.getStatus().getDescription())
-                  .contains("shard 0: n2 is drained, n3 does not answer");
+                  .contains("shard 0: n2 is drained, n3 is unreachable");
             });
   }
 
   @Test
-  void aNodeThatIsToBeReplacedHasAnotherOneDoIt() throws Exception {
+  void nodeForwardsItsOwnReplacement() throws Exception {
     ModelCluster.Process fresh = cluster.start(ModelCluster.id(9), "n4", 0);
     ReplaceNodeRequest request =
         ReplaceNodeRequest.newBuilder()
@@ -321,15 +331,17 @@ class AdminServiceTest {
                     .setHost("127.0.0.1")
                     .setPort(fresh.port))
             .build();
-    // Neither of the others has joined, so one of them has to be asked for this answer.
+    // Neither of the other nodes has joined, so this error proves that the request was forwarded.
     assertThatThrownBy(() -> admin.replaceNode(request).next())
         .isInstanceOfSatisfying(
             StatusRuntimeException.class,
-            e -> assertThat(e.getStatus().getDescription()).contains("node n2 knows no cluster"));
+            e ->
+                assertThat(e.getStatus().getDescription())
+                    .contains("node n2 does not know its cluster"));
   }
 
   @Test
-  void snapshotsAreTakenWhereTheyAreWantedAndFailuresAreTold() {
+  void snapshotRunsOnSelectedReplicasAndReportsFailures() {
     assertThat(admin.takeSnapshot(TakeSnapshotRequest.getDefaultInstance()).getResultsList())
         .hasSize(9)
         .allMatch(r -> r.getIndex() == 77 && r.getError().isEmpty());
@@ -348,36 +360,36 @@ class AdminServiceTest {
                     TakeSnapshotRequest.newBuilder().addShards("metadata").addNodes("n2").build())
                 .getResults(0)
                 .getError())
-        .as("not in gRPC's words")
-        .isEqualTo("it does not answer");
+        .as("not gRPC's default message")
+        .isEqualTo("it does not respond");
   }
 
   /**
-   * Ten million keys under load took longer than the half minute that the nodes granted each other,
-   * whatever the operator had asked for. What is left over is for the answer's own way.
+   * Regression test: ten million keys under load took longer than the fixed 30 s node-to-node
+   * timeout, regardless of the operator's deadline. The margin leaves time for the response.
    */
   @Test
-  void aSnapshotMayTakeAsLongAsWhoeverAsksIsPatientAndALittleLess() {
-    AdminBlockingStub patient =
-        cluster.links.admin(
+  void snapshotTimeoutIsSlightlyBelowCallerDeadline() {
+    AdminBlockingStub longTimeout =
+        cluster.nodeClient.admin(
             new Endpoint("127.0.0.1", cluster.process(N1).port), Duration.ofMinutes(10));
-    assertThat(patient.takeSnapshot(TakeSnapshotRequest.getDefaultInstance()).getResultsList())
+    assertThat(longTimeout.takeSnapshot(TakeSnapshotRequest.getDefaultInstance()).getResultsList())
         .allMatch(r -> r.getError().isEmpty());
     assertThat(cluster.process(N2).snapshotTimeout)
         .isBetween(Duration.ofMinutes(9), Duration.ofMinutes(10).minusSeconds(1));
   }
 
   @Test
-  void beforeItBelongsToAClusterANodeSaysWhoItIsAndNothingElse() {
+  void nodeWithoutClusterServesOnlyIdentify() {
     AdminBlockingStub unformed =
-        cluster.links.admin(
+        cluster.nodeClient.admin(
             new Endpoint("127.0.0.1", cluster.process(N2).port), Duration.ofSeconds(30));
     assertThat(unformed.identify(IdentifyRequest.getDefaultInstance()).getName()).isEqualTo("n2");
-    refused(
+    assertRejected(
         Status.Code.FAILED_PRECONDITION, () -> unformed.status(StatusRequest.getDefaultInstance()));
   }
 
-  private static void refused(
+  private static void assertRejected(
       Status.Code code, org.assertj.core.api.ThrowableAssert.ThrowingCallable call) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(

@@ -3,12 +3,15 @@ package io.flotilla.node.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.Voters;
+import io.flotilla.node.consistency.ConsistencyCheckStats;
+import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.FakeLog;
 import io.flotilla.node.metadata.MetadataClient;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.Voters;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -28,8 +31,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What a leader makes of its replicas' digests, and what makes a doubted replica stop: never
- * somebody's word, never silence, never an answer about something else.
+ * Tests how a leader evaluates its replicas' digests and when a suspected replica stops: never on
+ * another node's claim, a missing response, or a response about a different check.
  */
 @Tag("slow")
 final class DivergenceDetectorTest {
@@ -38,42 +41,42 @@ final class DivergenceDetectorTest {
   private static final String N2 = ModelCluster.id(2);
   private static final String N3 = ModelCluster.id(3);
 
-  private final ScheduledThreadPoolExecutor chores = new ScheduledThreadPoolExecutor(1);
+  private final ScheduledThreadPoolExecutor scheduler = new ScheduledThreadPoolExecutor(1);
   private ModelCluster cluster;
 
   @BeforeEach
-  void begin() throws IOException {
+  void setUp() throws IOException {
     cluster = new ModelCluster();
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     cluster.close();
-    chores.shutdownNow();
+    scheduler.shutdownNow();
   }
 
-  /** A node's detector, and whether it has stopped. */
-  private final class Detecting implements DivergenceDetector.Site {
+  /** A node's detector and the stops it has triggered. */
+  private final class DetectorFixture implements DivergenceDetector.Host {
     final DivergenceDetector detector;
     final List<String> stops = new CopyOnWriteArrayList<>();
-    final AtomicBoolean asked = new AtomicBoolean();
-    volatile @Nullable String objection;
+    final AtomicBoolean blockerChecked = new AtomicBoolean();
+    volatile @Nullable String stopBlocker;
 
-    Detecting(String node, Duration period) {
+    DetectorFixture(String node, Duration period) {
       ModelCluster.Process process = cluster.process(node);
-      detector = new DivergenceDetector(process, this, cluster.links, cluster.executor);
+      detector = new DivergenceDetector(process, this, cluster.nodeClient, cluster.executor);
       FakeLog elsewhere = new FakeLog(new NodeId(node));
       MetadataClient client =
           new MetadataClient(
               elsewhere.group(new ClusterViews(), cluster.hints),
               cluster.hints,
               n -> null,
-              cluster.links,
-              chores);
+              cluster.nodeClient,
+              scheduler);
       detector.joined(
           new ClusterContext(ModelCluster.METADATA, cluster::state, cluster.hints, client),
           period,
-          chores);
+          scheduler);
     }
 
     @Override
@@ -89,29 +92,30 @@ final class DivergenceDetectorTest {
     }
 
     @Override
-    public @Nullable String objection() {
-      asked.set(true);
-      return objection;
+    public @Nullable String stopBlocker() {
+      blockerChecked.set(true);
+      return stopBlocker;
     }
 
     @Override
-    public void stop(GroupId group, Set<NodeId> right, String why) {
-      stops.add(right.stream().map(NodeId::hex).sorted().collect(Collectors.joining(" ")));
+    public void stop(GroupId group, Set<NodeId> correctReplicas, String reason) {
+      stops.add(
+          correctReplicas.stream().map(NodeId::hex).sorted().collect(Collectors.joining(" ")));
     }
   }
 
-  private Detecting on(String node) {
-    return new Detecting(node, Duration.ZERO);
+  private DetectorFixture on(String node) {
+    return new DetectorFixture(node, Duration.ZERO);
   }
 
   // ------------------------------------------------------------------ the leader
 
   @Test
   void agreementIsCounted() {
-    Detecting n1 = on(N1);
+    DetectorFixture n1 = on(N1);
     n1.detector.checkAll();
     n1.detector.checkAll();
-    CheckCounts counts = n1.detector.counts(GROUP);
+    ConsistencyCheckStats counts = n1.detector.counts(GROUP);
     assertThat(counts.agreed()).isEqualTo(2);
     assertThat(counts.agreedIndex()).isEqualTo(99);
     assertThat(counts.agreedMillis()).isPositive();
@@ -119,21 +123,21 @@ final class DivergenceDetectorTest {
   }
 
   @Test
-  void aReplicaThatIsDownOrSilentIsUnknownAndNoDisagreement() {
-    Detecting n1 = on(N1);
+  void unresponsiveReplicaIsIncompleteNotDisagreement() {
+    DetectorFixture n1 = on(N1);
     cluster.process(N2).digest = null;
     n1.detector.checkAll();
     cluster.kill(N3);
     n1.detector.checkAll();
-    CheckCounts counts = n1.detector.counts(GROUP);
+    ConsistencyCheckStats counts = n1.detector.counts(GROUP);
     assertThat(counts.incomplete()).isEqualTo(2);
     assertThat(counts.agreed() + counts.disagreed()).isZero();
-    assertThat(cluster.process(N2).doubts).isEmpty();
+    assertThat(cluster.process(N2).suspicions).isEmpty();
   }
 
   @Test
-  void anAnswerOfAnotherIndexOrOfAnotherNodeIsUnknown() throws IOException {
-    Detecting n1 = on(N1);
+  void responseForOtherIndexOrNodeIsIgnored() throws IOException {
+    DetectorFixture n1 = on(N1);
     cluster.process(N2).digest = "d2";
     cluster.process(N2).digestedAt = 98;
     int port = cluster.process(N3).port;
@@ -146,33 +150,33 @@ final class DivergenceDetectorTest {
   }
 
   @Test
-  void onlyTheOutvotedIsDoubtedAndOnlyWhenASecondCheckShowsItToo() {
-    Detecting n1 = on(N1);
+  void onlyOutvotedReplicaIsSuspectedAfterSecondCheck() {
+    DetectorFixture n1 = on(N1);
     cluster.process(N3).digest = "d3";
     n1.detector.checkAll();
     assertThat(n1.detector.counts(GROUP).disagreed()).isEqualTo(2);
     assertThat(cluster.process(N1).checks).hasValue(2);
-    assertThat(cluster.process(N3).doubts).containsExactly(GROUP);
-    assertThat(cluster.process(N2).doubts).isEmpty();
+    assertThat(cluster.process(N3).suspicions).containsExactly(GROUP);
+    assertThat(cluster.process(N2).suspicions).isEmpty();
     assertThat(n1.stops).isEmpty();
   }
 
   @Test
-  void whereNoMajorityIsSeenNobodyIsDoubted() {
-    Detecting n1 = on(N1);
+  void noReplicaIsSuspectedWithoutMajority() {
+    DetectorFixture n1 = on(N1);
     cluster.process(N2).digest = null;
     cluster.process(N3).digest = "d3";
     n1.detector.checkAll();
     cluster.process(N2).digest = "d2";
     n1.detector.checkAll();
     assertThat(n1.detector.counts(GROUP).disagreed()).isEqualTo(2);
-    assertThat(cluster.process(N2).doubts).isEmpty();
-    assertThat(cluster.process(N3).doubts).isEmpty();
+    assertThat(cluster.process(N2).suspicions).isEmpty();
+    assertThat(cluster.process(N3).suspicions).isEmpty();
   }
 
   @Test
-  void aLeaderThatIsOutvotedStopsItself() {
-    Detecting n1 = on(N1);
+  void outvotedLeaderStopsItself() {
+    DetectorFixture n1 = on(N1);
     cluster.process(N1).digest = "d0";
     n1.detector.checkAll();
     await().until(() -> !n1.stops.isEmpty());
@@ -180,71 +184,71 @@ final class DivergenceDetectorTest {
   }
 
   @Test
-  void withAPeriodOfZeroNothingIsScheduled() {
-    Detecting off = on(N1);
-    assertThat(chores.getQueue()).isEmpty();
-    Detecting hourly = new Detecting(N1, Duration.ofHours(1));
+  void zeroPeriodSchedulesNothing() {
+    DetectorFixture off = on(N1);
+    assertThat(scheduler.getQueue()).isEmpty();
+    DetectorFixture hourly = new DetectorFixture(N1, Duration.ofHours(1));
     assertThat(off).isNotSameAs(hourly);
-    assertThat(chores.getQueue())
+    assertThat(scheduler.getQueue())
         .singleElement()
         .satisfies(task ->
             assertThat(((java.util.concurrent.Delayed) task).getDelay(TimeUnit.SECONDS))
                 .isBetween(29L * 60, 60L * 60));
   }
 
-  // ------------------------------------------------------------------ the doubted replica
+  // ------------------------------------------------------------------ the suspected replica
 
-  private static void doubt(Detecting at) {
-    at.detector.doubted(GROUP, 7, 99);
+  private static void suspect(DetectorFixture at) {
+    at.detector.onSuspected(GROUP, 7, 99);
   }
 
   @Test
-  void aDoubtedReplicaStopsWhenItHasSeenTheMajorityItself() {
-    Detecting n3 = on(N3);
+  void suspectedReplicaStopsAfterConfirmingMajority() {
+    DetectorFixture n3 = on(N3);
     cluster.process(N3).digest = "d3";
-    doubt(n3);
+    suspect(n3);
     await().until(() -> !n3.stops.isEmpty());
     assertThat(n3.stops).containsExactly(N1 + " " + N2);
   }
 
   /**
-   * Each of these is a doubt without ground, but for the last, which shows that only that was
+   * Every suspicion here is unfounded except the last, which shows that no other condition was
    * missing.
    */
   @Test
-  void aDoubtWithoutGroundStopsNobody() throws Exception {
-    Detecting n3 = on(N3);
-    settled(n3); // It agrees with all.
+  void unfoundedSuspicionDoesNotStopReplica() throws Exception {
+    DetectorFixture n3 = on(N3);
+    verifyNow(n3); // It agrees with all others.
     cluster.process(N3).digest = "d3";
     cluster.process(N2).digest = null;
-    settled(n3); // One other is no majority of three.
+    verifyNow(n3); // One other voter is not a majority of three.
     cluster.process(N2).digest = "d2";
-    settled(n3); // The others do not agree.
+    verifyNow(n3); // The others do not agree.
     cluster.process(N2).digest = "d1";
     cluster.process(N2).version = "2";
-    settled(n3); // Another program.
+    verifyNow(n3); // A different version.
     cluster.process(N2).version = "1";
     cluster.process(N2).digestedAt = 98;
-    settled(n3); // An old answer.
+    verifyNow(n3); // A stale response.
     cluster.process(N2).digestedAt = 99;
     cluster.process(N3).digestedAt = 98;
-    settled(n3); // Its own digest is of another index.
+    verifyNow(n3); // Its own digest is for another index.
     cluster.process(N3).digest = null;
-    settled(n3); // Its own digest is not there any more.
+    verifyNow(n3); // Its own digest is no longer available.
     cluster.process(N3).digest = "d3";
     cluster.process(N3).digestedAt = 99;
-    assertThat(n3.asked).as("nobody came so far that only an objection held it").isFalse();
-    n3.objection = "another group needs it";
-    settled(n3);
-    assertThat(n3.asked).isTrue();
+    assertThat(n3.blockerChecked).as("no case got as far as the stop blocker check").isFalse();
+    n3.stopBlocker = "another group needs it";
+    verifyNow(n3);
+    assertThat(n3.blockerChecked).isTrue();
     assertThat(n3.stops).isEmpty();
-    n3.objection = null;
-    settled(n3);
+    n3.stopBlocker = null;
+    verifyNow(n3);
     assertThat(n3.stops).hasSize(1);
   }
 
-  /** Doubts; the detector has made up its mind when this returns. */
-  private static void settled(Detecting at) throws InterruptedException {
-    at.detector.judge(GROUP, 7, 99);
+  /** Runs the suspected replica's check synchronously. */
+  private static void verifyNow(DetectorFixture at) throws InterruptedException {
+    at.detector.verifyOwnReplica(GROUP, 7, 99);
   }
 }

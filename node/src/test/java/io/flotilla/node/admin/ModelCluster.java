@@ -1,11 +1,15 @@
 package io.flotilla.node.admin;
 
-import io.flotilla.node.admin.AdminException.Kind;
-import io.flotilla.node.backup.LocalCuts;
+import io.flotilla.node.backup.LocalBackupSnapshots;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.LeaderHints;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Identity;
@@ -34,9 +38,9 @@ import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.nodes.SurveyResponse;
 import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataMachine;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.snapshot.Digest;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
@@ -59,24 +63,24 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster without Raft: real admin services on real ports, a real metadata machine, and groups
- * that are what a test sees of them: voters, listeners, a leader.
+ * Cluster model without Raft: real admin services on real ports, a real metadata state machine, and
+ * groups reduced to voters, listeners and a leader.
  *
- * <p>Three nodes n1 to n3 and two shards, on all of them or on the first; n1 leads everything. A
- * {@link #fault} may throw at each step that changes something, before or after it.
+ * <p>It has three nodes, n1 to n3, and two shards replicated on all of them or on the first few; n1
+ * leads every group. A {@link #fault} may throw before or after each mutating step.
  */
 final class ModelCluster implements AutoCloseable {
   static final GroupId METADATA = new GroupId(new UUID(1, 1));
   static final String CLUSTER = "c".repeat(40);
 
-  /** A group as all its members see it. */
+  /** A group's state, shared by all its members. */
   static final class Group {
     final List<String> voters = new ArrayList<>();
     final List<String> listeners = new ArrayList<>();
     final Set<String> open = new HashSet<>();
     String leader = "";
 
-    /** For how long its leader's entries wait. */
+    /** How long its leader's entries have been pending. */
     long waitsMillis;
   }
 
@@ -84,13 +88,13 @@ final class ModelCluster implements AutoCloseable {
   final Map<String, Process> processes = new LinkedHashMap<>();
   final MetadataMachine metadata = new MetadataMachine();
   final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
-  final GrpcLinks links = new GrpcLinks(null, executor, PortTls.PLAIN);
+  final GrpcNodeClient nodeClient = new GrpcNodeClient(null, executor, PortTls.PLAIN);
   final LeaderHints hints = new LeaderHints();
 
   /** Called with the name of each step, and whether it is done yet. */
   volatile BiConsumer<String, Boolean> fault = (step, done) -> {};
 
-  volatile boolean refusesTransfers;
+  volatile boolean rejectsTransfers;
 
   private long index;
 
@@ -99,7 +103,9 @@ final class ModelCluster implements AutoCloseable {
   }
 
   /**
-   * @param replicas how many each shard has
+   * Creates the cluster.
+   *
+   * @param replicas number of replicas per shard
    */
   ModelCluster(int replicas) throws IOException {
     FormCluster.Builder form =
@@ -139,7 +145,7 @@ final class ModelCluster implements AutoCloseable {
     return String.format("%040x", number);
   }
 
-  synchronized Verdict apply(MetadataEntry entry) {
+  synchronized ApplyResult apply(MetadataEntry entry) {
     return metadata.apply(++index, entry);
   }
 
@@ -147,17 +153,18 @@ final class ModelCluster implements AutoCloseable {
     return metadata.state();
   }
 
-  /** Changes the metadata as the operator's service does, faults included. */
-  Verdict change(MetadataEntry entry) {
+  /** Changes the metadata as the admin service does, including injected faults. */
+  ApplyResult change(MetadataEntry entry) {
     String step = entry.getChangeCase().name();
     fault.accept(step, false);
-    Verdict verdict = apply(entry);
+    ApplyResult result = apply(entry);
     fault.accept(step, true);
-    return switch (verdict) {
-      case Verdict.Applied a -> a;
-      case Verdict.Already a -> a;
-      case Verdict.Conflict c -> throw new AdminException(Kind.OVERTAKEN, "conflict", c.why());
-      case Verdict.Invalid i -> throw new AdminException(Kind.INVALID, "invalid", i.why());
+    return switch (result) {
+      case ApplyResult.Applied a -> a;
+      case ApplyResult.Already a -> a;
+      case ApplyResult.Conflict c ->
+          throw new AdminException(Kind.OVERTAKEN, "conflict", c.reason());
+      case ApplyResult.Invalid i -> throw new AdminException(Kind.INVALID, "invalid", i.reason());
     };
   }
 
@@ -169,14 +176,14 @@ final class ModelCluster implements AutoCloseable {
     return Objects.requireNonNull(groups.get(id), id::toString);
   }
 
-  /** Starts a process; port 0: a free one. */
+  /** Starts a process; port 0 selects a free port. */
   Process start(String id, String name, int port) throws IOException {
     Process process = new Process(id, name, port == 0 ? TestPorts.one() : port);
     processes.put(id, process);
     return process;
   }
 
-  /** Ends a process; what it led is led by another. */
+  /** Kills a process and moves its leaderships to other nodes. */
   void kill(String id) {
     process(id).server.close();
     processes.remove(id);
@@ -189,7 +196,7 @@ final class ModelCluster implements AutoCloseable {
 
   @Override
   public void close() {
-    links.close();
+    nodeClient.close();
     processes.values().forEach(p -> p.server.close());
     executor.shutdownNow();
   }
@@ -212,9 +219,9 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public String normal(String value) {
+    public String normalize(String value) {
       if (!value.matches("[0-9]+")) {
-        throw new IllegalArgumentException(value + " is no length");
+        throw new IllegalArgumentException(value + " is not a length");
       }
       return value;
     }
@@ -223,32 +230,32 @@ final class ModelCluster implements AutoCloseable {
   /** A running node. */
   final class Process implements LocalNode {
     private volatile boolean drained;
-    final CheckCounts verified = new CheckCounts();
+    final ConsistencyCheckStats verified = new ConsistencyCheckStats();
     final Node node;
     final int port;
     final AdminService service;
     private final AdminServer server;
     volatile boolean member;
 
-    /** What its settings tell it to pass. */
-    final List<String> passes = new ArrayList<>();
+    /** Log entries that it is configured to skip. */
+    final List<String> skippedEntries = new ArrayList<>();
 
-    /** What {@link #digest} answers; null: it does not answer. */
+    /** The value that {@link #digest} returns; null simulates no response. */
     volatile @Nullable String digest = "d1";
 
-    /** Where it says that it digested. */
+    /** The log index that it reports for its digest. */
     volatile long digestedAt = 99;
 
-    /** What the last one who asked for a snapshot would wait for it. */
+    /** Timeout of the most recent snapshot request. */
     volatile Duration snapshotTimeout = Duration.ZERO;
 
     /** How many CHECK entries it has committed. */
     final AtomicInteger checks = new AtomicInteger();
 
-    /** The groups in which it was told that it is outvoted. */
-    final List<GroupId> doubts = new CopyOnWriteArrayList<>();
+    /** Groups in which it was notified that it is outvoted. */
+    final List<GroupId> suspicions = new CopyOnWriteArrayList<>();
 
-    /** Of its program. */
+    /** Its Flotilla version. */
     volatile String version = "1";
 
     Process(String id, String name, int port) throws IOException {
@@ -266,7 +273,7 @@ final class ModelCluster implements AutoCloseable {
               .setHttp(endpoint)
               .setFeatureLevel(1)
               .build();
-      this.service = new AdminService(this, links, executor, group -> verified);
+      this.service = new AdminService(this, nodeClient, executor, group -> verified);
       this.server =
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
@@ -323,7 +330,7 @@ final class ModelCluster implements AutoCloseable {
           .setName(node.getName())
           .setReachable(true)
           .setFeatureLevel(node.getFeatureLevel())
-          .addAllPassEntries(passes);
+          .addAllPassEntries(skippedEntries);
       groups.forEach((id, group) -> {
         if (group.open.contains(node.getId())) {
           boolean leads = group.leader.equals(node.getId());
@@ -369,8 +376,8 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public void doubt(GroupId id, long checkId, long index) {
-      doubts.add(id);
+    public void verifySuspectedReplica(GroupId id, long checkId, long index) {
+      suspicions.add(id);
     }
 
     @Override
@@ -384,8 +391,8 @@ final class ModelCluster implements AutoCloseable {
 
     @Override
     public void transferLeadership(GroupId id, NodeId to, Duration timeout) {
-      if (refusesTransfers) {
-        throw new AdminException(Kind.FORBIDDEN_NOW, "busy", "another transfer is under way");
+      if (rejectsTransfers) {
+        throw new AdminException(Kind.FORBIDDEN_NOW, "busy", "another transfer is in progress");
       }
       group(id).leader = to.hex();
     }
@@ -414,7 +421,7 @@ final class ModelCluster implements AutoCloseable {
           || !Set.copyOf(group.listeners).equals(Set.copyOf(request.getExpectedListenersList()))) {
         throw new AdminException(Kind.OVERTAKEN, "different-members", "other members");
       }
-      // As Raft's server refuses it: a majority of the new voters must be old ones.
+      // Mirrors the Raft server's rule: a majority of the new voters must be old voters.
       long added = wanted.stream().filter(w -> !group.voters.contains(w)).count();
       if (2 * added >= wanted.size() && !(group.voters.size() == 1 && wanted.size() == 2)) {
         throw new AdminException(Kind.FORBIDDEN_NOW, "not-allowed", "half would be new at once");
@@ -436,32 +443,32 @@ final class ModelCluster implements AutoCloseable {
       throw new AdminException(Kind.FORBIDDEN_NOW, "no-keys", "a model holds no keys");
     }
 
-    private static AdminException noCut() {
+    private static AdminException noSnapshot() {
       return new AdminException(Kind.FORBIDDEN_NOW, "no-cut", "a model holds no keys");
     }
 
     @Override
-    public void appointCut(GroupId group, long cutId) {
-      throw noCut();
+    public void scheduleBackupSnapshot(GroupId group, long snapshotId) {
+      throw noSnapshot();
     }
 
     @Override
-    public long holdWrites(GroupId group, long cutId, Duration most) {
-      throw noCut();
+    public long holdWrites(GroupId group, long snapshotId, Duration maxDuration) {
+      throw noSnapshot();
     }
 
     @Override
-    public LogPosition makeCut(GroupId group, long cutId, Duration timeout) {
-      throw noCut();
+    public LogPosition commitBackupSnapshot(GroupId group, long snapshotId, Duration timeout) {
+      throw noSnapshot();
     }
 
     @Override
-    public LocalCuts cuts() {
-      throw noCut();
+    public LocalBackupSnapshots backupSnapshots() {
+      throw noSnapshot();
     }
 
     @Override
-    public MoveStanding takeStep(GroupId group, MoveStep step, Duration timeout) {
+    public MoveStanding commitMoveStep(GroupId group, MoveStep step, Duration timeout) {
       throw new UnsupportedOperationException();
     }
 

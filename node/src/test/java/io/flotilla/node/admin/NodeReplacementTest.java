@@ -3,8 +3,9 @@ package io.flotilla.node.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.admin.AdminException.Kind;
-import io.flotilla.node.metadata.Views;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
@@ -24,8 +25,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A replacement ends in the same state wherever it was stopped, and whatever is asked that makes no
- * sense changes nothing.
+ * A replacement reaches the same final state wherever it was interrupted, and invalid requests
+ * change nothing.
  */
 @Tag("slow")
 class NodeReplacementTest {
@@ -35,7 +36,7 @@ class NodeReplacementTest {
   private static final String FRESH = ModelCluster.id(9);
   private static final String SECOND_SUCCESSOR = ModelCluster.id(10);
 
-  private final List<ReplaceNodeState> said = new ArrayList<>();
+  private final List<ReplaceNodeState> reported = new ArrayList<>();
 
   private void replace(ModelCluster cluster, String old, int port) throws InterruptedException {
     ReplaceNodeRequest.Builder request = ReplaceNodeRequest.newBuilder().setOldNode(old);
@@ -46,13 +47,13 @@ class NodeReplacementTest {
             ModelCluster.METADATA,
             cluster::state,
             cluster.hints,
-            cluster.links,
+            cluster.nodeClient,
             cluster::change,
-            (ReplaceNodeProgress p) -> said.add(p.getState()))
+            (ReplaceNodeProgress p) -> reported.add(p.getState()))
         .run(request.build());
   }
 
-  /** n2 has lost its disk, and a new node of the same name is at its address. */
+  /** Simulates n2 losing its disk and a new node with the same name starting at its address. */
   private static int loseAndRestart(ModelCluster cluster) throws IOException {
     int port = cluster.process(LOST).port;
     cluster.kill(LOST);
@@ -75,12 +76,12 @@ class NodeReplacementTest {
   }
 
   @Test
-  void aLostNodeIsReplacedAtItsOwnAddressByItsNameAloneAndOnce() throws Exception {
+  void replacesLostNodeByNameAtSameAddressIdempotently() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       loseAndRestart(cluster);
       replace(cluster, "n2", 0);
       assertReplaced(cluster, FRESH);
-      assertThat(said)
+      assertThat(reported)
           .containsExactly(
               ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED,
               ReplaceNodeState.REPLACE_NODE_STATE_ADOPTED,
@@ -96,7 +97,7 @@ class NodeReplacementTest {
   }
 
   @Test
-  void aNodeThatLivesAndLeadsIsReplacedByOneElsewhere() throws Exception {
+  void replacesLiveLeaderWithNodeAtOtherAddress() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       cluster.groups.values().forEach(g -> g.leader = LOST);
       ModelCluster.Process fresh = cluster.start(FRESH, "n4", 0);
@@ -106,12 +107,12 @@ class NodeReplacementTest {
   }
 
   /**
-   * Where fewer than two of three voters stay, Raft refuses the exchange in one step. With two
-   * replicas n1 is replaced while it leads, and with one it is the only one that has the data.
+   * If fewer than two of three voters remain, Raft rejects a single-step swap. With two replicas n1
+   * is replaced while it leads; with one, it holds the only copy of the data.
    */
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
-  void aNodeThatLivesIsReplacedInShardsOfFewReplicas(int replicas) throws Exception {
+  void replacesLiveNodeInShardsWithFewReplicas(int replicas) throws Exception {
     try (ModelCluster cluster = new ModelCluster(replicas)) {
       ModelCluster.Process fresh = cluster.start(FRESH, "n4", 0);
       replace(cluster, "n1", fresh.port);
@@ -131,9 +132,12 @@ class NodeReplacementTest {
     }
   }
 
-  /** Stopped before and after each step in turn, and called again: it ends as if nothing was. */
+  /**
+   * Interrupts before and after each step in turn and repeats the call: the result must be the same
+   * as without interruption.
+   */
   @Test
-  void stoppedAnywhereTheSameCallGoesOn() throws Exception {
+  void interruptedReplacementResumesFromAnyStep() throws Exception {
     int stops = 0;
     boolean more = true;
     for (int stopAt = 0; more; stopAt++) {
@@ -157,11 +161,11 @@ class NodeReplacementTest {
         more = left[0] < 0;
       }
     }
-    assertThat(stops).as("places where it was stopped").isGreaterThan(12);
+    assertThat(stops).as("interruption points").isGreaterThan(12);
   }
 
   @Test
-  void aLeaderThatIsLostInTheMiddleIsLookedForAndTheStepMadeAgain() throws Exception {
+  void stepIsRetriedAfterLeaderLoss() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       loseAndRestart(cluster);
       int[] failures = {0};
@@ -182,7 +186,7 @@ class NodeReplacementTest {
   }
 
   @Test
-  void aReplacementThatWasLostItselfIsReplacedWithAllThatItHadNotFinished() throws Exception {
+  void replacingLostSuccessorCompletesItsUnfinishedReplacement() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       int port = loseAndRestart(cluster);
       cluster.fault =
@@ -205,7 +209,7 @@ class NodeReplacementTest {
 
   /** The first successor is a voter of the shard, but the metadata does not list it yet. */
   @Test
-  void lostSuccessorIsRemovedFromAShardThatTheMetadataDoesNotListItIn() throws Exception {
+  void lostSuccessorNotListedInMetadataIsRemovedFromShard() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       int port = loseAndRestart(cluster);
       interruptAndLoseSuccessor(cluster, "REPLACE_REPLICA", false);
@@ -217,7 +221,7 @@ class NodeReplacementTest {
     }
   }
 
-  /** The metadata lists both lost nodes as voters, which makes the most that it accepts. */
+  /** The metadata lists both lost nodes as voters, which is the maximum it accepts. */
   @Test
   void lostSuccessorIsReplacedAmongFiveMetadataVoters() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
@@ -266,7 +270,8 @@ class NodeReplacementTest {
   void uncommittedConfigurationDoesNotCountAsReplaced() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       loseAndRestart(cluster);
-      ModelCluster.Group shard = cluster.group(Views.group(cluster.state().getShards(0)));
+      ModelCluster.Group shard =
+          cluster.group(ClusterViewBuilder.group(cluster.state().getShards(0)));
       List<String> committed = List.copyOf(shard.voters);
       shard.voters.set(committed.indexOf(LOST), FRESH);
       boolean[] discarded = {false};
@@ -288,19 +293,19 @@ class NodeReplacementTest {
   }
 
   @Test
-  void whatMakesNoSenseIsRefusedAndChangesNothing() throws Exception {
+  void invalidRequestIsRejectedAndChangesNothing() throws Exception {
     try (ModelCluster cluster = new ModelCluster()) {
       MetadataState before = cluster.state();
-      refused("same-node", () -> replace(cluster, "n2", 0));
-      refused("incomplete", () -> replace(cluster, "", 1));
-      refused("unknown-node", () -> replace(cluster, "n7", 0));
-      refused("node-failed", () -> replace(cluster, "n2", 1));
+      assertRejected("same-node", () -> replace(cluster, "n2", 0));
+      assertRejected("incomplete", () -> replace(cluster, "", 1));
+      assertRejected("unknown-node", () -> replace(cluster, "n7", 0));
+      assertRejected("node-failed", () -> replace(cluster, "n2", 1));
       assertThat(cluster.state()).isEqualTo(before);
     }
   }
 
-  private static void refused(String reason, ThrowingCallable asked) {
-    assertThatThrownBy(asked)
+  private static void assertRejected(String reason, ThrowingCallable call) {
+    assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             AdminException.class, e -> assertThat(e.reason()).isEqualTo(reason));
   }

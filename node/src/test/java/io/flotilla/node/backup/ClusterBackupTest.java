@@ -19,16 +19,16 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /**
- * Nodes forget a cut that nobody asks for; a slow pipe must not make the last shard's be forgotten.
+ * Nodes release idle snapshots; a slow consumer must not cause the last shard's snapshot to expire.
  */
 final class ClusterBackupTest {
   private static final int MINUTES = 30;
 
   private final AtomicLong nowMillis = new AtomicLong();
-  private final AtomicInteger reminders = new AtomicInteger();
+  private final AtomicInteger keepAlives = new AtomicInteger();
 
   @Test
-  void aShardThatWaitsForItsTurnIsAskedForEachMinute() throws BackupException {
+  void pendingShardGetsKeepAliveEveryMinute() throws BackupException {
     MetadataState state =
         MetadataState.newBuilder()
             .addNodes(Node.newBuilder().setId("n1"))
@@ -48,44 +48,44 @@ final class ClusterBackupTest {
           .run();
     }
 
-    assertThat(reminders).hasValue(MINUTES);
+    assertThat(keepAlives).hasValue(MINUTES);
   }
 
-  private final class SlowNode implements CutNodes {
+  private final class SlowNode implements BackupRpc {
     @Override
-    public void appoint(Node node, CutRequest cut) {}
+    public void schedule(Node node, CutRequest request) {}
 
     @Override
-    public long hold(Node node, CutRequest cut, Duration most) {
+    public long hold(Node node, CutRequest request, Duration maxHold) {
       return 1;
     }
 
     @Override
-    public MakeCutResponse make(Node node, CutRequest cut) {
+    public MakeCutResponse take(Node node, CutRequest request) {
       return MakeCutResponse.newBuilder().setTerm(1).build();
     }
 
     @Override
-    public void count(Node node, CutRequest cut, Consumer<CutCount> output) {
+    public void count(Node node, CutRequest request, Consumer<CutCount> output) {
       output.accept(CutCount.newBuilder().setDone(true).build());
     }
 
     @Override
-    public void export(Node node, CutRequest cut, Consumer<CutPiece> output) {
-      for (int second = 0; second < MINUTES * 60 && cut.getGroupId().equals("slow"); second++) {
+    public void export(Node node, CutRequest request, Consumer<CutPiece> output) {
+      for (int second = 0; second < MINUTES * 60 && request.getGroupId().equals("slow"); second++) {
         nowMillis.addAndGet(1000);
         output.accept(CutPiece.getDefaultInstance());
       }
     }
 
     @Override
-    public void keep(Node node, CutRequest cut) {
-      if (cut.getGroupId().equals("waiting")) {
-        reminders.incrementAndGet();
+    public void keepAlive(Node node, CutRequest request) {
+      if (request.getGroupId().equals("waiting")) {
+        keepAlives.incrementAndGet();
       }
     }
 
     @Override
-    public void drop(Node node, CutRequest cut) {}
+    public void release(Node node, CutRequest request) {}
   }
 }

@@ -3,7 +3,7 @@ package io.flotilla.node.blocking;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.Failure;
+import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
@@ -15,8 +15,8 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * A client that waits must get its reply at its place and its connection back, whatever ends the
- * wait: a push, the time, another client, or its own end.
+ * A blocked client must get its reply in order and regain its connection however the wait ends: by
+ * a push, a timeout, another client or its own disconnect.
  */
 @ParameterizedClass
 @MethodSource("io.flotilla.node.resp.SocketTransport#available")
@@ -32,17 +32,17 @@ final class BlockingCommandsTest {
     node.close();
   }
 
-  private void awaitWaiting(int count) {
-    await().until(() -> node.shards.get(0).waiting() == count);
+  private void awaitBlocked(int count) {
+    await().until(() -> node.shards.get(0).blocked() == count);
   }
 
   @Test
-  void aPushEndsTheWaitAndThePipelineGoesOn() {
+  void pushUnblocksClientAndPipelineResumes() {
     try (RespClient worker = node.connect();
         RespClient producer = node.connect()) {
       worker.pipeline("SET before 1", "BLPOP jobs 0", "GET before");
       worker.expectNext("OK");
-      awaitWaiting(1);
+      awaitBlocked(1);
       assertThat(producer.call("INFO clients")).contains("blocked_clients:1");
       assertThat(producer.call("CLIENT LIST")).contains("flags=b");
       producer.expect("RPUSH jobs a", "1");
@@ -53,14 +53,14 @@ final class BlockingCommandsTest {
   }
 
   @Test
-  void theTimeEndsTheWaitAndNotBefore() {
+  void timeoutUnblocksClientButNotEarly() {
     try (RespClient worker = node.connect()) {
       worker.pipeline("BLPOP jobs 1000", "PING");
-      awaitWaiting(1);
+      awaitBlocked(1);
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(999));
-      assertThat(node.shards.get(0).waiting()).isOne();
+      assertThat(node.shards.get(0).blocked()).isOne();
     }
-    awaitWaiting(0);
+    awaitBlocked(0);
     try (RespClient worker = node.connect()) {
       worker
           .expect("BLPOP jobs 0.02", "nil array")
@@ -70,17 +70,17 @@ final class BlockingCommandsTest {
   }
 
   @Test
-  void whoUnblocksIsToldWhetherThatWasWhatEndedTheWait() {
+  void clientUnblockReportsWhetherItEndedWait() {
     try (RespClient worker = node.connect();
         RespClient other = node.connect()) {
       String id = worker.call("CLIENT ID");
       other.expect("CLIENT UNBLOCK " + id, "0");
       worker.pipeline("BRPOP jobs 0");
-      awaitWaiting(1);
+      awaitBlocked(1);
       other.expect("CLIENT UNBLOCK " + id + " ERROR", "1");
       worker.expectNext("(error) UNBLOCKED client unblocked via CLIENT UNBLOCK");
       worker.pipeline("BRPOP jobs 0");
-      awaitWaiting(1);
+      awaitBlocked(1);
       other.expect("CLIENT UNBLOCK " + id + " TIMEOUT", "1");
       worker.expectNext("nil array");
       other
@@ -92,13 +92,13 @@ final class BlockingCommandsTest {
   }
 
   @Test
-  void whoHasGoneIsServedNoMore() {
+  void disconnectedClientIsNotServed() {
     try (RespClient other = node.connect()) {
       try (RespClient worker = node.connect()) {
         worker.pipeline("BLPOP jobs 0");
-        awaitWaiting(1);
+        awaitBlocked(1);
       }
-      awaitWaiting(0);
+      awaitBlocked(0);
       other.expect("RPUSH jobs a", "1").expect("LLEN jobs", "1");
     }
   }
@@ -108,10 +108,10 @@ final class BlockingCommandsTest {
     try (RespClient other = node.connect()) {
       try (RespClient worker = node.connect()) {
         worker.pipeline("BLPOP jobs 0");
-        awaitWaiting(1);
+        awaitBlocked(1);
         worker.raw("INCR behind\r\n".repeat(20_000));
       }
-      awaitWaiting(0);
+      awaitBlocked(0);
       other.expect("RPUSH jobs a", "1").expect("LLEN jobs", "1").expect("GET behind", "nil");
     }
   }
@@ -120,10 +120,10 @@ final class BlockingCommandsTest {
   void halfCloseEndsTheWait() {
     try (RespClient worker = node.connect()) {
       worker.pipeline("BLPOP jobs 0");
-      awaitWaiting(1);
-      worker.endSending();
+      awaitBlocked(1);
+      worker.shutdownOutput();
       assertThat(worker.readToEnd()).isEmpty();
-      awaitWaiting(0);
+      awaitBlocked(0);
     }
   }
 
@@ -134,7 +134,7 @@ final class BlockingCommandsTest {
       producer.expect("RPUSH jobs a b", "2");
       node.shards.get(0).hold();
       worker.pipeline("BLPOP jobs 0", "BLPOP jobs 0", "SET k v", "BLPOP jobs 0", "SET behind v");
-      worker.endSending();
+      worker.shutdownOutput();
       // The end of the input reaches the node before the first reply.
       await().during(Duration.ofMillis(200)).until(() -> node.shards.get(0).held() == 1);
       node.shards.get(0).releaseAll();
@@ -152,10 +152,10 @@ final class BlockingCommandsTest {
         RespClient worker = node.connect()) {
       node.shards.get(0).failWith(new Failure.NotReady("just elected"));
       worker.pipeline("SET before v", "BLPOP jobs 0", "SET behind v");
-      await().until(() -> node.front.parkedNow() > 0);
-      worker.endSending();
+      await().until(() -> node.context.parkedNow() > 0);
+      worker.shutdownOutput();
       // The end of the input reaches the node before the retry.
-      await().during(Duration.ofMillis(200)).until(() -> node.front.parkedNow() > 0);
+      await().during(Duration.ofMillis(200)).until(() -> node.context.parkedNow() > 0);
       node.shards.get(0).failWith(null);
       producer.expect("RPUSH jobs a", "1");
 
@@ -174,10 +174,12 @@ final class BlockingCommandsTest {
     try (RespClient worker = node.connect();
         RespClient producer = node.connect()) {
       worker.pipeline("BLPOP jobs 0");
-      awaitWaiting(1);
+      awaitBlocked(1);
       Thread writer = Thread.ofVirtual().start(() -> worker.raw(command.repeat(commands)));
-      await().until(() -> node.front.intake().heldBytes() >= 1 << 20);
-      await().during(Duration.ofMillis(200)).until(() -> node.front.intake().heldBytes() < 2 << 20);
+      await().until(() -> node.context.requestMemory().heldBytes() >= 1 << 20);
+      await()
+          .during(Duration.ofMillis(200))
+          .until(() -> node.context.requestMemory().heldBytes() < 2 << 20);
 
       producer.expect("RPUSH jobs a", "1");
       worker.expectNext("[\"jobs\", \"a\"]");
@@ -189,7 +191,7 @@ final class BlockingCommandsTest {
   }
 
   @Test
-  void nothingWaitsInATransaction() {
+  void commandsDoNotBlockInTransaction() {
     try (RespClient client = node.connect()) {
       client
           .expect("MULTI", "OK")
@@ -201,10 +203,10 @@ final class BlockingCommandsTest {
   }
 
   @Test
-  void tooManyWaitingClientsAreRefusedAndTheConnectionGoesOn() {
+  void blockedClientLimitRejectsCommandAndKeepsConnection() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("BLPOP " + "k".repeat(1 << 20) + " 0"))
-          .contains("TRYAGAIN too many clients wait");
+          .contains("TRYAGAIN too many clients are blocked");
       client.expect("BLPOP jobs x", "(error) ERR timeout is not a float or out of range");
       client.expect("PING", "PONG");
     }

@@ -1,4 +1,4 @@
-/** Clients that wait, on a node whose shards have no log. */
+/** Tests of blocked clients, on a node whose shards have no Raft log. */
 @NullMarked
 package io.flotilla.node.blocking;
 

@@ -13,41 +13,42 @@ import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 
 /**
- * The reference page of all commands of Redis 7.2, and of the fields with deadlines of 7.4: what
- * Flotilla does with each. Made of three sources: the facts of Redis, our table, and notes by hand
- * on what differs. What answers an error is asked, so that the page quotes what clients hear.
+ * Generates the reference page that describes Flotilla's support for every Redis 7.2 command and
+ * for the hash field expiration of 7.4. It combines Redis's command metadata, our command table and
+ * handwritten notes on differences. Commands that return an error are sent to a node, so the page
+ * quotes the actual reply.
  */
 final class CommandsPage {
-  private enum Verdict {
+  private enum Support {
     SAME("as Redis"),
     DIFFERS("differs"),
     ERROR("an error");
 
     private final String shown;
 
-    Verdict(String shown) {
+    Support(String shown) {
       this.shown = shown;
     }
   }
 
-  private record Note(Verdict verdict, String text) {}
+  private record Note(Support support, String text) {}
 
-  private record Line(String name, Verdict verdict, String text) {}
+  private record Line(String name, Support support, String text) {}
 
   private final Map<String, String> facts = CommandFacts.redis72();
   private final Map<String, Command> ours = new HashMap<>();
   private final Map<String, Note> notes = new TreeMap<>();
   private final List<String> general = new ArrayList<>();
-  private final UnaryOperator<String> ask;
+  private final UnaryOperator<String> send;
 
   /**
-   * A page.
+   * Creates the generator.
    *
-   * @param notes the lines of the file of notes
-   * @param ask sends a command to a node and tells the reply
+   * @param notes the lines of the notes file
+   * @param send sends a command to a node and returns the reply
    */
-  CommandsPage(CommandTable table, List<String> notes, UnaryOperator<String> ask) {
-    this.ask = ask;
+  CommandsPage(CommandTable table, List<String> notes, UnaryOperator<String> send) {
+    this.send = send;
     for (Command command : table.all()) {
       ours.put(command.fullName(), command);
     }
@@ -67,15 +68,15 @@ final class CommandsPage {
     if (parts.length != 3) {
       throw new IllegalArgumentException("not of the form `names | verdict | text`: " + line);
     }
-    Verdict verdict = Verdict.valueOf(parts[1].toUpperCase(Locale.ROOT));
-    if (verdict == Verdict.SAME || (verdict == Verdict.DIFFERS && parts[2].isBlank())) {
-      throw new IllegalArgumentException("says nothing: " + line);
+    Support support = Support.valueOf(parts[1].toUpperCase(Locale.ROOT));
+    if (support == Support.SAME || (support == Support.DIFFERS && parts[2].isBlank())) {
+      throw new IllegalArgumentException("note describes no difference: " + line);
     }
     for (String name : parts[0].split(", ", -1)) {
       if (!ours.containsKey(name)) {
         throw new IllegalArgumentException("a note on a command that is not in the table: " + name);
       }
-      if (notes.put(name, new Note(verdict, parts[2].strip())) != null) {
+      if (notes.put(name, new Note(support, parts[2].strip())) != null) {
         throw new IllegalArgumentException("two notes on " + name);
       }
     }
@@ -83,27 +84,28 @@ final class CommandsPage {
 
   private Line line(String name) {
     Note note = notes.get(name);
-    if (!ours.containsKey(name) || (note != null && note.verdict() == Verdict.ERROR)) {
-      String reply = ask.apply(request(name));
+    if (!ours.containsKey(name) || (note != null && note.support() == Support.ERROR)) {
+      String reply = send.apply(request(name));
       if (!reply.startsWith("(error) ")) {
-        throw new IllegalStateException(name + " should answer an error, but says " + reply);
+        throw new IllegalStateException(name + " should return an error, but returned " + reply);
       }
-      return new Line(name, Verdict.ERROR, "`-" + reply.substring("(error) ".length()) + "`");
+      return new Line(name, Support.ERROR, "`-" + reply.substring("(error) ".length()) + "`");
     }
     return note == null
-        ? new Line(name, Verdict.SAME, "")
-        : new Line(name, note.verdict(), note.text());
+        ? new Line(name, Support.SAME, "")
+        : new Line(name, note.support(), note.text());
   }
 
-  /** A request with as many arguments as the command wants at least, if we know it. */
+  /** Builds a request with the command's minimum number of arguments, if known. */
   private String request(String name) {
-    String words = name.replace('|', ' ');
+    String commandName = name.replace('|', ' ');
     Command command = ours.get(name);
-    int missing = command == null ? 0 : Math.abs(command.arity()) - words.split(" ", -1).length;
-    return words + " 1".repeat(Math.max(0, missing));
+    int missing =
+        command == null ? 0 : Math.abs(command.arity()) - commandName.split(" ", -1).length;
+    return commandName + " 1".repeat(Math.max(0, missing));
   }
 
-  /** All commands' lines, by their group. */
+  /** Returns the lines of all commands, by group. */
   private SortedMap<String, List<Line>> groups() {
     SortedMap<String, String> groupOf = new TreeMap<>();
     ours.forEach((name, command) -> groupOf.put(name, command.group()));
@@ -117,7 +119,7 @@ final class CommandsPage {
     return groups;
   }
 
-  /** Containers do nothing themselves, but for COMMAND; their subcommands have rows. */
+  /** Containers other than COMMAND do nothing themselves; only their subcommands get rows. */
   private boolean isContainer(String name) {
     return !name.equals("command")
         && facts.keySet().stream().anyMatch(other -> other.startsWith(name + "|"));
@@ -127,33 +129,33 @@ final class CommandsPage {
     SortedMap<String, List<Line>> groups = groups();
     StringBuilder page = new StringBuilder();
     page.append("# Commands\n\n");
-    page.append("Every command of Redis 7.2, and the fields with deadlines of 7.4. Made from the")
+    page.append(
+            "Every command of Redis 7.2, plus hash field expiration from 7.4. Generated from the")
         .append(" command table and from [notes](commands-notes.txt) by a test\n")
         .append(
             "(`CommandsPageTest`), which fails when this page is stale or a command has no row;")
-        .append(" errors are those that a node really answers.\n\n");
-    page.append("| of all | |\n|---:|---|\n");
-    for (Verdict verdict : Verdict.values()) {
-      page.append("| ").append(count(groups, verdict)).append(" | ");
+        .append(" the quoted errors are actual replies from a node.\n\n");
+    page.append("| Commands | Status |\n|---:|---|\n");
+    for (Support support : Support.values()) {
+      page.append("| ").append(count(groups, support)).append(" | ");
       page.append(
-          switch (verdict) {
-            case SAME -> "**as Redis**: replies, errors and effects are those of Redis 7.2";
-            case DIFFERS ->
-                "**differs**: does what it is for, and differs in what is said beside it";
-            case ERROR -> "**an error**: the one that is quoted";
+          switch (support) {
+            case SAME -> "**as Redis**: replies, errors and effects match Redis 7.2";
+            case DIFFERS -> "**differs**: supported, with the differences noted in its row";
+            case ERROR -> "**an error**: returns the quoted error";
           });
       page.append(" |\n");
     }
-    page.append("\n## What holds for all\n\n");
+    page.append("\n## Differences that apply to all commands\n\n");
     general.forEach(each -> page.append("- ").append(each).append('\n'));
     groups.forEach((group, lines) -> {
       page.append("\n## ").append(group).append("\n\n");
-      page.append("| command | Flotilla | |\n|---|---|---|\n");
+      page.append("| Command | Flotilla | Notes |\n|---|---|---|\n");
       for (Line line : lines) {
         page.append("| ")
             .append(line.name().toUpperCase(Locale.ROOT).replace('|', ' '))
             .append(" | ")
-            .append(line.verdict().shown)
+            .append(line.support().shown)
             .append(" | ")
             .append(line.text().replace("|", "\\|"))
             .append(line.text().isEmpty() ? "|\n" : " |\n");
@@ -162,10 +164,10 @@ final class CommandsPage {
     return page.toString();
   }
 
-  private static long count(SortedMap<String, List<Line>> groups, Verdict verdict) {
+  private static long count(SortedMap<String, List<Line>> groups, Support support) {
     return groups.values().stream()
         .flatMap(List::stream)
-        .filter(line -> line.verdict() == verdict)
+        .filter(line -> line.support() == support)
         .count();
   }
 }

@@ -7,7 +7,7 @@ import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandFacts;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -16,11 +16,13 @@ import java.util.List;
 import java.util.Locale;
 import org.junit.jupiter.api.Test;
 
-/** Who moves an application here reads the page of commands, so it must be true and whole. */
+/**
+ * Users who migrate an application rely on the commands page, so it must be accurate and complete.
+ */
 final class CommandsPageTest {
   private static final Path PAGE = Path.of("..", "docs", "reference", "commands.md");
   private static final Path NOTES = Path.of("..", "docs", "reference", "commands-notes.txt");
-  private static final CommandTable TABLE = NodeCommands.table(Families.ALL);
+  private static final CommandTable TABLE = NodeCommands.table(CommandGroups.ALL);
 
   private static String page() throws IOException {
     try (TestNode node = TestNode.leading(1);
@@ -29,9 +31,9 @@ final class CommandsPageTest {
     }
   }
 
-  /** Run with -Dreference.write=true to write the page again. */
+  /** Run with -Dreference.write=true to regenerate the page. */
   @Test
-  void thePageIsTrue() throws IOException {
+  void pageIsUpToDate() throws IOException {
     if (Boolean.getBoolean("reference.write")) {
       Files.writeString(PAGE, page(), StandardCharsets.UTF_8);
     }
@@ -52,15 +54,15 @@ final class CommandsPageTest {
   }
 
   @Test
-  void aNoteOnWhatIsNotThereIsNotTaken() {
+  void invalidNotesAreRejected() {
     List<String> unknown = List.of("nosuch | differs | somehow");
     assertThatThrownBy(() -> new CommandsPage(TABLE, unknown, line -> ""))
         .hasMessageContaining("nosuch");
     List<String> twice = List.of("get | differs | somehow", "get, set | differs | so");
     assertThatThrownBy(() -> new CommandsPage(TABLE, twice, line -> ""))
         .hasMessageContaining("two notes on get");
-    List<String> silent = List.of("get | differs | ");
-    assertThatThrownBy(() -> new CommandsPage(TABLE, silent, line -> ""))
-        .hasMessageContaining("says nothing");
+    List<String> empty = List.of("get | differs | ");
+    assertThatThrownBy(() -> new CommandsPage(TABLE, empty, line -> ""))
+        .hasMessageContaining("describes no difference");
   }
 }

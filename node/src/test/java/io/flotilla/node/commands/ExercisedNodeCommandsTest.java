@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -18,18 +18,18 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: as for the data's commands ({@code ExercisedCommandsTest}), a command of the node that no
- * test sends may answer anything.
+ * Checks that some test sends every node command, as {@code ExercisedCommandsTest} does for the
+ * data commands; an untested command could reply with anything.
  *
- * <p>The node's commands stand in no transcripts, as their replies are made of ids, ports and
- * clocks. So this looks into the tests' sources for a text that begins with the command, which is
- * how they send it: it shows that somebody has written the command down, not that it was judged.
+ * <p>Node commands appear in no transcripts, because their replies contain IDs, ports and times.
+ * This test therefore searches the test sources for a string literal that starts with the command.
+ * That shows that a test mentions the command, not that its reply is checked.
  */
 class ExercisedNodeCommandsTest {
   private static final Path TESTS = Path.of("src/test/java/io/flotilla/node");
 
   @Test
-  void everyCommandOfTheNodeIsSentByATest() throws IOException {
+  void everyNodeCommandIsTested() throws IOException {
     String tests;
     try (Stream<Path> files = Files.walk(TESTS)) {
       tests =
@@ -39,15 +39,15 @@ class ExercisedNodeCommandsTest {
               .collect(Collectors.joining("\n"));
     }
     Set<String> unsent = new TreeSet<>();
-    for (Command command : NodeCommands.table(Families.ALL).all()) {
-      String words = command.fullName().replace('|', ' ').toUpperCase(Locale.ROOT);
+    for (Command command : NodeCommands.table(CommandGroups.ALL).all()) {
+      String commandName = command.fullName().replace('|', ' ').toUpperCase(Locale.ROOT);
       if (command.body() instanceof Body.Node
-          && !Pattern.compile('"' + Pattern.quote(words) + "[ \"]").matcher(tests).find()) {
-        unsent.add(words);
+          && !Pattern.compile('"' + Pattern.quote(commandName) + "[ \"]").matcher(tests).find()) {
+        unsent.add(commandName);
       }
     }
 
-    assertThat(unsent).as("commands of the node that no test sends").isEmpty();
+    assertThat(unsent).as("node commands that no test sends").isEmpty();
   }
 
   private static String read(Path file) {

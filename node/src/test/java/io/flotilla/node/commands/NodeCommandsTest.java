@@ -4,21 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.DebugAccess;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.MetadataUnavailableException;
-import io.flotilla.node.proposal.MachineShard;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.node.session.CommandBook;
+import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.node.shard.InMemoryShard;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * What the node answers itself, in the shapes that clients read their topology and their bearings
- * from.
+ * Tests the node commands, including the reply formats from which clients read the topology and
+ * server state.
  */
 class NodeCommandsTest {
   private static final String A = "a".repeat(40);
@@ -33,7 +33,10 @@ class NodeCommandsTest {
     return other;
   }
 
-  /** A connection that is certainly the later one: two loops accept, in no order of their own. */
+  /**
+   * Opens a connection that is guaranteed to be accepted later; two event loops accept in no fixed
+   * order.
+   */
   private RespClient connectAfter(RespClient earlier) {
     earlier.expect("PING", "PONG");
     return node.connect();
@@ -44,10 +47,10 @@ class NodeCommandsTest {
     node.close();
   }
 
-  // ------------------------------------------------------------------ saying hello
+  // ------------------------------------------------------------------ handshake
 
   @Test
-  void helloTellsWhoIsThereAndSetsTheProtocol() {
+  void helloReportsServerAndSetsProtocol() {
     try (RespClient client = node.connect()) {
       client
           .expect(
@@ -66,7 +69,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void resetForgetsWhatTheClientHasSet() {
+  void resetClearsClientState() {
     try (RespClient client = node.connect()) {
       client.call("HELLO 3 SETNAME me");
       client.expect("RESET", "RESET").expect("CLIENT GETNAME", "nil");
@@ -80,7 +83,7 @@ class NodeCommandsTest {
   // ------------------------------------------------------------------ CLIENT
 
   @Test
-  void clientListShowsAllAndKillEndsThem() {
+  void clientListShowsClientsAndKillClosesThem() {
     try (RespClient client = node.connect();
         RespClient other = connectAfter(client)) {
       client
@@ -100,20 +103,20 @@ class NodeCommandsTest {
       assertThat(client.call("CLIENT LIST ID 2")).doesNotContain("id=1 ").contains("id=2 ");
       client.expect("CLIENT KILL ID 2", "1");
       assertThat(other.isClosedByServer()).isTrue();
-      await().until(() -> node.front.clients().count() == 1);
+      await().until(() -> node.context.clients().count() == 1);
       client.expect("CLIENT KILL 127.0.0.1:" + client.localPort(), "OK");
       assertThat(client.isClosedByServer()).isTrue();
     }
   }
 
   @Test
-  void killSparesItsCallerUnlessToldOtherwise() {
+  void killSkipsCallerByDefault() {
     try (RespClient client = node.connect();
         RespClient other = node.connect()) {
       other.expect("PING", "PONG");
       client.expect("CLIENT KILL TYPE normal SKIPME yes", "1");
       assertThat(other.isClosedByServer()).isTrue();
-      await().until(() -> node.front.clients().count() == 1);
+      await().until(() -> node.context.clients().count() == 1);
       client.expect("CLIENT KILL TYPE normal SKIPME no", "1");
       assertThat(client.isClosedByServer()).isTrue();
     }
@@ -131,38 +134,38 @@ class NodeCommandsTest {
   }
 
   @Test
-  void aPauseHoldsWritesOrAllUntilItIsOver() {
+  void pauseHoldsWritesOrAllCommandsUntilItEnds() {
     try (RespClient client = node.connect();
         RespClient other = node.connect()) {
       client.expect("CLIENT PAUSE 100000 WRITE", "OK");
       other.expect("GET a", "nil").expect("PING", "PONG");
       other.pipeline("SET a 1");
-      await().until(() -> node.front.clients().pausedCount() == 1);
+      await().until(() -> node.context.clients().pausedCount() == 1);
       client.expect("GET a", "nil").expect("CLIENT UNPAUSE", "OK");
       other.expectNext("OK");
       client.expect("CLIENT PAUSE 50 ALL", "OK");
       other.pipeline("GET a");
-      await().until(() -> node.front.clients().pausedCount() == 1);
+      await().until(() -> node.context.clients().pausedCount() == 1);
       node.wallMillis.addAndGet(60);
       other.expectNext("\"1\"");
     }
   }
 
   @Test
-  void aPausedTransactionWaitsAtItsExec() {
+  void pausedTransactionWaitsAtExec() {
     try (RespClient client = node.connect();
         RespClient other = node.connect()) {
       client.expect("MULTI", "OK").expect("SET a 1", "QUEUED");
       other.expect("CLIENT PAUSE 100000 WRITE", "OK");
       client.pipeline("EXEC");
-      await().until(() -> node.front.clients().pausedCount() == 1);
+      await().until(() -> node.context.clients().pausedCount() == 1);
       other.expect("CLIENT UNPAUSE", "OK");
       client.expectNext("[OK]");
     }
   }
 
   @Test
-  void aMonitorSeesWhatRunsButNoSecrets() {
+  void monitorShowsCommandsAndRedactsSecrets() {
     try (RespClient monitor = node.connect();
         RespClient client = node.connect()) {
       monitor.expect("MONITOR", "OK");
@@ -180,7 +183,7 @@ class NodeCommandsTest {
   // ------------------------------------------------------------------ CLUSTER
 
   @Test
-  void slotsNameTheLeaderFirstAndCoverAll() {
+  void clusterSlotsListsLeaderFirstAndCoversAllSlots() {
     use(new TestNode(2, 1, SessionSettings.DEFAULTS));
     node.health.clear();
     try (RespClient client = node.connect()) {
@@ -190,7 +193,7 @@ class NodeCommandsTest {
       client.expect(
           "CLUSTER SLOTS",
           "[[0, 8191, " + a + ", " + c + "], [8192, 16383, " + b + ", " + c + "]]");
-      node.hints.refused(TestNode.group(1), new LeaderHint(1, TestNode.B));
+      node.hints.rejected(TestNode.group(1), new LeaderHint(1, TestNode.B));
       node.router.refresh();
       assertThat(client.call("CLUSTER SLOTS")).contains("[8192, 16383, ");
       assertThat(client.call("CLUSTER INFO"))
@@ -199,20 +202,20 @@ class NodeCommandsTest {
     }
   }
 
-  /** node-redis connects to all who are named, and never became ready with one of them dead. */
+  /** node-redis connects to every listed node and never became ready when one of them was down. */
   @Test
-  void slotsNameNoReplicaThatIsDeadOrStarts() {
+  void clusterSlotsOmitsFailedAndLoadingReplicas() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("CLUSTER SLOTS")).contains(A, B).doesNotContain(C);
-      node.health.put(TestNode.C, NodeFacts.Health.LOADING);
+      node.health.put(TestNode.C, NodeInfo.Health.LOADING);
       assertThat(client.call("CLUSTER SLOTS")).contains(A, B).doesNotContain(C);
     }
   }
 
   @Test
-  void aNodeThatIsCutOffSaysSo() {
+  void partitionedNodeReportsFailure() {
     use(new TestNode(1, 0, SessionSettings.DEFAULTS));
-    node.health.put(TestNode.B, NodeFacts.Health.FAIL);
+    node.health.put(TestNode.B, NodeInfo.Health.FAIL);
     try (RespClient client = node.connect()) {
       assertThat(client.call("CLUSTER INFO")).contains("cluster_state:fail");
       assertThat(client.call("INFO replication"))
@@ -221,18 +224,18 @@ class NodeCommandsTest {
   }
 
   /**
-   * redis-py and node-redis keep one role per address, the last one they read: a master that was
-   * also listed as the replica of another shard fell out of their scans over all masters.
+   * redis-py and node-redis keep one role per address, the last one they read, so a master that was
+   * also listed as a replica of another shard was omitted from their scans over all masters.
    */
   @Test
-  void aMasterIsNowhereListedAsAReplica() {
+  void masterIsNeverListedAsReplica() {
     use(new TestNode(4, 2, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {
       node.health.clear();
-      String told = client.call("CLUSTER SLOTS");
-      assertThat(told.split(A, -1)).as("A is told twice").hasSize(3);
-      assertThat(told.split(B, -1)).as("B is told twice").hasSize(3);
-      assertThat(told.split(C, -1)).as("C is told four times").hasSize(5);
+      String reply = client.call("CLUSTER SLOTS");
+      assertThat(reply.split(A, -1)).as("A is listed twice").hasSize(3);
+      assertThat(reply.split(B, -1)).as("B is listed twice").hasSize(3);
+      assertThat(reply.split(C, -1)).as("C is listed four times").hasSize(5);
       assertThat(client.call("CLUSTER SHARDS"))
           .containsOnlyOnce(A)
           .containsOnlyOnce(B)
@@ -242,7 +245,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void shardsAreToldOneByOne() {
+  void clusterShardsListsEachShard() {
     use(new TestNode(2, 1, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {
       client.call("HELLO 3");
@@ -259,7 +262,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void nodesShowWhoLeadsAsMaster() {
+  void clusterNodesShowsLeadersAsMasters() {
     use(new TestNode(2, 1, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {
       client.expect(
@@ -307,7 +310,7 @@ class NodeCommandsTest {
   // ------------------------------------------------------------------ CONFIG
 
   @Test
-  void sharedSettingsAreTheClustersAndAllOrNothing() {
+  void configSetIsClusterWideAndAtomic() {
     try (RespClient client = node.connect()) {
       client.expect("CONFIG SET list-max-listpack-size 7 timeout 9", "OK");
       assertThat(node.settings).containsEntry("list-max-listpack-size", "7");
@@ -315,10 +318,10 @@ class NodeCommandsTest {
           "CONFIG GET list-max-*-size timeout",
           "[\"list-max-listpack-size\", \"7\", \"list-max-ziplist-size\", \"7\", \"timeout\","
               + " \"9\"]");
-      node.refuseSettings(SettingsFailure.of(new MetadataUnavailableException(true, "no reply")));
+      node.rejectSettings(SettingsFailure.of(new MetadataUnavailableException(true, "no reply")));
       assertThat(client.call("CONFIG SET maxmemory 1gb"))
           .startsWith("(error) TIMEOUT outcome unknown: ");
-      node.refuseSettings(SettingsFailure.of(new MetadataUnavailableException(false, "no leader")));
+      node.rejectSettings(SettingsFailure.of(new MetadataUnavailableException(false, "no leader")));
       client.expect(
           "CONFIG SET timeout 5 maxmemory 1gb",
           "(error) ERR CONFIG SET failed (possibly related to argument 'maxmemory') - the change was"
@@ -330,7 +333,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void everyParameterTakesItsOwnValue() {
+  void everyParameterAcceptsItsCurrentValue() {
     try (RespClient client = node.connect()) {
       String all = client.call("CONFIG GET *");
       String[] parts = all.substring(2, all.length() - 2).split("\", \"", -1);
@@ -348,7 +351,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void parametersOfWhatIsNotHereAreCheckedAndRemembered() {
+  void noOpParametersAreValidatedAndStored() {
     try (RespClient client = node.connect()) {
       client
           .expect("CONFIG SET repl-backlog-size 10000002", "OK")
@@ -368,10 +371,10 @@ class NodeCommandsTest {
     }
   }
 
-  // ------------------------------------------------------------------ the rest
+  // ------------------------------------------------------------------ other commands
 
   @Test
-  void monitorsLearnThatATransactionIsOverWhenItIsAborted() {
+  void monitorSeesExecOfAbortedTransaction() {
     try (RespClient monitor = node.connect();
         RespClient client = node.connect()) {
       monitor.expect("MONITOR", "OK");
@@ -385,7 +388,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void whoAsksSeesItsOwnRequestInItsBuffer() {
+  void queryBufferIncludesCallersOwnRequest() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("CLIENT LIST")).contains(" qbuf=26 ").contains(" obl=0 oll=0 omem=0 ");
       assertThat(client.call("CLIENT INFO")).contains(" qbuf=26 ");
@@ -439,7 +442,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void waitKnowsThatAcknowledgedMeansOnAMajority() {
+  void waitCountsQuorumForAcknowledgedWrites() {
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "WAIT 1 100");
       client.expectNext("OK").expectNext("1").expect("WAITAOF 1 1 0", "[1, 1]");
@@ -454,8 +457,8 @@ class NodeCommandsTest {
   }
 
   @Test
-  void waitBlocksUntilAsManyReplicasHaveTheWritesOrTheTimeIsOver() {
-    MachineShard shard = node.shards.get(0);
+  void waitBlocksUntilReplicaCountOrTimeout() {
+    InMemoryShard shard = node.shards.get(0);
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "WAIT 2 0", "GET a", "WAIT 2 0");
       client.expectNext("OK");
@@ -478,7 +481,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void latencyHistogramCountsWhatClientsWaited() {
+  void latencyHistogramRecordsClientLatency() {
     try (RespClient client = node.connect()) {
       client
           .expect("SET a 1", "OK")
@@ -502,7 +505,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void waitTakesItsArgumentsAsRedisDoes() {
+  void waitValidatesArgumentsLikeRedis() {
     try (RespClient client = node.connect()) {
       client
           .expect("WAIT -1 0", "1")
@@ -514,17 +517,17 @@ class NodeCommandsTest {
   }
 
   @Test
-  void aClientThatLeavesWhileItWaitsIsForgotten() {
+  void clientDisconnectingDuringWaitIsRemoved() {
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "WAIT 5 0");
       client.expectNext("OK");
     }
-    await().until(() -> node.front.clients().count() == 0);
+    await().until(() -> node.context.clients().count() == 0);
   }
 
-  /** Tools ask for these when they connect, and end at an error or a missing field. */
+  /** Tools request these on connect and fail on an error or a missing field. */
   @Test
-  void whatDashboardsReadIsThere() {
+  void infoHasDashboardFields() {
     try (RespClient client = node.connect()) {
       client.expect("MODULE LIST", "[]");
       assertThat(client.call("INFO"))
@@ -544,7 +547,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void roleTellsTheLeaderToItsReplicas() {
+  void roleReportsMasterAndReplicas() {
     try (RespClient client = node.connect()) {
       client.expect("ROLE", "[\"master\", 10, [[\"127.0.0.1\", \"7001\", \"7\"]]]");
     }
@@ -558,7 +561,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void slowCommandsAreRemembered() {
+  void slowLogRecordsSlowCommands() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withSlowLogMicros(0).withSlowLogLength(2)));
     try (RespClient client = node.connect()) {
       client.expect("CLIENT SETNAME me", "OK").expect("SET a " + "x".repeat(200), "OK");
@@ -574,9 +577,11 @@ class NodeCommandsTest {
     }
   }
 
-  /** Else a deep pipeline, whose commands wait long and run quickly, fills the slow log. */
+  /**
+   * Otherwise a deep pipeline, whose commands wait long but run quickly, would fill the slow log.
+   */
   @Test
-  void whatOnlyWaitsIsNotSlow() {
+  void slowLogExcludesWaitTime() {
     use(
         new TestNode(
             1, 1, SessionSettings.DEFAULTS.withSlowLogMicros(10_000_000).withSlowLogLength(9)));
@@ -584,7 +589,7 @@ class NodeCommandsTest {
         RespClient waiting = node.connect()) {
       client.expect("CLIENT PAUSE 100000 WRITE", "OK");
       waiting.pipeline("SET a 1");
-      await().until(() -> node.front.clients().pausedCount() == 1);
+      await().until(() -> node.context.clients().pausedCount() == 1);
       node.nanos.addAndGet(60_000_000_000L);
       client.expect("CLIENT UNPAUSE", "OK");
       waiting.expectNext("OK");
@@ -593,7 +598,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void debugIsOnlyForThoseWhoAllowIt() {
+  void debugIsDisabledByDefault() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("DEBUG SLEEP 0")).startsWith("(error) ERR DEBUG command not allowed.");
     }
@@ -614,7 +619,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void helpIsMadeOfTheRows() {
+  void helpIsGeneratedFromSpecs() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("CLIENT HELP"))
           .startsWith(
@@ -639,7 +644,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void aClientThatTouchesNothingShowsIt() {
+  void noTouchFlagAppearsInClientInfo() {
     try (RespClient client = node.connect()) {
       client.expect("CLIENT NO-TOUCH on", "OK");
       assertThat(client.call("CLIENT INFO")).contains(" flags=T ");
@@ -649,10 +654,11 @@ class NodeCommandsTest {
     }
   }
 
-  // ------------------------------------------------------------------ what tools ask at times
+  // ------------------------------------------------------------------ occasional commands from
+  // tools
 
   @Test
-  void timeIsTheNodesClockAndEveryWriteIsSaved() {
+  void timeAndLastsaveReturnNodeClock() {
     try (RespClient client = node.connect()) {
       client.expect("TIME", "[\"1700000000\", \"0\"]").expect("LASTSAVE", "1700000000");
       node.wallMillis.addAndGet(1_234);
@@ -661,35 +667,35 @@ class NodeCommandsTest {
   }
 
   @Test
-  void memoryIsTheJvmsAndItsNumbersAreThoseOfTheNode() {
+  void memoryCommandsReportJvmAndNodeStats() {
     try (RespClient client = node.connect()) {
       client.expect("HELLO 3", client.call("HELLO 3")).expect("MEMORY PURGE", "OK");
       assertThat(client.call("MEMORY STATS"))
           .contains("\"peak.allocated\": 2000, \"total.allocated\": 1000", "\"keys.count\": 2")
           .contains("\"keys.bytes-per-key\": 500")
           .contains("\"rss\": 3000, \"maxmemory\": 0");
-      assertThat(client.call("MEMORY DOCTOR")).contains("the JVM");
+      assertThat(client.call("MEMORY DOCTOR")).contains("Live heap");
       assertThat(client.call("LATENCY DOCTOR")).contains("SLOWLOG");
       client.expect("MEMORY MALLOC-STATS", "\"txt:Stats not supported for the current allocator\"");
     }
   }
 
-  /** What is refused says why, and what to do instead. */
+  /** A rejection gives the reason and the alternative. */
   @Test
-  void whatMakesNoSenseHereIsRefusedWithItsReason() {
+  void unsupportedCommandsAreRejectedWithReason() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("MIGRATE 127.0.0.1 6379 a 0 100"))
-          .startsWith("(error) ERR MIGRATE makes no sense on Flotilla")
+          .startsWith("(error) ERR MIGRATE is not supported on Flotilla")
           .contains("DUMP and RESTORE");
       assertThat(client.call("CONFIG REWRITE"))
-          .startsWith("(error) ERR CONFIG REWRITE makes no sense on Flotilla");
+          .startsWith("(error) ERR CONFIG REWRITE is not supported on Flotilla");
       assertThat(client.call("LOLWUT")).contains("Flotilla ver. 0.1.0");
     }
   }
 
-  /** Numbers of the last time that somebody asked would make each INFO tell of the one before. */
+  /** With cached statistics, each INFO would report the state as of the previous one. */
   @Test
-  void infoAsksTheShardsBeforeItTells() {
+  void infoRefreshesShardStatsFirst() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("INFO persistence")).contains("rdb_changes_since_last_save:1\r\n");
       assertThat(client.call("INFO persistence")).contains("rdb_changes_since_last_save:2\r\n");
@@ -699,9 +705,9 @@ class NodeCommandsTest {
     }
   }
 
-  /** What dashboards make hit rates of: lookups of reads, as Redis counts them. */
+  /** Dashboards compute hit rates from these; only lookups by reads count, as in Redis. */
   @Test
-  void infoTellsHitsAndMissesUntilTheyAreReset() {
+  void infoReportsHitsAndMissesUntilReset() {
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "OK").expect("GET a", "\"1\"").expect("GET b", "nil");
       client.expect("MGET a {a}b a", "[\"1\", nil, \"1\"]");
@@ -714,16 +720,16 @@ class NodeCommandsTest {
   }
 
   @Test
-  void infoTellsHowManyCommandsRunInASecond() {
+  void infoReportsOpsPerSecond() {
     node.freezeClock();
     try (RespClient client = node.connect()) {
       assertThat(client.call("INFO stats")).contains("instantaneous_ops_per_sec:0\r\n");
-      node.front.tick();
+      node.context.tick();
       for (int i = 0; i < 500; i++) {
         client.expect("PING", "PONG");
       }
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(100));
-      node.front.tick();
+      node.context.tick();
       assertThat(client.call("INFO stats")).containsPattern("instantaneous_ops_per_sec:[345]\r\n");
     }
   }
@@ -731,7 +737,7 @@ class NodeCommandsTest {
   // ------------------------------------------------------------------ COMMAND
 
   @Test
-  void commandInfoHasRedissShape() {
+  void commandInfoMatchesRedisFormat() {
     try (RespClient client = node.connect()) {
       client.call("HELLO 3");
       client.expect(
@@ -749,7 +755,7 @@ class NodeCommandsTest {
   }
 
   @Test
-  void theTableIsToldWhole() {
+  void commandListsWholeTable() {
     try (RespClient client = node.connect()) {
       int count = Integer.parseInt(client.call("COMMAND COUNT"));
       assertThat(count).isGreaterThan(50);
@@ -767,17 +773,17 @@ class NodeCommandsTest {
   }
 
   @Test
-  void everyCommandOfTheNodeCanBeCalledWithoutHarm() {
+  void everyNodeCommandCanBeCalledSafely() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES)));
-    for (CommandBook.BoundCommand entry : node.front.book().entries()) {
+    for (CommandRegistry.BoundCommand entry : node.context.registry().entries()) {
       String name = entry.command().fullName().replace('|', ' ');
-      int words = name.split(" ", -1).length;
+      int nameTokens = name.split(" ", -1).length;
       int arity = Math.abs(entry.command().arity());
       StringBuilder request = new StringBuilder(name);
-      request.append(" 1".repeat(Math.max(0, arity - words)));
+      request.append(" 1".repeat(Math.max(0, arity - nameTokens)));
       try (RespClient client = node.connect()) {
         assertThat(client.call(request.toString())).as(request.toString()).isNotEmpty();
-        node.wallMillis.addAndGet(10); // past what CLIENT PAUSE has just been told
+        node.wallMillis.addAndGet(10); // let the CLIENT PAUSE just sent expire
         client.call("RESET");
       } catch (java.io.UncheckedIOException closed) {
         assertThat(name).as("closes its connection").isIn("quit", "shutdown", "client reply");

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: whoever is on call acts on what these commands say, so a view that misses something, or
- * counts it twice, misleads.
+ * Tests the diagnostic commands. On-call engineers act on their output, so an omission or a double
+ * count is misleading.
  */
 final class NodeViewsTest {
   private final TestNode node =
@@ -30,11 +30,11 @@ final class NodeViewsTest {
   }
 
   private void fsyncTook(long millis) {
-    node.front.latency().took(LatencyEvent.AOF_FSYNC_ALWAYS, millis * 1_000_000);
+    node.context.latency().record(LatencyEvent.AOF_FSYNC_ALWAYS, millis * 1_000_000);
   }
 
   @Test
-  void latencyKeepsTheWorstOfEachSecondFromTheThresholdOn() {
+  void latencyKeepsWorstSamplePerSecondAboveThreshold() {
     fsyncTook(900_000);
     client
         .expect("LATENCY LATEST", "[]")
@@ -58,8 +58,8 @@ final class NodeViewsTest {
   }
 
   @Test
-  void oldSamplesGoAndTheirWorstStays() {
-    node.front.latency().thresholdMillis(1);
+  void oldSamplesAreDroppedButMaximumIsKept() {
+    node.context.latency().thresholdMillis(1);
     for (int millis = 500; millis > 0; millis--) {
       fsyncTook(millis);
       node.wallMillis.addAndGet(1000);
@@ -68,14 +68,14 @@ final class NodeViewsTest {
   }
 
   @Test
-  void aSleepIsASlowCommand() {
+  void debugSleepCountsAsSlowCommand() {
     client.expect("CONFIG SET latency-monitor-threshold 10", "OK").expect("DEBUG SLEEP 0.02", "OK");
     assertThat(client.call("LATENCY LATEST")).contains("\"command\"");
     assertThat(client.call("SLOWLOG GET")).contains("20000, [\"DEBUG\"");
   }
 
   @Test
-  void debugHasNothingThatHarms() {
+  void debugRejectsDestructiveSubcommands() {
     for (String harmful : List.of("DEBUG SEGFAULT", "DEBUG RELOAD", "DEBUG POPULATE 10")) {
       assertThat(client.call(harmful)).endsWith("Try DEBUG HELP.");
     }
@@ -83,7 +83,7 @@ final class NodeViewsTest {
   }
 
   @Test
-  void aMonitorSeesEachCallOfAScriptBehindIt() {
+  void monitorShowsScriptCallsAfterScript() {
     other.expect("MONITOR", "OK");
     client
         .expect("EVAL redis.call('set','a',1)return(redis.call('publish','c','m')) 1 a", "0")
@@ -100,14 +100,14 @@ final class NodeViewsTest {
   }
 
   @Test
-  void aMonitorThatAScriptWouldFloodIsClosedAndTheScriptGoesOn() {
+  void floodedMonitorIsClosedAndScriptContinues() {
     other.expect("MONITOR", "OK");
     client.expect("EVAL return(redis.call('append','a',string.rep('\\0',9e6))) 1 a", "9000000");
     assertThat(other.readToEnd()).doesNotContain("[0 lua]");
   }
 
   @Test
-  void anErrorOfAScriptsCallCountsOnceWhetherItIsCaughtOrNot() {
+  void scriptCallErrorCountsOnceCaughtOrNot() {
     client.expect("SET a 1", "OK").expect("EVAL redis.pcall('lpop','a')return(1) 1 a", "1");
     assertThat(client.call("EVAL redis.call('lpop','a') 1 a")).contains("WRONGTYPE");
     assertThat(client.call("INFO all"))
@@ -117,7 +117,7 @@ final class NodeViewsTest {
   }
 
   @Test
-  void clientsAreChosenByAllFiltersTogether() {
+  void clientMustMatchAllFilters() {
     other
         .expect("CLIENT SETNAME worker", "OK")
         .expect("CLIENT SETINFO LIB-NAME jedis", "OK")
@@ -141,7 +141,7 @@ final class NodeViewsTest {
           .contains("id=2 ")
           .doesNotContain("id=1 ");
     }
-    for (String wrong :
+    for (String invalid :
         List.of(
             "NAME",
             "FLAGS ?",
@@ -150,7 +150,7 @@ final class NodeViewsTest {
             "ID 1 x",
             "NOT-SKIPME yes",
             "DB 0 ".repeat(100).strip())) {
-      assertThat(client.call("CLIENT LIST " + wrong)).as(wrong).startsWith("(error) ERR ");
+      assertThat(client.call("CLIENT LIST " + invalid)).as(invalid).startsWith("(error) ERR ");
     }
     client
         .expect("CLIENT KILL NAME worker TYPE pubsub", "0")
@@ -159,21 +159,21 @@ final class NodeViewsTest {
   }
 
   @Test
-  void theMemoryDoctorNamesWhatIsShort() {
-    Heap heap = new Heap(1000, 2000, 10_000);
+  void memoryDoctorNamesExhaustedLimit() {
+    HeapStats heap = new HeapStats(1000, 2000, 10_000);
     assertThat(MemoryDoctor.report(node.memory(), heap, 0, 100_000)).contains("No problem");
-    NodeFacts.Memory atLimit = new NodeFacts.Memory(600, 600, 9000, 500, 1000, 9000, true);
+    NodeInfo.Memory atLimit = new NodeInfo.Memory(600, 600, 9000, 500, 1000, 9000, true);
     assertThat(MemoryDoctor.report(atLimit, heap, 0, 100_000))
         .contains("maxmemory (500B) is reached")
         .doesNotContain("-Xmx");
-    NodeFacts.Memory tight = new NodeFacts.Memory(9000, 9000, 9000, 20_000, 8000, 9000, false);
+    NodeInfo.Memory tight = new NodeInfo.Memory(9000, 9000, 9000, 20_000, 8000, 9000, false);
     assertThat(MemoryDoctor.report(tight, heap, 2000, 10_000))
-        .contains("will soon be refused", "Lower maxmemory", "CLIENT LIST", "may kill the node")
+        .contains("will soon be rejected", "Lower maxmemory", "CLIENT LIST", "may kill the node")
         .doesNotContain("No problem");
   }
 
   @Test
-  void aSlowTransactionIsLoggedWithItsCommandsAndWithoutPasswords() {
+  void slowTransactionIsLoggedWithCommandsButNoPasswords() {
     client.expect("CONFIG SET slowlog-log-slower-than 0", "OK").expect("MULTI", "OK");
     for (String each : List.of("SET a 1", "AUTH hidden", "INCR a", "DEBUG SLEEP 0.01")) {
       client.expect(each, "QUEUED");

@@ -23,9 +23,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A real redis-server in cluster mode is asked the same as a node, and the answers must be the
- * same, byte for byte but for the protocol's types. What differs on purpose, or by version, is not
- * asked here.
+ * Sends the same requests to a node and to a real redis-server in cluster mode, and requires
+ * identical replies apart from protocol types. Intentional and version-dependent differences are
+ * not covered.
  */
 class RedisOracleTest {
   private static final Path BINARY = Path.of("/usr/bin/redis-server");
@@ -79,8 +79,10 @@ class RedisOracleTest {
     }
   }
 
-  /** Asks both, each on a connection of its own, and expects the same. */
-  private static void same(String... requests) {
+  /**
+   * Sends the requests to both servers, each on a new connection, and expects identical replies.
+   */
+  private static void assertSameReplies(String... requests) {
     SessionSettings settings = SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES);
     for (String hello : List.of("HELLO 2", "HELLO 3")) {
       try (TestNode node = new TestNode(1, 1, settings);
@@ -91,9 +93,9 @@ class RedisOracleTest {
         List<String> differences = new ArrayList<>();
         for (String request : requests) {
           String expected = theirs.call(request);
-          String got = ours.call(request);
-          if (!got.equals(expected)) {
-            differences.add(request + "\n  redis: " + expected + "\n  here:  " + got);
+          String actual = ours.call(request);
+          if (!actual.equals(expected)) {
+            differences.add(request + "\n  redis: " + expected + "\n  here:  " + actual);
           }
         }
         assertThat(differences).as(hello).isEmpty();
@@ -103,7 +105,7 @@ class RedisOracleTest {
 
   @Test
   void connectionCommands() {
-    same(
+    assertSameReplies(
         "PING",
         "PING hello",
         "PING a b",
@@ -130,7 +132,7 @@ class RedisOracleTest {
 
   @Test
   void clientCommands() {
-    same(
+    assertSameReplies(
         "CLIENT GETNAME",
         "CLIENT SETNAME me",
         "CLIENT GETNAME",
@@ -188,7 +190,7 @@ class RedisOracleTest {
 
   @Test
   void multi() {
-    same(
+    assertSameReplies(
         "MULTI",
         "MULTI",
         "SET a 1",
@@ -229,7 +231,7 @@ class RedisOracleTest {
 
   @Test
   void configuration() {
-    same(
+    assertSameReplies(
         "CONFIG GET save",
         "CONFIG GET maxmemory",
         "CONFIG GET nosuch",
@@ -261,7 +263,7 @@ class RedisOracleTest {
 
   @Test
   void commandInfo() {
-    same(
+    assertSameReplies(
         "COMMAND GETKEYS GET a",
         "COMMAND GETKEYS MSET a 1 b 2",
         "COMMAND GETKEYS GET a b",
@@ -283,7 +285,7 @@ class RedisOracleTest {
 
   @Test
   void serverCommands() {
-    same(
+    assertSameReplies(
         // Otherwise a SLOWLOG RESET that takes 10 ms is itself logged.
         "CONFIG SET slowlog-log-slower-than -1",
         "SLOWLOG RESET",
@@ -320,7 +322,7 @@ class RedisOracleTest {
 
   @Test
   void clusterCommands() {
-    same(
+    assertSameReplies(
         "CLUSTER KEYSLOT foo",
         "CLUSTER KEYSLOT {foo}bar",
         "CLUSTER KEYSLOT",
@@ -331,7 +333,7 @@ class RedisOracleTest {
   }
 
   @Test
-  void inlineRequestsAreSplitAlike() {
+  void inlineRequestsAreSplitLikeRedis() {
     List<String> lines =
         List.of(
             "ECHO \"a b\"",
@@ -354,7 +356,7 @@ class RedisOracleTest {
   }
 
   @Test
-  void protocolErrorsAreTheSame() {
+  void protocolErrorsMatchRedis() {
     List<String> bytes =
         List.of(
             "*3000000000\r\n",
@@ -376,9 +378,12 @@ class RedisOracleTest {
     }
   }
 
-  /** Tools read INFO by Redis's names, so all are there but those that docs/monitoring.md lists. */
+  /**
+   * Tools read INFO by Redis's field names, so all must be present except those listed in
+   * docs/monitoring.md.
+   */
   @Test
-  void infoHasTheFieldsOfRedis() throws IOException {
+  void infoHasAllRedisFields() throws IOException {
     String page = Files.readString(Path.of("../docs/monitoring.md"));
     try (TestNode node = TestNode.leading(1);
         RespClient ours = node.connect();
@@ -386,15 +391,15 @@ class RedisOracleTest {
       String request = "INFO server clients memory persistence stats replication cpu cluster";
       String expected = theirs.call(request);
       assumeTrue(expected.contains("redis_version:7.0."), "later versions have more fields");
-      String got = ours.call(request);
-      String leftOut = page.substring(page.indexOf("Left out are"), page.indexOf("## Latency"));
+      String actual = ours.call(request);
+      String omitted = page.substring(page.indexOf("Left out are"), page.indexOf("## Latency"));
       assertThat(
               expected
                   .lines()
                   .filter(line -> line.contains(":"))
                   .map(line -> line.substring(0, line.indexOf(':')))
                   .filter(name ->
-                      !got.contains("\n" + name + ":") && !leftOut.contains("`" + name + "`")))
+                      !actual.contains("\n" + name + ":") && !omitted.contains("`" + name + "`")))
           .isEmpty();
     }
   }

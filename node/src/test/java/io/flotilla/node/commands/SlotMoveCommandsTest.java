@@ -12,25 +12,25 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Why: Redis's tools go by these replies, and a line that is refused must begin nothing. Nobody
- * drives the moves here.
+ * Redis tools depend on these replies, and a rejected command must not start a move. No moves are
+ * executed in these tests.
  */
 final class SlotMoveCommandsTest {
   private static final String OWNER = "0".repeat(40);
   private static final String OTHER = "1".repeat(40);
 
   @Test
-  void movesAreBegunShownAndCancelled() {
+  void movesAreStartedListedAndCanceled() {
     try (TestNode node = TestNode.leading(1);
         var client = node.connect()) {
       assertThat(client.call("CLUSTER SETSLOT 7 NODE " + OWNER)).isEqualTo("OK");
       assertThat(client.call("CLUSTER SETSLOT 7 IMPORTING " + OWNER)).isEqualTo("OK");
       assertThat(client.call("CLUSTER SETSLOT 7 MIGRATING " + OTHER)).isEqualTo("OK");
       assertThat(client.call("CLUSTER SETSLOT 7 MIGRATING " + OTHER))
-          .as("once more")
+          .as("repeated")
           .isEqualTo("OK");
       assertThat(client.call("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 NODE " + OTHER))
-          .contains("slot 7 is moving already");
+          .contains("slot 7 is already moving");
       assertThat(client.call("CLUSTER SETSLOT 7 STABLE")).isEqualTo("OK");
       assertThat(client.call("CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 20 29 NODE " + OTHER))
           .isEqualTo("OK");
@@ -60,7 +60,7 @@ final class SlotMoveCommandsTest {
     }
   }
 
-  /** Refuses every change after the one that makes the condition true. */
+  /** Rejects every change after the one that makes the condition true. */
   private static void loseQuorumWhen(TestNode node, BooleanSupplier condition) {
     AtomicBoolean lost = new AtomicBoolean();
     node.moves.between =
@@ -81,12 +81,12 @@ final class SlotMoveCommandsTest {
     "MIGRATESLOTS SLOTSRANGE 1 2 NODE OTHER SLOTSRANGE 2 3 NODE OTHER, overlap",
     "MIGRATESLOTS SLOTSRANGE 1 2 NODE OTHER SLOTSRANGE 3 4 NODE nobody, know about node"
   })
-  void whatIsRefusedBeginsNothing(String line, String why) {
+  void rejectedCommandStartsNoMove(String line, String expectedError) {
     try (TestNode node = TestNode.leading(1);
         var client = node.connect()) {
       assertThat(client.call("CLUSTER " + line.replace("OTHER", OTHER)))
           .startsWith("(error) ERR ")
-          .contains(why);
+          .contains(expectedError);
       assertThat(client.call("CLUSTER CANCELSLOTMIGRATIONS")).contains("No migrations ongoing");
     }
   }

@@ -15,9 +15,12 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Why: a node that starts on a mistaken file runs with limits that nobody chose. */
+/**
+ * Tests configuration validation. A node that starts with an invalid file would run with unintended
+ * limits.
+ */
 final class NodeConfigTest {
-  private static final String LEAST = "node: {name: n1, directory: /data}\n";
+  private static final String MINIMAL = "node: {name: n1, directory: /data}\n";
 
   private static NodeConfig parse(String text) throws ConfigException {
     return NodeConfig.parse("test.yaml", text);
@@ -30,29 +33,29 @@ final class NodeConfigTest {
   }
 
   @Test
-  void theLeastFileTakesEveryDefault() throws ConfigException {
-    NodeConfig config = parse(LEAST);
-    assertThat(config.of(Keys.NODE_NAME)).isEqualTo("n1");
-    assertThat(config.of(Keys.LISTEN_CLIENT)).isEqualTo(new HostPort("127.0.0.1", 6379));
-    for (Key<?> key : Keys.all()) {
+  void minimalFileUsesAllDefaults() throws ConfigException {
+    NodeConfig config = parse(MINIMAL);
+    assertThat(config.of(ConfigKeys.NODE_NAME)).isEqualTo("n1");
+    assertThat(config.of(ConfigKeys.LISTEN_CLIENT)).isEqualTo(new HostPort("127.0.0.1", 6379));
+    for (ConfigKey<?> key : ConfigKeys.all()) {
       assertThat((Object) config.of(key)).as(key.name()).isNotNull();
     }
   }
 
-  /** So that `flotilla config get` marks as changed only what was. */
+  /** Ensures that `flotilla config get` marks only changed values as changed. */
   @Test
-  void aValueIsToldAsItsDefaultIsWritten() throws ConfigException {
-    NodeConfig config = parse(LEAST);
-    for (Key<?> key : Keys.all()) {
+  void defaultValuesFormatLikeDefaultText() throws ConfigException {
+    NodeConfig config = parse(MINIMAL);
+    for (ConfigKey<?> key : ConfigKeys.all()) {
       if (!key.defaultText().isEmpty()) {
         assertThat(config.text(key)).as(key.name()).isEqualTo(key.defaultText());
       }
     }
-    assertThat(config.text(Keys.CLUSTER_MEMBERS)).isEmpty();
+    assertThat(config.text(ConfigKeys.CLUSTER_MEMBERS)).isEmpty();
   }
 
   @Test
-  void aWholeFileIsRead() throws ConfigException {
+  void parsesFullFile() throws ConfigException {
     NodeConfig config =
         parse(
             """
@@ -72,30 +75,31 @@ final class NodeConfigTest {
             raft:
               transport: grpc
             """);
-    assertThat(config.of(Keys.CLUSTER_MEMBERS))
+    assertThat(config.of(ConfigKeys.CLUSTER_MEMBERS))
         .containsExactly(
-            new Member("n1", new HostPort("10.0.0.1", 7300)),
-            new Member("n2", new HostPort("10.0.0.2", 7300)));
-    assertThat(config.of(Keys.CLUSTER_SHARDS)).isEqualTo(6);
-    assertThat(config.advertised(Keys.LISTEN_CLIENT, Keys.ADVERTISE_CLIENT))
+            new InitialMember("n1", new HostPort("10.0.0.1", 7300)),
+            new InitialMember("n2", new HostPort("10.0.0.2", 7300)));
+    assertThat(config.of(ConfigKeys.CLUSTER_SHARDS)).isEqualTo(6);
+    assertThat(config.advertised(ConfigKeys.LISTEN_CLIENT, ConfigKeys.ADVERTISE_CLIENT))
         .isEqualTo(new HostPort("10.0.0.2", 7000));
-    assertThat(config.advertised(Keys.LISTEN_RAFT, Keys.ADVERTISE_RAFT)).hasToString("[::1]:7100");
-    assertThat(config.of(Keys.RAFT_TRANSPORT)).isEqualTo(RaftTransport.GRPC);
+    assertThat(config.advertised(ConfigKeys.LISTEN_RAFT, ConfigKeys.ADVERTISE_RAFT))
+        .hasToString("[::1]:7100");
+    assertThat(config.of(ConfigKeys.RAFT_TRANSPORT)).isEqualTo(RaftTransport.GRPC);
   }
 
   @Test
-  void anUnknownKeyNamesTheNearestKnownOne() {
-    assertThat(problems(LEAST + "listen: {cleint: 127.0.0.1:7000}\n"))
-        .containsExactly("unknown key listen.cleint; the nearest known one is listen.client");
+  void unknownKeySuggestsClosestMatch() {
+    assertThat(problems(MINIMAL + "listen: {cleint: 127.0.0.1:7000}\n"))
+        .containsExactly("unknown key listen.cleint; closest match: listen.client");
   }
 
   @Test
-  void everyProblemIsToldAtOnce() {
+  void reportsAllProblemsTogether() {
     assertThat(problems("cluster: {shards: many, replicas: 9}\nx: 1\n"))
         .hasSize(5)
         .anySatisfy(p -> assertThat(p).contains("node.name is missing"))
         .anySatisfy(p -> assertThat(p).contains("node.directory is missing"))
-        .anySatisfy(p -> assertThat(p).contains("cluster.shards").contains("not a whole number"))
+        .anySatisfy(p -> assertThat(p).contains("cluster.shards").contains("not an integer"))
         .anySatisfy(p -> assertThat(p).contains("cluster.replicas").contains("0 to 7"))
         .anySatisfy(p -> assertThat(p).contains("unknown key x"));
   }
@@ -103,33 +107,34 @@ final class NodeConfigTest {
   @Test
   void contradictoryValuesNameBothSettings() {
     assertThat(
-            problems(LEAST + "disk: {refuse-writes-percent: 96, give-up-leadership-percent: 95}\n"))
+            problems(
+                MINIMAL + "disk: {refuse-writes-percent: 96, give-up-leadership-percent: 95}\n"))
         .singleElement()
         .asString()
         .contains("disk.refuse-writes-percent 96")
         .contains("disk.give-up-leadership-percent 95");
-    assertThat(problems(LEAST + "raft: {election-min-millis: 2000}\n"))
+    assertThat(problems(MINIMAL + "raft: {election-min-millis: 2000}\n"))
         .singleElement()
         .asString()
         .contains("raft.election-min-millis 2000")
         .contains("raft.election-max-millis 1000");
-    assertThat(problems(LEAST + "listen: {client: 127.0.0.1:7000, peer: 127.0.0.1:7000}\n"))
+    assertThat(problems(MINIMAL + "listen: {client: 127.0.0.1:7000, peer: 127.0.0.1:7000}\n"))
         .singleElement()
         .asString()
         .contains("listen.client")
         .contains("listen.peer")
         .contains("7000");
-    assertThat(problems(LEAST + "listen: {client: 0.0.0.0:7000}\n"))
+    assertThat(problems(MINIMAL + "listen: {client: 0.0.0.0:7000}\n"))
         .singleElement()
         .asString()
         .contains("listen.client")
         .contains("advertise.client");
-    assertThat(problems(LEAST + "cluster: {members: [n9=127.0.0.1:36379]}\n"))
+    assertThat(problems(MINIMAL + "cluster: {members: [n9=127.0.0.1:36379]}\n"))
         .singleElement()
         .asString()
         .contains("node.name n1")
         .contains("cluster.members");
-    assertThat(problems(LEAST + "cluster: {members: [n1=127.0.0.1:36378]}\n"))
+    assertThat(problems(MINIMAL + "cluster: {members: [n1=127.0.0.1:36378]}\n"))
         .singleElement()
         .asString()
         .contains("cluster.members")
@@ -137,16 +142,16 @@ final class NodeConfigTest {
   }
 
   @Test
-  void whatRestsOnTheTokenNeedsOne() {
+  void tokenDependentSettingsRequireToken() {
     for (String setting : List.of("peers.authentication: required", "admin.second-token-file: f")) {
-      assertThatThrownBy(() -> parse(LEAST + setting))
+      assertThatThrownBy(() -> parse(MINIMAL + setting))
           .hasMessageContaining("needs admin.token-file");
     }
   }
 
   @Test
-  void anAdminPortThatOthersReachNeedsAToken() {
-    assertThat(problems(LEAST + "listen: {admin: 10.0.0.1:7300}\n"))
+  void nonLoopbackAdminPortRequiresToken() {
+    assertThat(problems(MINIMAL + "listen: {admin: 10.0.0.1:7300}\n"))
         .singleElement()
         .asString()
         .contains("listen.admin")
@@ -154,68 +159,71 @@ final class NodeConfigTest {
   }
 
   @Test
-  void whatIsNotYamlOrNotAMapIsRefused() {
-    assertThat(problems("node: {name: [")).singleElement().asString().contains("not YAML");
+  void rejectsInvalidYamlAndNonMaps() {
+    assertThat(problems("node: {name: [")).singleElement().asString().contains("not valid YAML");
     assertThat(problems("- a\n- b\n")).anySatisfy(p -> assertThat(p).contains("not a map"));
-    assertThat(problems(LEAST + "node: {name: twice}\n"))
+    assertThat(problems(MINIMAL + "node: {name: twice}\n"))
         .singleElement()
         .asString()
-        .contains("not YAML");
-    assertThat(problems(LEAST + "stop: {drain-millis: [1, 2]}\n"))
+        .contains("not valid YAML");
+    assertThat(problems(MINIMAL + "stop: {drain-millis: [1, 2]}\n"))
         .singleElement()
         .asString()
-        .contains("one value");
+        .contains("single value");
   }
 
   @Test
-  void aSecretIsTheFirstLineOfItsFile(@TempDir Path dir) throws Exception {
+  void secretIsFirstLineOfFile(@TempDir Path dir) throws Exception {
     Path file = Files.writeString(dir.resolve("password"), "secret\nrest\n");
-    NodeConfig config = parse(LEAST + "client: {password-file: " + file + "}\n");
-    assertThat(config.secret(Keys.CLIENT_PASSWORD_FILE)).isEqualTo("secret");
-    assertThat(config.secret(Keys.ADMIN_TOKEN_FILE)).isNull();
+    NodeConfig config = parse(MINIMAL + "client: {password-file: " + file + "}\n");
+    assertThat(config.secret(ConfigKeys.CLIENT_PASSWORD_FILE)).isEqualTo("secret");
+    assertThat(config.secret(ConfigKeys.ADMIN_TOKEN_FILE)).isNull();
 
-    NodeConfig lost = parse(LEAST + "client: {password-file: " + dir.resolve("none") + "}\n");
+    NodeConfig lost = parse(MINIMAL + "client: {password-file: " + dir.resolve("none") + "}\n");
     assertThat(
             catchThrowableOfType(
-                ConfigException.class, () -> lost.secret(Keys.CLIENT_PASSWORD_FILE)))
+                ConfigException.class, () -> lost.secret(ConfigKeys.CLIENT_PASSWORD_FILE)))
         .hasMessageContaining("client.password-file");
   }
 
-  /** An editor's mark before a token made one that no caller could say. */
+  /** An editor's BOM once became part of the token, so no caller could send it. */
   @Test
-  void aSecretIsReadAsEditorsSaveIt(@TempDir Path dir) throws Exception {
+  void secretIgnoresBomAndCrlf(@TempDir Path dir) throws Exception {
     Path file = Files.writeString(dir.resolve("token"), "\ufeffs3cret\r\n");
-    String named = LEAST + "admin: {token-file: " + file + "}\n";
-    assertThat(parse(named).secret(Keys.ADMIN_TOKEN_FILE)).isEqualTo("s3cret");
+    String named = MINIMAL + "admin: {token-file: " + file + "}\n";
+    assertThat(parse(named).secret(ConfigKeys.ADMIN_TOKEN_FILE)).isEqualTo("s3cret");
     Files.writeString(file, "s3crät");
     NodeConfig config = parse(named);
     assertThat(
-            catchThrowableOfType(ConfigException.class, () -> config.secret(Keys.ADMIN_TOKEN_FILE)))
+            catchThrowableOfType(
+                ConfigException.class, () -> config.secret(ConfigKeys.ADMIN_TOKEN_FILE)))
         .hasMessageContaining("ASCII");
   }
 
   @Test
-  void aFileIsReadAsWindowsSavesIt(@TempDir Path dir) throws Exception {
+  void readsWindowsEncodings(@TempDir Path dir) throws Exception {
     Path file = dir.resolve("node.yaml");
     String text = "node:\r\n  name: größe\r\n  directory: /data\r\n";
     for (Charset charset : List.of(StandardCharsets.UTF_8, StandardCharsets.UTF_16)) {
       Files.writeString(file, "\ufeff" + text, charset);
-      assertThat(NodeConfig.read(file).of(Keys.NODE_NAME)).as("%s", charset).isEqualTo("größe");
+      assertThat(NodeConfig.read(file).of(ConfigKeys.NODE_NAME))
+          .as("%s", charset)
+          .isEqualTo("größe");
     }
     Files.writeString(file, text, StandardCharsets.ISO_8859_1);
     assertThat(catchThrowableOfType(ConfigException.class, () -> NodeConfig.read(file)).problems())
-        .containsExactly("line 2 is not in UTF-8: save the file as UTF-8");
+        .containsExactly("line 2 is not valid UTF-8: save the file as UTF-8");
   }
 
-  /** Templates print them where nothing was given. */
+  /** Templates emit null for unset values. */
   @Test
-  void aNullIsNoValue() throws ConfigException {
+  void nullMeansUnset() throws ConfigException {
     NodeConfig config =
-        parse(LEAST + "client.password-file: null\nadmin: {token-file: ~}\nlisten:\n  client:\n");
-    assertThat(config.of(Keys.CLIENT_PASSWORD_FILE)).isEmpty();
-    assertThat(config.of(Keys.ADMIN_TOKEN_FILE)).isEmpty();
-    assertThat(config.of(Keys.LISTEN_CLIENT)).isEqualTo(new HostPort("127.0.0.1", 6379));
-    assertThat(parse("node: {name: 'null', directory: /data}").of(Keys.NODE_NAME))
+        parse(MINIMAL + "client.password-file: null\nadmin: {token-file: ~}\nlisten:\n  client:\n");
+    assertThat(config.of(ConfigKeys.CLIENT_PASSWORD_FILE)).isEmpty();
+    assertThat(config.of(ConfigKeys.ADMIN_TOKEN_FILE)).isEmpty();
+    assertThat(config.of(ConfigKeys.LISTEN_CLIENT)).isEqualTo(new HostPort("127.0.0.1", 6379));
+    assertThat(parse("node: {name: 'null', directory: /data}").of(ConfigKeys.NODE_NAME))
         .isEqualTo("null");
     assertThat(problems("node: {name: ~, directory: null}\ncleint:\n"))
         .anySatisfy(p -> assertThat(p).contains("node.name is missing"))
@@ -223,9 +231,9 @@ final class NodeConfigTest {
         .anySatisfy(p -> assertThat(p).contains("unknown key cleint"));
   }
 
-  /** As from a file of variables that was saved on Windows. */
+  /** Happens with an environment file saved on Windows. */
   @Test
-  void aVariableMayEndInACarriageReturn() throws ConfigException {
+  void variableMayEndInCarriageReturn() throws ConfigException {
     NodeConfig config =
         NodeConfig.read(
             null,
@@ -233,33 +241,33 @@ final class NodeConfigTest {
                 "FLOTILLA_SET_NODE_NAME", "n1\r",
                 "FLOTILLA_SET_NODE_DIRECTORY", "/data\r",
                 "FLOTILLA_SET_CLUSTER_SHARDS", "3\r"));
-    assertThat(config.of(Keys.NODE_NAME)).isEqualTo("n1");
-    assertThat(config.of(Keys.NODE_DIRECTORY)).isEqualTo(Path.of("/data"));
+    assertThat(config.of(ConfigKeys.NODE_NAME)).isEqualTo("n1");
+    assertThat(config.of(ConfigKeys.NODE_DIRECTORY)).isEqualTo(Path.of("/data"));
   }
 
   @Test
-  void aPathIsWhatAShellWouldMakeOfIt(@TempDir Path home) throws IOException {
-    assertThat(PathText.parse("~/flotilla", home)).isEqualTo(home.resolve("flotilla"));
-    assertThat(PathText.parse("~", home)).isEqualTo(home);
-    assertThat(PathText.parse("/srv/a~b", home)).isEqualTo(Path.of("/srv/a~b"));
+  void pathExpandsTildeAndRejectsVariables(@TempDir Path home) throws IOException {
+    assertThat(ConfigPaths.parse("~/flotilla", home)).isEqualTo(home.resolve("flotilla"));
+    assertThat(ConfigPaths.parse("~", home)).isEqualTo(home);
+    assertThat(ConfigPaths.parse("/srv/a~b", home)).isEqualTo(Path.of("/srv/a~b"));
     for (String path : List.of("~bob/data", "$HOME/data", "/srv/${NAME}")) {
       assertThatIllegalArgumentException()
           .as(path)
-          .isThrownBy(() -> PathText.parse(path, home))
-          .withMessageContaining("write the whole path");
+          .isThrownBy(() -> ConfigPaths.parse(path, home))
+          .withMessageContaining("use the full path");
     }
-    Path there = Files.createDirectories(home.resolve("$data"));
-    assertThat(PathText.parse(there.toString(), home))
-        .as("a folder in which a node has its data already")
-        .isEqualTo(there);
+    Path existing = Files.createDirectories(home.resolve("$data"));
+    assertThat(ConfigPaths.parse(existing.toString(), home))
+        .as("an existing data directory with that literal name")
+        .isEqualTo(existing);
   }
 
   @Test
-  void hostsAreReadAsPeopleWriteThem() {
+  void parsesCommonHostForms() {
     assertThat(HostPort.parse(" flotilla_a:7300 ")).isEqualTo(new HostPort("flotilla_a", 7300));
     assertThat(HostPort.parse("münchen:7300").host()).isEqualTo("xn--mnchen-3ya");
-    for (String wrong : List.of("http://a:7300", "a:1,b:2", "a b:7300", "a/b:7300")) {
-      assertThatIllegalArgumentException().as(wrong).isThrownBy(() -> HostPort.parse(wrong));
+    for (String invalid : List.of("http://a:7300", "a:1,b:2", "a b:7300", "a/b:7300")) {
+      assertThatIllegalArgumentException().as(invalid).isThrownBy(() -> HostPort.parse(invalid));
     }
     for (String host : List.of("Localhost", "127.0.0.1", "127.1", "::1", "0:0:0:0:0:0:0:1")) {
       assertThat(new HostPort(host, 1).isLoopback()).as(host).isTrue();
@@ -270,30 +278,32 @@ final class NodeConfigTest {
   }
 
   @Test
-  void anEmptyFileOrOneOfCommentsIsToldWhatIsMissing() {
+  void emptyFileReportsMissingKeys() {
     for (String text : List.of("", "# nothing yet\n", "---\n")) {
       assertThat(problems(text)).anySatisfy(p -> assertThat(p).contains("node.name is missing"));
     }
   }
 
   @Test
-  void aVariableStandsForAKeyAndWinsOverTheFile() throws ConfigException {
+  void variableOverridesFile() throws ConfigException {
     NodeConfig config =
         NodeConfig.parse(
             "test.yaml",
-            LEAST,
+            MINIMAL,
             Map.of(
                 "FLOTILLA_SET_NODE_NAME", "n2",
                 "FLOTILLA_SET_CLUSTER_MEMBERS", "n1=10.0.0.1:7300, n2=10.0.0.2:7300",
                 "FLOTILLA_SET_LISTEN_ADMIN", "10.0.0.2:7300",
                 "FLOTILLA_SET_ADMIN_TOKEN_FILE", "/etc/flotilla/token",
                 "FLOTILLA_NODE_OPTS", "-Xmx1g"));
-    assertThat(config.of(Keys.NODE_NAME)).isEqualTo("n2");
-    assertThat(config.of(Keys.NODE_DIRECTORY)).as("of the file").isEqualTo(Path.of("/data"));
-    assertThat(config.of(Keys.CLUSTER_MEMBERS))
+    assertThat(config.of(ConfigKeys.NODE_NAME)).isEqualTo("n2");
+    assertThat(config.of(ConfigKeys.NODE_DIRECTORY))
+        .as("from the file")
+        .isEqualTo(Path.of("/data"));
+    assertThat(config.of(ConfigKeys.CLUSTER_MEMBERS))
         .containsExactly(
-            new Member("n1", new HostPort("10.0.0.1", 7300)),
-            new Member("n2", new HostPort("10.0.0.2", 7300)));
+            new InitialMember("n1", new HostPort("10.0.0.1", 7300)),
+            new InitialMember("n2", new HostPort("10.0.0.2", 7300)));
   }
 
   @Test
@@ -301,15 +311,15 @@ final class NodeConfigTest {
     NodeConfig config =
         NodeConfig.read(
             null, Map.of("FLOTILLA_SET_NODE_NAME", "n1", "FLOTILLA_SET_NODE_DIRECTORY", "/data"));
-    assertThat(config.of(Keys.NODE_NAME)).isEqualTo("n1");
+    assertThat(config.of(ConfigKeys.NODE_NAME)).isEqualTo("n1");
   }
 
   @Test
-  void aMisspeltVariableIsRefusedAndTheNearestIsNamed() {
+  void misspelledVariableIsRejectedWithSuggestion() {
     ConfigException e =
         catchThrowableOfType(
             ConfigException.class,
-            () -> NodeConfig.parse("test.yaml", LEAST, Map.of("FLOTILLA_SET_NODE_NAM", "n2")));
+            () -> NodeConfig.parse("test.yaml", MINIMAL, Map.of("FLOTILLA_SET_NODE_NAM", "n2")));
     assertThat(e.problems())
         .singleElement()
         .asString()
@@ -319,12 +329,12 @@ final class NodeConfigTest {
 
   @Test
   void noTwoKeysHaveTheSameVariable() {
-    assertThat(Keys.all().stream().map(NodeConfig::variable)).doesNotHaveDuplicates();
+    assertThat(ConfigKeys.all().stream().map(NodeConfig::variable)).doesNotHaveDuplicates();
   }
 
-  /** Run with -Dreference.write=true to write the page again. */
+  /** Run with -Dreference.write=true to regenerate the page. */
   @Test
-  void theReferencePageIsTrue() throws IOException {
+  void referencePageIsUpToDate() throws IOException {
     Path page = Path.of("..", "docs", "reference", "config.md");
     if (Boolean.getBoolean("reference.write")) {
       Files.writeString(page, ConfigReference.markdown(), StandardCharsets.UTF_8);
@@ -332,14 +342,17 @@ final class NodeConfigTest {
     assertThat(Files.readString(page)).isEqualTo(ConfigReference.markdown());
   }
 
-  /** As a Mac types it. Not made equal: a data directory knows its node's name byte by byte. */
+  /**
+   * macOS types decomposed accents. Names are not normalized, because a data directory compares its
+   * node's name byte by byte.
+   */
   @Test
-  void aNameThatOnlyLooksLikeAMembersIsToldAsSuch() {
+  void reportsLookAlikeMemberName() {
     assertThat(
             problems(
                 "node: {name: ko\u0308ln, directory: d}\ncluster.members: [köln=127.0.0.1:36379]"))
         .singleElement()
         .asString()
-        .contains("one looks the same");
+        .contains("looks the same");
   }
 }

@@ -7,7 +7,7 @@ import java.lang.management.ManagementFactory;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** Why: each collector tells in its own way; what this JVM's tells must be what is live. */
+/** Each collector reports differently; checks that this JVM's reports reflect the live heap. */
 final class LiveHeapTest {
   private static final int LARGE = 48 << 20;
 
@@ -18,19 +18,19 @@ final class LiveHeapTest {
   }
 
   @Test
-  void whatIsHeldIsToldAndWhatIsNotIsGone() {
-    AtomicLong left = new AtomicLong();
-    try (LiveHeap heap = new LiveHeap(left::set)) {
+  void reportsRetainedMemoryAndExcludesGarbage() {
+    AtomicLong liveBytes = new AtomicLong();
+    try (LiveHeap heap = new LiveHeap(liveBytes::set)) {
       assertThat(heap).isNotNull();
       held = new byte[LARGE];
       // Notifications are asynchronous. One from before the allocation can also exceed LARGE,
       // so wait for a value that matches the heap as it is now.
-      long with =
+      long withArray =
           await()
               .until(
                   () -> {
                     System.gc();
-                    return left.get();
+                    return liveBytes.get();
                   },
                   reported -> reported >= LARGE && reported > usedHeap() - LARGE / 4);
       assertThat(held).hasSize(LARGE);
@@ -38,7 +38,7 @@ final class LiveHeapTest {
       await()
           .until(() -> {
             System.gc();
-            return left.get() < with - LARGE / 2;
+            return liveBytes.get() < withArray - LARGE / 2;
           });
       assertThat(held).isEmpty();
     }

@@ -9,181 +9,186 @@ import java.util.function.LongConsumer;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a heap that is full ends every replica; but what a collection leaves has dead objects in it,
- * and a guard that took them for data would refuse writes for nothing, or for ever.
+ * A full heap stops every replica. But the usage after a collection includes dead objects, and a
+ * guard that mistook them for data would reject writes needlessly or forever.
  */
 final class MemoryGuardTest {
   private static final long HEAP = 100_000;
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
-  private final Deque<LongConsumer> asked = new ArrayDeque<>();
-  private long nanos = -5; // any number may be where the clock begins
+  private final Deque<LongConsumer> requested = new ArrayDeque<>();
+  private long nanos = -5; // the clock may start at any value
   private long pauseNanos;
   private boolean boundedCache;
   private final MemoryGuard memory =
-      new MemoryGuard(HEAP, 80, () -> boundedCache, asked::add, () -> nanos);
+      new MemoryGuard(HEAP, 80, () -> boundedCache, requested::add, () -> nanos);
 
-  private void pass(long seconds) {
+  private void advance(long seconds) {
     for (int i = 0; i < seconds; i++) {
       nanos += SECOND;
-      memory.look();
+      memory.evaluate();
     }
   }
 
-  /** A collection that was asked for leaves so much, and has ended. */
-  private void collect(long leaves) {
-    memory.left(leaves);
-    asked.remove().accept(pauseNanos);
+  /** Completes a requested collection with the given remaining usage. */
+  private void collect(long usedAfter) {
+    memory.onCollection(usedAfter);
+    requested.remove().accept(pauseNanos);
   }
 
-  /** Ten seconds behind the last collection, of which one has passed. */
-  private void passUntilAsked() {
-    pass(8);
-    assertThat(asked).isEmpty();
-    pass(1);
-    assertThat(asked).hasSize(1);
+  /** Advances to ten seconds after the last collection; one second has already passed. */
+  private void advanceUntilGcRequested() {
+    advance(8);
+    assertThat(requested).isEmpty();
+    advance(1);
+    assertThat(requested).hasSize(1);
   }
 
   private void fill() {
-    memory.left(82_000);
+    memory.onCollection(82_000);
     collect(81_000);
-    pass(1);
+    advance(1);
     assertThat(memory.isFull()).isTrue();
   }
 
-  /** A cache under constant writes heard OOM for keys that it had evicted. */
+  /**
+   * Regression: a cache under constant writes returned OOM because of keys that it had already
+   * evicted.
+   */
   @Test
-  void theGarbageOfACacheIsNoReasonToRefuse() {
+  void cacheGarbageDoesNotRejectWrites() {
     boundedCache = true;
-    memory.left(88_000);
-    pass(100);
+    memory.onCollection(88_000);
+    advance(100);
     assertThat(memory.isFull()).isFalse();
-    assertThat(asked).isEmpty();
-    memory.left(97_000);
+    assertThat(requested).isEmpty();
+    memory.onCollection(97_000);
     assertThat(memory.isFull()).isTrue();
   }
 
   @Test
-  void belowTheMarkNothingIsAskedOrRefused() {
-    memory.left(79_999);
-    pass(100);
+  void noGcOrRejectionBelowThreshold() {
+    memory.onCollection(79_999);
+    advance(100);
     assertThat(memory.isFull()).isFalse();
-    assertThat(asked).isEmpty();
+    assertThat(requested).isEmpty();
   }
 
   @Test
-  void aboveTheMarkACollectionIsAskedForBeforeAnythingIsRefused() {
-    memory.left(80_000);
-    assertThat(asked).hasSize(1);
-    pass(100);
-    assertThat(memory.isFull()).as("it has not ended yet").isFalse();
-    assertThat(asked).as("one at a time").hasSize(1);
+  void gcIsForcedBeforeRejectingWrites() {
+    memory.onCollection(80_000);
+    assertThat(requested).hasSize(1);
+    advance(100);
+    assertThat(memory.isFull()).as("the collection is still running").isFalse();
+    assertThat(requested).as("one at a time").hasSize(1);
     collect(80_000);
-    assertThat(memory.isFull()).as("what it found may yet be given back").isFalse();
-    pass(1);
+    assertThat(memory.isFull()).as("a lower usage may still be reported").isFalse();
+    advance(1);
     assertThat(memory.isFull()).isTrue();
     assertThat(memory.liveBytes()).isEqualTo(80_000);
   }
 
   @Test
-  void aCollectionThatHelpsKeepsWritesComing() {
-    memory.left(84_000);
+  void effectiveGcKeepsAcceptingWrites() {
+    memory.onCollection(84_000);
     collect(50_000);
-    pass(1);
+    advance(1);
     assertThat(memory.isFull()).isFalse();
-    memory.left(84_000);
-    pass(7);
-    assertThat(memory.isFull()).as("it is judged by a collection of its own").isFalse();
-    assertThat(asked).as("no more often than every 10 s").isEmpty();
-    pass(2);
-    assertThat(asked).hasSize(1);
+    memory.onCollection(84_000);
+    advance(7);
+    assertThat(memory.isFull()).as("needs a new collection to confirm").isFalse();
+    assertThat(requested).as("no more often than every 10 s").isEmpty();
+    advance(2);
+    assertThat(requested).hasSize(1);
   }
 
   @Test
-  void whatIsToldToBeLessSoonAfterTheCollectionCounts() {
-    memory.left(82_000);
+  void lowerUsageReportedAfterGcCounts() {
+    memory.onCollection(82_000);
     collect(81_000);
-    memory.left(79_000);
-    memory.left(81_000);
-    pass(5);
+    memory.onCollection(79_000);
+    memory.onCollection(81_000);
+    advance(5);
     assertThat(memory.isFull()).isFalse();
   }
 
   @Test
-  void farAboveTheMarkThereIsNoTimeToAsk() {
-    memory.left(85_000);
+  void rejectsImmediatelyFarAboveThreshold() {
+    memory.onCollection(85_000);
     assertThat(memory.isFull()).isTrue();
-    assertThat(asked).as("it must learn when it may stop").hasSize(1);
+    assertThat(requested).as("needed to detect when to accept writes again").hasSize(1);
   }
 
   @Test
   void garbageThatReturnsAfterAHelpfulCollectionIsCollectedWithinSeconds() {
     pauseNanos = SECOND / 10;
-    memory.left(82_000);
+    memory.onCollection(82_000);
     collect(5_000);
-    pass(1);
+    advance(1);
 
-    memory.left(90_000);
+    memory.onCollection(90_000);
     assertThat(memory.isFull()).isTrue();
-    assertThat(asked).isEmpty();
-    pass(1);
+    assertThat(requested).isEmpty();
+    advance(1);
 
-    assertThat(asked).hasSize(1);
+    assertThat(requested).hasSize(1);
     collect(5_000);
     assertThat(memory.isFull()).isFalse();
   }
 
   @Test
-  void writesAreTakenAgainWithAMargin() {
+  void writesResumeWithHysteresis() {
     fill();
-    memory.left(76_500);
+    memory.onCollection(76_500);
     assertThat(memory.isFull()).as("within the margin").isTrue();
-    memory.left(75_900);
+    memory.onCollection(75_900);
     assertThat(memory.isFull()).isFalse();
-    memory.left(79_000);
+    memory.onCollection(79_000);
     assertThat(memory.isFull()).isFalse();
   }
 
-  /** Nobody allocates where writes are refused, and nothing is collected by itself. */
+  /** While writes are rejected nothing allocates, so the JVM runs no collections of its own. */
   @Test
-  void whileRefusingCollectionsAreAskedForEveryTenSeconds() {
+  void forcesGcEveryTenSecondsWhileRejecting() {
     fill();
     for (int i = 0; i < 5; i++) {
-      passUntilAsked();
+      advanceUntilGcRequested();
       collect(81_000);
-      pass(1);
+      advance(1);
     }
-    passUntilAsked();
+    advanceUntilGcRequested();
     collect(40_000);
     assertThat(memory.isFull()).isFalse();
-    pass(100);
-    assertThat(asked).isEmpty();
+    advance(100);
+    assertThat(requested).isEmpty();
   }
 
-  /** A heap of many gigabytes stands still for seconds, and its leaders would be lost each time. */
+  /**
+   * A heap of many gigabytes pauses for seconds, and the node would lose its leaderships each time.
+   */
   @Test
-  void longCollectionsAreAskedForMoreRarely() {
-    memory.left(82_000);
+  void longPausesReduceGcFrequency() {
+    memory.onCollection(82_000);
     pauseNanos = 3 * SECOND;
     collect(81_000);
-    pass(1);
+    advance(1);
     assertThat(memory.isFull()).isTrue();
-    pass(298);
-    assertThat(asked).as("a hundred times the three seconds").isEmpty();
-    pass(1);
-    assertThat(asked).hasSize(1);
+    advance(298);
+    assertThat(requested).as("100 times the 3 s pause").isEmpty();
+    advance(1);
+    assertThat(requested).hasSize(1);
   }
 
-  /** An asked one would end those that give back what was found dead. */
+  /** A forced collection would abort the ones that are freeing dead objects. */
   @Test
-  void whereCollectionsComeByThemselvesItIsAskedMoreRarely() {
+  void unforcedCollectionsReduceGcFrequency() {
     fill();
     for (int i = 0; i < 13; i++) {
-      pass(2);
-      memory.left(81_000);
+      advance(2);
+      memory.onCollection(81_000);
     }
-    assertThat(asked).isEmpty();
-    pass(3);
-    assertThat(asked).hasSize(1);
+    assertThat(requested).isEmpty();
+    advance(3);
+    assertThat(requested).hasSize(1);
   }
 }

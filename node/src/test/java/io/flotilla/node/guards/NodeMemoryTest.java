@@ -1,15 +1,15 @@
 package io.flotilla.node.guards;
 
-import static io.flotilla.node.guards.DataLimitTest.node;
-import static io.flotilla.node.guards.DataLimitTest.shard;
+import static io.flotilla.node.guards.MaxmemoryLimitTest.node;
+import static io.flotilla.node.guards.MaxmemoryLimitTest.shard;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.guards.DataLimitTest.Size;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.guards.MaxmemoryLimitTest.Size;
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.proposal.GroupId;
 import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.metadata.NodeId;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -30,7 +30,7 @@ final class NodeMemoryTest {
   private final List<Node> running = new ArrayList<>();
   private final Deque<Runnable> inTransit = new ArrayDeque<>();
   private final Deque<Runnable> collections = new ArrayDeque<>();
-  private ClusterView view = DataLimitTest.view(3, 0, "noeviction", "abc");
+  private ClusterView view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc");
   private long nanos;
 
   private final class Node {
@@ -62,10 +62,10 @@ final class NodeMemoryTest {
           .anyMatch(each -> each.group().equals(group) && each.replicas().contains(id));
     }
 
-    private void force(LongConsumer atEnd) {
+    private void force(LongConsumer onDone) {
       collections.add(() -> {
         collectionLeaves(50);
-        atEnd.accept(0);
+        onDone.accept(0);
       });
     }
 
@@ -79,7 +79,7 @@ final class NodeMemoryTest {
     }
   }
 
-  private void pass(Duration time) {
+  private void advance(Duration time) {
     for (long i = time.dividedBy(TICK); i > 0; i--) {
       nanos += TICK.toNanos();
       running.forEach(each -> each.memory.tick());
@@ -96,12 +96,12 @@ final class NodeMemoryTest {
   @Test
   void budgetFollowsTheReplicaWithTheSmallestHeap() {
     Node a = new Node('a', 4096);
-    pass(TICK);
+    advance(TICK);
     assertThat(a.budget().growthBytes()).isGreaterThan(StringValue.MAX_LENGTH);
     long readBytes = a.memory.budgets().readBytes();
 
     Node b = new Node('b', 256);
-    pass(TICK);
+    advance(TICK);
     assertThat(a.budget()).isEqualTo(b.budget());
     assertThat(a.budget().growthBytes()).isLessThan(64 * MIB);
     assertThat(a.memory.budgets().readBytes()).isEqualTo(readBytes);
@@ -110,9 +110,9 @@ final class NodeMemoryTest {
   @Test
   void admissionEndsBeforeTheBudgetAndResumesWithTheFirstDelete() {
     Node a = new Node('a', 512);
-    pass(TICK);
+    advance(TICK);
     store(0, 340);
-    pass(TICK);
+    advance(TICK);
     assertThat(a.budget().freeBytes()).isBetween(10 * MIB, 30 * MIB);
     assertThat(a.memory.isFull()).isTrue();
 
@@ -125,35 +125,35 @@ final class NodeMemoryTest {
   }
 
   @Test
-  void shardsOfANodeShareItsRoom() {
+  void shardsShareNodeHeadroom() {
     Node a = new Node('a', 4096);
     long alone = a.budget().growthBytes();
-    view = DataLimitTest.view(3, 0, "noeviction", "abc", "abc", "abc");
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc", "abc", "abc");
     assertThat(a.budget().growthBytes()).isBetween(alone / 4, alone / 3);
   }
 
   @Test
   void logsOfManyShardsLeaveMostOfTheHeapToTheData() {
     String[] shards = Collections.nCopies(32, "abc").toArray(String[]::new);
-    view = DataLimitTest.view(3, 0, "noeviction", shards);
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", shards);
     Node a = new Node('a', 2048);
     store(0, 1100);
-    pass(TICK);
+    advance(TICK);
     assertThat(a.memory.isFull()).isFalse();
   }
 
   @Test
-  void followerThatIsFullOfAnotherShardStopsWritesUntilItFallsSilent() {
-    view = DataLimitTest.view(3, 0, "noeviction", "abc", "bde");
+  void followerFilledByAnotherShardBlocksWritesUntilReportExpires() {
+    view = MaxmemoryLimitTest.view(3, 0, "noeviction", "abc", "bde");
     Node a = new Node('a', 512);
     Node b = new Node('b', 512);
     store(1, 400);
-    pass(TICK.multipliedBy(2));
+    advance(TICK.multipliedBy(2));
     assertThat(a.memory.isFull()).isTrue();
     assertThat(a.budget().freeBytes()).isZero();
 
     running.remove(b);
-    pass(MemoryReports.EXPIRY);
+    advance(MemoryReports.EXPIRY);
     assertThat(a.memory.isFull()).isFalse();
   }
 
@@ -161,20 +161,20 @@ final class NodeMemoryTest {
   void silentFollowerKeepsItsCapacity() {
     Node a = new Node('a', 4096);
     Node b = new Node('b', 256);
-    pass(TICK);
+    advance(TICK);
     running.remove(b);
     store(0, 200);
-    pass(Duration.ofMinutes(1));
+    advance(Duration.ofMinutes(1));
     assertThat(a.memory.isFull()).isTrue();
   }
 
   @Test
-  void memoryThatIsNotCountedEndsTheBudgetToo() {
+  void uncountedMemoryAlsoLimitsBudget() {
     Node a = new Node('a', 512);
     Node b = new Node('b', 512);
     store(0, 240);
     b.collectionLeaves(480);
-    pass(TICK);
+    advance(TICK);
     assertThat(a.budget().freeBytes()).isZero();
   }
 
@@ -183,7 +183,7 @@ final class NodeMemoryTest {
     Node a = new Node('a', 512);
     a.collectionLeaves(250);
     store(0, 230);
-    pass(TICK);
+    advance(TICK);
     assertThat(a.budget().freeBytes()).isGreaterThan(100 * MIB);
   }
 
@@ -194,50 +194,51 @@ final class NodeMemoryTest {
     store(0, 230);
     a.usedBytes = 480 * MIB;
     assertThat(a.budget().freeBytes()).as("before the next tick").isZero();
-    pass(TICK);
+    advance(TICK);
     assertThat(a.budget().freeBytes()).as("before the next collection").isZero();
     a.collectionLeaves(250);
     assertThat(a.budget().freeBytes()).isGreaterThan(100 * MIB);
   }
 
   @Test
-  void deletingDataEndsTheRefusalWithoutACollection() {
+  void deletingDataResumesWritesWithoutGc() {
     Node a = new Node('a', 512);
     store(0, 220);
-    pass(TICK);
+    advance(TICK);
     a.collectionLeaves(460);
     assertThat(a.memory.isFull()).isTrue();
     store(0, 0);
-    pass(TICK.multipliedBy(2));
+    advance(TICK.multipliedBy(2));
     assertThat(a.memory.isFull()).isFalse();
-    pass(Duration.ofSeconds(5));
+    advance(Duration.ofSeconds(5));
     assertThat(collections).isEmpty();
   }
 
   @Test
   void cacheEvictsForItsSmallestReplica() {
-    view = DataLimitTest.view(3, 2048 * MIB, "allkeys-lru", "abc");
+    view = MaxmemoryLimitTest.view(3, 2048 * MIB, "allkeys-lru", "abc");
     Node a = new Node('a', 4096);
     Node b = new Node('b', 256);
-    pass(TICK);
-    sizes.put(shard(0), new Size(a.memory.dataLimit().allowance(shard(0), 2048 * MIB), true, true));
+    advance(TICK);
+    sizes.put(
+        shard(0), new Size(a.memory.dataLimit().quotaBytes(shard(0), 2048 * MIB), true, true));
     b.collectionLeaves(225); // mostly evicted keys
-    pass(Duration.ofSeconds(5));
+    advance(Duration.ofSeconds(5));
     assertThat(a.memory.isFull()).isFalse();
     assertThat(a.budget().freeBytes()).isGreaterThan(16 * MIB);
     assertThat(collections).isEmpty();
   }
 
   @Test
-  void maxmemoryIsJudgedByCountedBytesWithoutACollection() {
-    view = DataLimitTest.view(3, 8 * MIB, "noeviction", "abc");
+  void maxmemoryUsesCountedBytesWithoutGc() {
+    view = MaxmemoryLimitTest.view(3, 8 * MIB, "noeviction", "abc");
     Node a = new Node('a', 512);
     store(0, 1);
     a.collectionLeaves(30);
-    pass(Duration.ofSeconds(5));
+    advance(Duration.ofSeconds(5));
     assertThat(a.memory.isFull()).isFalse();
     store(0, 9);
-    pass(Duration.ofSeconds(5));
+    advance(Duration.ofSeconds(5));
     assertThat(a.memory.isFull()).isTrue();
     assertThat(collections).isEmpty();
   }
@@ -248,11 +249,11 @@ final class NodeMemoryTest {
       each.collectionLeaves(420);
     }
     for (int i = 0; i < 3; i++) {
-      pass(Duration.ofSeconds(10));
+      advance(Duration.ofSeconds(10));
       assertThat(collections).hasSize(1);
       collections.remove().run();
     }
-    pass(Duration.ofSeconds(60));
+    advance(Duration.ofSeconds(60));
     assertThat(collections).isEmpty();
   }
 
@@ -261,12 +262,12 @@ final class NodeMemoryTest {
     Node a = new Node('a', 512);
     Node b = new Node('b', 512);
     a.collectionLeaves(420);
-    pass(TICK);
+    advance(TICK);
     running.remove(a);
     b.collectionLeaves(420);
-    pass(MemoryReports.CLAIM_EXPIRY);
+    advance(MemoryReports.CLAIM_EXPIRY);
     assertThat(collections).isEmpty();
-    pass(Duration.ofSeconds(1));
+    advance(Duration.ofSeconds(1));
     assertThat(collections).hasSize(1);
   }
 }

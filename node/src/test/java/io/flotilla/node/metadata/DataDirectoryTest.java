@@ -3,10 +3,10 @@ package io.flotilla.node.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Why: a node that starts on the wrong directory votes with a memory that is not its own. */
+/** A node that starts with the wrong directory would vote with another node's Raft state. */
 final class DataDirectoryTest {
   @TempDir Path root;
 
@@ -28,7 +28,7 @@ final class DataDirectoryTest {
   }
 
   private static FormationPlan planFor(NodeId id) {
-    return Formation.plan(
+    return BootstrapPlan.plan(
         List.of(FakeNodes.node(id.hex(), "n1", 7300), FakeNodes.node("b".repeat(40), "n2", 7301)),
         0,
         0,
@@ -36,7 +36,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void anIdIsDrawnOnceAndKept() throws IOException {
+  void idIsGeneratedOnceAndPersisted() throws IOException {
     NodeId first;
     try (DataDirectory opened = DataDirectory.open(directory(), "n1")) {
       first = opened.nodeId();
@@ -51,7 +51,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aSecondOpeningIsRefusedWhileTheFirstLasts() throws IOException {
+  void secondOpenIsRejectedWhileLocked() throws IOException {
     try (DataDirectory first = DataDirectory.open(directory(), "n1")) {
       assertThatThrownBy(() -> DataDirectory.open(directory(), "n1"))
           .isInstanceOf(UnusableDirectoryException.class)
@@ -62,14 +62,14 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void anotherProcessHoldsTheDirectoryToo() throws Exception {
+  void openIsRejectedWhileAnotherProcessHoldsLock() throws Exception {
     Process holder =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:-UsePerfData", // a killed JVM would leave its file in /tmp
                 "-cp",
                 System.getProperty("java.class.path"),
-                HoldsADirectory.class.getName(),
+                DirectoryHolder.class.getName(),
                 directory().toString())
             .redirectError(ProcessBuilder.Redirect.DISCARD)
             .start();
@@ -86,20 +86,20 @@ final class DataDirectoryTest {
   }
 
   /** Holds a directory until it is killed. */
-  static final class HoldsADirectory {
-    private HoldsADirectory() {}
+  static final class DirectoryHolder {
+    private DirectoryHolder() {}
 
     public static void main(String[] arguments) throws Exception {
       try (DataDirectory held = DataDirectory.open(Path.of(arguments[0]), "n1")) {
         System.out.println(held.nodeId() == null ? "" : "held");
-        int ended = System.in.read(); // waits for its end: the test kills it
+        int ended = System.in.read(); // blocks until the test kills the process
         assertThat(ended).isNotZero();
       }
     }
   }
 
   @Test
-  void anotherNodesDirectoryIsRefused() throws IOException {
+  void otherNodesDirectoryIsRejected() throws IOException {
     DataDirectory.open(directory(), "n1").close();
     assertThatThrownBy(() -> DataDirectory.open(directory(), "n2"))
         .isInstanceOf(UnusableDirectoryException.class)
@@ -108,7 +108,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryOfOtherFilesIsRefused() throws IOException {
+  void directoryWithForeignFilesIsRejected() throws IOException {
     Files.createDirectories(directory());
     Files.writeString(directory().resolve("photo.jpg"), "x");
     assertThatThrownBy(() -> DataDirectory.open(directory(), "n1"))
@@ -117,7 +117,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aDirectoryThatLostItsIdentityIsNotTakenForEmpty() throws IOException {
+  void directoryWithoutIdentityIsNotTreatedAsEmpty() throws IOException {
     DataDirectory.open(directory(), "n1").close();
     Files.delete(directory().resolve("node.identity"));
     Files.createDirectories(directory().resolve("raft"));
@@ -127,31 +127,31 @@ final class DataDirectoryTest {
   }
 
   /**
-   * What cannot be read is not taken for empty: a node that drew a new id there would vote with no
-   * memory as soon as its disk answers again. Something else stands where the files should be,
-   * because nothing is forbidden to root.
+   * An unreadable directory must not be treated as empty: a node that generated a new id there
+   * would vote without its history once the disk recovers. The test puts directories at the file
+   * paths because file permissions do not restrict root.
    */
   @Test
-  void aDirectoryThatCannotBeReadIsRefusedWithWhatIsInTheWay() throws IOException {
+  void unreadableDirectoryIsRejectedWithCause() throws IOException {
     Files.createDirectories(directory().resolve("node.identity"));
     assertThatThrownBy(() -> DataDirectory.open(directory(), "n1"))
         .isInstanceOf(UnusableDirectoryException.class)
         .hasMessageContaining(directory().toString())
         .hasMessageContaining("it cannot be read or written: ");
-    assertThat(directory().resolve("node.identity")).as("nothing was made").isEmptyDirectory();
+    assertThat(directory().resolve("node.identity")).as("nothing was created").isEmptyDirectory();
 
     Files.delete(directory().resolve("node.identity"));
-    DataDirectory.open(directory(), "n1").close(); // so the lock was given back
+    DataDirectory.open(directory(), "n1").close(); // shows that the lock was released
 
     Files.createDirectories(root.resolve("n2").resolve("node.lock"));
     assertThatThrownBy(() -> DataDirectory.open(root.resolve("n2"), "n2"))
         .isInstanceOf(UnusableDirectoryException.class)
         .hasMessageContaining(root.resolve("n2").toString())
-        .hasMessageContaining("it cannot be made or written: ");
+        .hasMessageContaining("it cannot be created or written: ");
   }
 
   @Test
-  void aDamagedIdentityIsRefusedAtEveryByte() throws IOException {
+  void corruptIdentityIsRejectedAtEveryByte() throws IOException {
     try (DataDirectory opened = DataDirectory.open(directory(), "n1")) {
       opened.join(planFor(opened.nodeId()));
     }
@@ -173,7 +173,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aNewerFormatIsLeftToANewerProgram() throws IOException {
+  void newerFormatIsRejected() throws IOException {
     DataDirectory.open(directory(), "n1").close();
     Path file = directory().resolve("node.identity");
     byte[] bytes = Files.readAllBytes(file);
@@ -185,7 +185,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void aMemberStaysAMemberOfItsCluster() throws IOException {
+  void memberCannotJoinAnotherCluster() throws IOException {
     FormationPlan plan;
     try (DataDirectory opened = DataDirectory.open(directory(), "n1")) {
       plan = planFor(opened.nodeId());
@@ -200,7 +200,7 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void groupsAreWrittenDownWithTheirStates() throws IOException {
+  void groupStatesArePersisted() throws IOException {
     GroupId later = new GroupId(new UUID(7, 7));
     try (DataDirectory opened = DataDirectory.open(directory(), "n1")) {
       opened.join(planFor(opened.nodeId()));
@@ -221,16 +221,16 @@ final class DataDirectoryTest {
     }
   }
 
-  /** A supervisor starts a stopped node again: it must find what the last process knew. */
+  /** A supervisor restarts a stopped node, so the marker must survive the process. */
   @Test
-  void distrustIsForGoodAndItsFirstReasonStays() throws IOException {
+  void divergenceMarkerIsPermanentAndKeepsFirstReason() throws IOException {
     try (DataDirectory opened = DataDirectory.open(directory(), "n1")) {
-      assertThat(opened.distrust()).isNull();
-      opened.distrust("group 7: another digest");
-      opened.distrust("something else");
+      assertThat(opened.divergenceReason()).isNull();
+      opened.markDiverged("group 7: another digest");
+      opened.markDiverged("something else");
     }
     try (DataDirectory again = DataDirectory.open(directory(), "n1")) {
-      assertThat(again.distrust()).isEqualTo("group 7: another digest");
+      assertThat(again.divergenceReason()).isEqualTo("group 7: another digest");
     }
   }
 }

@@ -1,11 +1,11 @@
 package io.flotilla.node.metadata;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ShardLog;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.proto.metadata.MetadataEntry;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Deque;
 import java.util.Set;
 import java.util.UUID;
@@ -13,8 +13,8 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The metadata group's log as a test wants it: it leads or not, and applies a proposal, loses it or
- * keeps silent about it.
+ * Test-controlled metadata log: it may or may not lead, and it can apply a proposal, lose it or
+ * never complete it.
  */
 public final class FakeLog implements ShardLog {
   public static final GroupId GROUP = new GroupId(new UUID(7, 7));
@@ -23,7 +23,7 @@ public final class FakeLog implements ShardLog {
   public final Deque<Proposal> proposed = new ConcurrentLinkedDeque<>();
   public volatile boolean leading = true;
 
-  /** Whether each proposal is applied at once; else it waits in {@link #proposed}. */
+  /** Whether proposals are applied immediately; otherwise they wait in {@link #proposed}. */
   public volatile boolean applies;
 
   private long index;
@@ -33,11 +33,11 @@ public final class FakeLog implements ShardLog {
     this.self = self;
   }
 
-  /** A metadata group on this log. */
+  /** Creates a metadata group on this log. */
   public MetadataGroup group(ClusterViews views, LeaderHints hints) {
-    MetadataGroup made = new MetadataGroup(this, views, hints, (checkId, at, digest) -> {});
-    group = made;
-    return made;
+    MetadataGroup created = new MetadataGroup(this, views, hints, (checkId, at, digest) -> {});
+    group = created;
+    return created;
   }
 
   /** Commits and applies a proposal here. */
@@ -57,7 +57,7 @@ public final class FakeLog implements ShardLog {
   @Override
   public void propose(Proposal proposal) {
     if (!leading) {
-      proposal.refused(Proposal.Refusal.NOT_LEADER);
+      proposal.rejected(Proposal.Rejection.NOT_LEADER);
     } else if (applies) {
       apply(proposal);
     } else {
@@ -111,7 +111,7 @@ public final class FakeLog implements ShardLog {
   }
 
   @Override
-  public int followersHolding(long at) {
+  public int followersPersisted(long at) {
     return 0;
   }
 

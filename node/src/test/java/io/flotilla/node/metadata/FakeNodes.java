@@ -15,9 +15,9 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Nodes that call one another without a network: each endpoint is a {@link Joining}, or nobody. */
-final class FakeNodes implements NodeLinks {
-  final Map<Endpoint, Joining> at = new HashMap<>();
+/** In-memory node-to-node calls: each endpoint maps to a {@link ClusterJoin}, or to nothing. */
+final class FakeNodes implements MetadataRpc {
+  final Map<Endpoint, ClusterJoin> byEndpoint = new HashMap<>();
 
   static Node node(String id, String name, int adminPort) {
     return Node.newBuilder()
@@ -41,22 +41,22 @@ final class FakeNodes implements NodeLinks {
 
   @Override
   public CompletableFuture<Greeting> greet(Endpoint admin, GreetRequest request, Duration timeout) {
-    Joining there = at.get(admin);
-    return there == null
-        ? CompletableFuture.failedFuture(new ConnectException("nobody at " + admin))
-        : CompletableFuture.completedFuture(there.greeting(request));
+    ClusterJoin target = byEndpoint.get(admin);
+    return target == null
+        ? CompletableFuture.failedFuture(new ConnectException("no node at " + admin))
+        : CompletableFuture.completedFuture(target.greeting(request));
   }
 
   @Override
   public CompletableFuture<AdoptResponse> adopt(
       Endpoint admin, AdoptRequest request, Duration timeout) {
-    Joining there = at.get(admin);
-    if (there == null) {
-      return CompletableFuture.failedFuture(new ConnectException("nobody at " + admin));
+    ClusterJoin target = byEndpoint.get(admin);
+    if (target == null) {
+      return CompletableFuture.failedFuture(new ConnectException("no node at " + admin));
     }
     try {
       return CompletableFuture.completedFuture(
-          AdoptResponse.newBuilder().setNode(there.adopt(request)).build());
+          AdoptResponse.newBuilder().setNode(target.adopt(request)).build());
     } catch (IOException | RuntimeException e) {
       return CompletableFuture.failedFuture(e);
     }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataVerdict;
@@ -13,8 +13,8 @@ import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.AdoptResponse;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.testing.TestTimeouts;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -29,8 +29,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * A change gets its verdict wherever it is asked for, through losses of leaders, and an end without
- * one says whether it may have been done.
+ * A change gets a result on any node despite leader changes, and a failure without a result reports
+ * whether the change may have been applied.
  */
 class MetadataClientTest {
   private static final NodeId SELF = new NodeId("a".repeat(40));
@@ -41,29 +41,29 @@ class MetadataClientTest {
       MetadataVerdict.newBuilder().setKind(MetadataVerdict.Kind.KIND_APPLIED).setVersion(5).build();
 
   private final FormationPlan plan =
-      Formation.plan(List.of(FakeNodes.node(SELF.hex(), "n1", 7300)), 1, 1, new SecureRandom());
+      BootstrapPlan.plan(List.of(FakeNodes.node(SELF.hex(), "n1", 7300)), 1, 1, new SecureRandom());
   private final MetadataEntry form =
       MetadataEntry.newBuilder().setFormCluster(plan.getCluster()).build();
   private final FakeLog log = new FakeLog(SELF);
   private final LeaderHints hints = new LeaderHints();
   private final MetadataGroup group = log.group(new ClusterViews(), hints);
-  private final Deque<CompletableFuture<MetadataVerdict>> answers = new ArrayDeque<>();
+  private final Deque<CompletableFuture<MetadataVerdict>> responses = new ArrayDeque<>();
   private final ScheduledExecutorService executor = Executors.newSingleThreadScheduledExecutor();
   private final MetadataClient client =
       new MetadataClient(
-          group, hints, node -> node.equals(OTHER) ? OTHERS_ADMIN : null, new Links(), executor);
+          group, hints, node -> node.equals(OTHER) ? OTHERS_ADMIN : null, new FakeRpc(), executor);
 
-  /** The other node, which answers as it was laid out. */
-  private final class Links implements NodeLinks {
+  /** Fake remote node that returns scripted responses. */
+  private final class FakeRpc implements MetadataRpc {
     @Override
     public CompletableFuture<Greeting> greet(Endpoint admin, GreetRequest request, Duration t) {
-      throw new AssertionError("nobody is greeted");
+      throw new AssertionError("unexpected greeting");
     }
 
     @Override
     public CompletableFuture<AdoptResponse> adopt(
         Endpoint admin, AdoptRequest request, Duration t) {
-      throw new AssertionError("nobody is adopted");
+      throw new AssertionError("unexpected adoption");
     }
 
     @Override
@@ -71,10 +71,10 @@ class MetadataClientTest {
         Endpoint admin, MetadataEntry entry, Duration timeout) {
       assertThat(admin).isEqualTo(OTHERS_ADMIN);
       assertThat(entry).isEqualTo(form);
-      synchronized (answers) {
-        return answers.isEmpty()
-            ? CompletableFuture.failedFuture(new NodeLinks.Refused("not-leader"))
-            : answers.remove();
+      synchronized (responses) {
+        return responses.isEmpty()
+            ? CompletableFuture.failedFuture(new MetadataRpc.RejectedException("not-leader"))
+            : responses.remove();
       }
     }
   }
@@ -89,52 +89,54 @@ class MetadataClientTest {
   }
 
   @Test
-  void theLeaderProposesToItsOwnLog() {
+  void leaderProposesToLocalLog() {
     log.applies = true;
-    assertThat(client.change(form, TestTimeouts.WAIT).join()).isInstanceOf(Verdict.Applied.class);
     assertThat(client.change(form, TestTimeouts.WAIT).join())
-        .as("a change that stands is no second one")
-        .isInstanceOf(Verdict.Already.class);
+        .isInstanceOf(ApplyResult.Applied.class);
+    assertThat(client.change(form, TestTimeouts.WAIT).join())
+        .as("a repeated change is not applied twice")
+        .isInstanceOf(ApplyResult.Already.class);
     assertThat(client.barrier(TestTimeouts.WAIT).join().version())
         .isEqualTo(group.state().getVersion());
   }
 
   @Test
-  void aSilentProposalIsMadeAgainWithTheSameEntry() {
-    CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
+  void proposalWithoutOutcomeIsRetriedWithSameEntry() {
+    CompletableFuture<ApplyResult> result = client.change(form, TestTimeouts.WAIT);
     awaitProposals(2);
     log.proposed.forEach(log::apply);
     log.applies = true; // for a third attempt, if the second has timed out too
-    assertThat(verdict.join()).isInstanceOf(Verdict.Already.class);
+    assertThat(result.join()).isInstanceOf(ApplyResult.Already.class);
     assertThat(group.state().getClusterId()).isEqualTo(plan.getCluster().getClusterId());
   }
 
   @Test
-  void anUnknownOutcomeIsAskedForAgainAndARefusedProposalToo() {
-    CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
+  void unknownAndRejectedProposalsAreRetried() {
+    CompletableFuture<ApplyResult> result = client.change(form, TestTimeouts.WAIT);
     awaitProposals(1);
     log.proposed.getLast().unknown("leadership was lost");
     awaitProposals(2);
     log.applies = true;
-    log.proposed.getLast().refused(io.flotilla.node.proposal.Proposal.Refusal.OVERLOADED);
-    assertThat(verdict.join()).isInstanceOf(Verdict.Applied.class);
+    log.proposed.getLast().rejected(io.flotilla.node.consensus.Proposal.Rejection.OVERLOADED);
+    assertThat(result.join()).isInstanceOf(ApplyResult.Applied.class);
   }
 
   @Test
-  void whoDoesNotLeadAsksTheOneThatIsSaidToLeadUntilThereIsAVerdict() {
+  void followerRetriesAtHintedLeaderUntilResult() {
     log.leading = false;
-    synchronized (answers) {
-      answers.add(CompletableFuture.failedFuture(new NodeLinks.Refused("not-leader")));
-      answers.add(CompletableFuture.failedFuture(new java.io.IOException("connection reset")));
-      answers.add(CompletableFuture.completedFuture(APPLIED));
+    synchronized (responses) {
+      responses.add(
+          CompletableFuture.failedFuture(new MetadataRpc.RejectedException("not-leader")));
+      responses.add(CompletableFuture.failedFuture(new java.io.IOException("connection reset")));
+      responses.add(CompletableFuture.completedFuture(APPLIED));
     }
-    CompletableFuture<Verdict> verdict = client.change(form, TestTimeouts.WAIT);
+    CompletableFuture<ApplyResult> result = client.change(form, TestTimeouts.WAIT);
     hints.offer(FakeLog.GROUP, new LeaderHint(3, OTHER));
-    assertThat(verdict.join()).isEqualTo(new Verdict.Applied(5));
+    assertThat(result.join()).isEqualTo(new ApplyResult.Applied(5));
   }
 
   @Test
-  void withoutALeaderTheEndSaysThatNothingWasDone() {
+  void timeoutWithoutLeaderReportsNotApplied() {
     log.leading = false;
     assertThatThrownBy(() -> client.change(form, SHORT).join())
         .isInstanceOf(CompletionException.class)
@@ -144,7 +146,7 @@ class MetadataClientTest {
   }
 
   @Test
-  void afterASilentProposalTheEndSaysThatItMayHaveBeenDone() {
+  void timeoutAfterProposalReportsUnknownOutcome() {
     assertThatThrownBy(() -> client.change(form, SHORT).join())
         .isInstanceOf(CompletionException.class)
         .cause()

@@ -14,7 +14,7 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
-/** Why: a node that leads twice its share is the cluster's bottleneck. */
+/** A node that leads twice its share of shards is the cluster's bottleneck. */
 final class PreferredLeadersTest {
   private static List<Shard> shards(int shards, int nodes, int replicas) {
     List<Shard> all = new ArrayList<>();
@@ -41,7 +41,7 @@ final class PreferredLeadersTest {
   }
 
   @Test
-  void whatIsEvenStays() {
+  void balancedAssignmentIsUnchanged() {
     Map<String, String> spread = PreferredLeaders.spread(shards(6, 3, 3), Set.of("n0", "n1", "n2"));
     assertThat(spread)
         .containsExactly(
@@ -54,7 +54,7 @@ final class PreferredLeadersTest {
   }
 
   @Test
-  void aLostNodesShardsAreSharedOutAndItGetsSomeBack() {
+  void lostNodesShardsAreRedistributedAndReturned() {
     List<Shard> shards = shards(6, 3, 3);
     Map<String, String> without = PreferredLeaders.spread(shards, Set.of("n1", "n2"));
     assertThat(load(without)).containsOnly(Map.entry("n1", 3), Map.entry("n2", 3));
@@ -63,9 +63,11 @@ final class PreferredLeadersTest {
     assertThat(load(back)).containsOnly(Map.entry("n0", 2), Map.entry("n1", 2), Map.entry("n2", 2));
   }
 
-  /** Else every second failover is followed by a transfer, which clients feel once more. */
+  /**
+   * Otherwise every second failover would be followed by a transfer that disrupts clients again.
+   */
   @Test
-  void whoHasWonALostNodesShardKeepsItWhereThatIsAsEven() {
+  void electionWinnerKeepsShardIfEquallyBalanced() {
     for (String winner : List.of("n1", "n2")) {
       List<Shard> shards = shards(3, 3, 3);
       shards.set(0, shards.getFirst().toBuilder().setLeader(winner).build());
@@ -74,14 +76,14 @@ final class PreferredLeadersTest {
   }
 
   @Test
-  void aShardThatAnOperatorMovesStaysThereAndAnotherComesInExchange() {
+  void operatorMoveIsKeptBySwappingAnotherShard() {
     List<Shard> shards = shards(3, 3, 3);
     Map<String, String> moved = PreferredLeaders.moved(shards, shards.get(0), "n2");
     assertThat(moved).containsExactly(Map.entry("s0", "n2"), Map.entry("s2", "n0"));
     Map<String, String> all = PreferredLeaders.spread(shards, Set.of("n0", "n1", "n2"));
     all.putAll(moved);
     assertThat(PreferredLeaders.spread(withPreferences(shards, all), Set.of("n0", "n1", "n2")))
-        .as("the spread leaves it there")
+        .as("balancing does not move it back")
         .isEqualTo(all);
     assertThat(PreferredLeaders.moved(shards, shards.get(0), "n0")).isEmpty();
     List<Shard> one = shards(1, 3, 3);
@@ -90,13 +92,13 @@ final class PreferredLeadersTest {
   }
 
   @Test
-  void aShardWithoutAUsableReplicaIsLeftOut() {
+  void shardWithoutUsableReplicaIsSkipped() {
     assertThat(PreferredLeaders.spread(shards(3, 3, 1), Set.of("n1")))
         .containsOnly(Map.entry("s1", "n1"));
   }
 
   @Property(tries = 200)
-  void theSpreadIsStableAndOnlyReplicasLead(
+  void assignmentIsStableAndOnlyReplicasLead(
       @ForAll @IntRange(min = 1, max = 20) int shardCount,
       @ForAll @IntRange(min = 1, max = 7) int nodes,
       @ForAll @Size(max = 7) Set<@IntRange(max = 6) Integer> alive) {
@@ -114,7 +116,7 @@ final class PreferredLeadersTest {
       }
     }
     assertThat(PreferredLeaders.spread(withPreferences(shards, spread), usable))
-        .as("once spread, nothing moves")
+        .as("balancing is idempotent")
         .isEqualTo(spread);
   }
 }

@@ -8,9 +8,9 @@ import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -24,7 +24,7 @@ final class RecoveredVersionsTest {
       MetadataState.newBuilder().setVersion(15).setSettingsVersion(10).build();
 
   @Test
-  void metadataAheadOfTheShardsIsLeftAlone() {
+  void metadataAheadOfShardsIsUnchanged() {
     assertThat(new RecoveredVersions(9, 0, LAST_INDEX, 0).renumber(STATE, LAST_INDEX)).isEmpty();
   }
 
@@ -32,27 +32,31 @@ final class RecoveredVersionsTest {
    * The metadata missed a move to this shard and back, so the owners agree but the epochs do not.
    */
   @Test
-  void shardAcceptsASlotThatItHadReleasedAtALostEpoch() {
-    ShardMachine shard = new ShardMachine(new CommandTable(Families.ALL), 0, check -> {});
-    List<Entry.SlotRange> slot = List.of(new Entry.SlotRange(7, 7, 9));
+  void shardAcceptsSlotReleasedAtLostEpoch() {
+    ShardMachine shard = new ShardMachine(new CommandTable(CommandGroups.ALL), 0, check -> {});
+    List<LogEntry.SlotRange> slot = List.of(new LogEntry.SlotRange(7, 7, 9));
     MoveStep.Freeze.Builder freeze =
         MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SlotSet.of(IntStream.of(7))));
     MoveStep.Finish.Builder finish = MoveStep.Finish.newBuilder().setEpoch(10);
-    apply(shard, new Entry.Genesis(0, new SipHash(1, 2)));
-    apply(shard, new Entry.Own(0, slot));
-    apply(shard, new Entry.Move(0, MoveStep.newBuilder().setNumber(30).setFreeze(freeze).build()));
-    apply(shard, new Entry.Move(0, MoveStep.newBuilder().setNumber(30).setFinish(finish).build()));
+    apply(shard, new LogEntry.Genesis(0, new SipHash(1, 2)));
+    apply(shard, new LogEntry.Own(0, slot));
+    apply(
+        shard, new LogEntry.Move(0, MoveStep.newBuilder().setNumber(30).setFreeze(freeze).build()));
+    apply(
+        shard, new LogEntry.Move(0, MoveStep.newBuilder().setNumber(30).setFinish(finish).build()));
     assertThat(shard.owns(7)).isFalse();
     MetadataState lagging = STATE.toBuilder().setEpoch(3).build();
 
     MetadataState recovered =
         RecoveredVersions.NONE.including(shard).renumber(lagging, LAST_INDEX).orElseThrow();
 
-    apply(shard, new Entry.Own(0, List.of(new Entry.SlotRange(7, 7, recovered.getEpoch() + 1))));
+    apply(
+        shard,
+        new LogEntry.Own(0, List.of(new LogEntry.SlotRange(7, 7, recovered.getEpoch() + 1))));
     assertThat(shard.owns(7)).isTrue();
   }
 
-  private static void apply(ShardMachine shard, Entry entry) {
+  private static void apply(ShardMachine shard, LogEntry entry) {
     shard.apply(1, shard.appliedIndex() + 1, entry);
   }
 
@@ -64,7 +68,7 @@ final class RecoveredVersionsTest {
     " 9, 40,  0,   41, 10, 41",
     " 9,  0, 50,   51, 10,  0"
   })
-  void logContinuesAboveWhatTheShardsHaveSeen(
+  void logContinuesAboveShardVersions(
       long settings,
       long libraries,
       long migration,

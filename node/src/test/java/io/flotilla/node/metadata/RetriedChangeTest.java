@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.metadata.Library;
@@ -17,7 +17,7 @@ import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.AdoptResponse;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.time.Duration;
@@ -49,7 +49,7 @@ final class RetriedChangeTest {
   private final AtomicReference<@Nullable Consumer<MetadataEntry>> fault = new AtomicReference<>();
 
   @BeforeEach
-  void proposeThroughARemoteLeader() {
+  void proposeThroughRemoteLeader() {
     FakeLog log = new FakeLog(TestNode.A);
     log.leading = false;
     LeaderHints hints = new LeaderHints();
@@ -103,7 +103,7 @@ final class RetriedChangeTest {
   }
 
   @Test
-  void deluserIsRefusedOnlyBeforeItHasDeletedAUser() {
+  void deluserIsRejectedOnlyBeforeFirstDeletion() {
     client.expect("ACL SETUSER ada on", "OK").expect("ACL SETUSER bob on", "OK");
     node.cluster.proposer =
         entry -> {
@@ -154,11 +154,12 @@ final class RetriedChangeTest {
     assertThatThrownBy(() -> node.cluster.change(change, TestTimeouts.WAIT))
         .isInstanceOfSatisfying(
             MetadataUnavailableException.class, e -> assertThat(e.outcomeUnknown()).isTrue());
-    assertThat(node.cluster.change(change, TestTimeouts.WAIT)).isInstanceOf(Verdict.Conflict.class);
+    assertThat(node.cluster.change(change, TestTimeouts.WAIT))
+        .isInstanceOf(ApplyResult.Conflict.class);
   }
 
   private void commit(MetadataEntry entry) {
-    assertThat(node.cluster.commit(entry)).isInstanceOf(Verdict.Applied.class);
+    assertThat(node.cluster.commit(entry)).isInstanceOf(ApplyResult.Applied.class);
   }
 
   private String loadLibrary() {
@@ -181,7 +182,7 @@ final class RetriedChangeTest {
         .build();
   }
 
-  private final class RemoteLeader implements NodeLinks {
+  private final class RemoteLeader implements MetadataRpc {
     @Override
     public CompletableFuture<MetadataVerdict> propose(
         Endpoint admin, MetadataEntry entry, Duration timeout) {

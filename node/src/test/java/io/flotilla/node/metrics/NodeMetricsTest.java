@@ -6,10 +6,12 @@ import java.lang.ref.WeakReference;
 import java.util.concurrent.atomic.LongAdder;
 import org.junit.jupiter.api.Test;
 
-/** A counter goes on counting when the collector has been by: the registry holds it weakly. */
+/**
+ * A counter must keep working after a garbage collection, although the registry holds it weakly.
+ */
 final class NodeMetricsTest {
   @Test
-  void aCounterSurvivesTheCollector() {
+  void counterSurvivesGarbageCollection() {
     try (NodeMetrics metrics = new NodeMetrics()) {
       LongAdder seen = new LongAdder();
       metrics.counter("flotilla.test.seen", "Things seen.", seen::sum);

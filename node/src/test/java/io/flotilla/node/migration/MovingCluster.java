@@ -19,14 +19,14 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataInvariants;
 import io.flotilla.statemachine.metadata.MetadataMachine;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,11 +38,11 @@ import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 
 /**
- * Two shards and the metadata as bare machines, on a node each; shard 0 begins with all slots. Each
- * call is a point at which things happen.
+ * Two shards, on one node each, and the metadata as bare state machines; shard 0 starts with all
+ * slots. Each call is a point where a test can inject events.
  */
-public final class MovingCluster implements MoveLinks {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+public final class MovingCluster implements MigrationRpc {
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
   final List<ShardMachine> machines = new ArrayList<>();
   final long[] clocks = {1_000_000, 1_000_000};
@@ -50,10 +50,10 @@ public final class MovingCluster implements MoveLinks {
   /** Runs before and after each entry of a mover. */
   public volatile Runnable between = () -> {};
 
-  /** Every step so far, to be said again. */
-  final List<Runnable> echoes = new ArrayList<>();
+  /** All steps so far, for replaying as duplicates. */
+  final List<Runnable> replays = new ArrayList<>();
 
-  long roomBytes = Long.MAX_VALUE;
+  long freeBytes = Long.MAX_VALUE;
 
   private final MetadataMachine metadata;
   private long index = 1;
@@ -86,24 +86,28 @@ public final class MovingCluster implements MoveLinks {
               .setLeader(id)
               .setEpoch(1));
       machines.add(new ShardMachine(TABLE, shard, check -> {}));
-      apply(shard, stamp -> new Entry.Genesis(stamp, new SipHash(1, 2)));
-      apply(shard, stamp -> new Entry.Raise(stamp, FeatureLevel.NEWEST));
+      apply(shard, timestamp -> new LogEntry.Genesis(timestamp, new SipHash(1, 2)));
+      apply(shard, timestamp -> new LogEntry.Raise(timestamp, FeatureLevel.NEWEST));
     }
-    apply(0, stamp -> new Entry.Own(stamp, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    apply(
+        0,
+        timestamp ->
+            new LogEntry.Own(timestamp, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
     metadata = MetadataMachine.of(state.build());
   }
 
-  Reply[] apply(int shard, LongFunction<Entry> entry) {
+  Reply[] apply(int shard, LongFunction<LogEntry> entry) {
     return machines.get(shard).apply(1, ++index, entry.apply(clocks[shard]));
   }
 
-  Reply say(int shard, String... words) {
-    Item item = new Item.Single(Arrays.stream(words).map(Ascii::bytes).toArray(byte[][]::new));
+  Reply execute(int shard, String... args) {
+    BatchItem item =
+        new BatchItem.Single(Arrays.stream(args).map(Ascii::bytes).toArray(byte[][]::new));
     return apply(
         shard,
-        stamp ->
-            new Entry.Batch(new BatchId(new NodeId("a".repeat(40)), 1, 1), stamp, List.of(item)))[
-        0];
+        timestamp ->
+            new LogEntry.Batch(
+                new BatchId(new NodeId("a".repeat(40)), 1, 1), timestamp, List.of(item)))[0];
   }
 
   @Override
@@ -112,23 +116,24 @@ public final class MovingCluster implements MoveLinks {
   }
 
   @Override
-  public Verdict change(MetadataEntry entry) {
-    echoes.add(() -> metadata.apply(++index, entry));
+  public ApplyResult change(MetadataEntry entry) {
+    replays.add(() -> metadata.apply(++index, entry));
     between.run();
-    Verdict verdict = metadata.apply(++index, entry);
+    ApplyResult result = metadata.apply(++index, entry);
     MetadataInvariants.check(metadata());
     between.run();
-    return verdict;
+    return result;
   }
 
   @Override
   public MoveStanding step(Shard shard, MoveStep step, Duration timeout) {
-    Runnable taking = () -> apply(shard.getNumber(), stamp -> new Entry.Move(stamp, step));
-    echoes.add(taking);
+    Runnable applyStep =
+        () -> apply(shard.getNumber(), timestamp -> new LogEntry.Move(timestamp, step));
+    replays.add(applyStep);
     between.run();
-    taking.run();
+    applyStep.run();
     between.run();
-    return machines.get(shard.getNumber()).moves().standing(step.getNumber());
+    return machines.get(shard.getNumber()).moves().status(step.getNumber());
   }
 
   @Override
@@ -139,14 +144,14 @@ public final class MovingCluster implements MoveLinks {
                 Shard::getLeader,
                 shard ->
                     WeighResponse.newBuilder()
-                        .setRoomBytes(roomBytes)
+                        .setRoomBytes(freeBytes)
                         .putBytesByGroup(
                             shard.getGroupId(),
                             machines.get(shard.getNumber()).moves().bytesOf(slots))
                         .build()));
   }
 
-  /** Has a new leader of the shard do all that there is to do. */
+  /** Runs a new leader's mover on the shard until it has no work left. */
   void drive(int shard) {
     SlotMover mover =
         new SlotMover(
@@ -159,8 +164,8 @@ public final class MovingCluster implements MoveLinks {
               }
 
               @Override
-              public <T> T look(Function<SlotMoves, T> look) {
-                return look.apply(machines.get(shard).moves());
+              public <T> T read(Function<SlotMoves, T> reader) {
+                return reader.apply(machines.get(shard).moves());
               }
 
               @Override
@@ -174,7 +179,7 @@ public final class MovingCluster implements MoveLinks {
               }
 
               @Override
-              public void rest(Duration time) {}
+              public void sleep(Duration time) {}
             });
     for (int round = 0; mover.advance(); round++) {
       assertThat(round).as("rounds of %s", metadata()).isLessThan(50);

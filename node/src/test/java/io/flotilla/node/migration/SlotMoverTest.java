@@ -9,7 +9,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.bytes.SlotSet;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Why: whoever dies at whichever step, and whatever clients do meanwhile, a move ends with each
+ * Regardless of which node dies at which step and what clients do meanwhile, a move ends with each
  * write in exactly one shard.
  */
 final class SlotMoverTest {
@@ -48,14 +48,17 @@ final class SlotMoverTest {
     return cluster.metadata().getOperations(0);
   }
 
-  /** Begins a move during which a client counts at both shards, and at one point this happens. */
+  /**
+   * Starts a move during which a client increments a key on both shards, and runs the event at the
+   * given point.
+   */
   private void beginWith(int point, Runnable event) {
     begin(SLOTS);
     cluster.between =
         () -> {
           assertThat(cluster.machines).filteredOn(machine -> machine.owns(SLOT)).hasSizeLessThan(2);
           for (int shard = 0; shard < 2; shard++) {
-            if (cluster.say(shard, "INCR", "k") instanceof Reply.Int count) {
+            if (cluster.execute(shard, "INCR", "k") instanceof Reply.Int count) {
               assertThat(count.value()).isEqualTo(++acknowledged);
             }
           }
@@ -67,15 +70,15 @@ final class SlotMoverTest {
 
   private void assertEndsAt(int owner) {
     cluster.drive(0);
-    List.copyOf(cluster.echoes).forEach(Runnable::run);
+    List.copyOf(cluster.replays).forEach(Runnable::run);
     assertThat(cluster.metadata().getMigrationsList()).isEmpty();
-    assertThat(cluster.say(owner, "INCR", "k")).isEqualTo(Reply.integer(acknowledged + 1));
-    assertThat(cluster.say(1 - owner, "INCR", "k")).isEqualTo(new Reply.Elsewhere(SLOT));
+    assertThat(cluster.execute(owner, "INCR", "k")).isEqualTo(Reply.integer(acknowledged + 1));
+    assertThat(cluster.execute(1 - owner, "INCR", "k")).isEqualTo(new Reply.Elsewhere(SLOT));
     assertThat(cluster.machines.get(1 - owner).moves().bytesOf(SLOTS)).isZero();
   }
 
   @Test
-  void undisturbedItPassesJustThesePoints() {
+  void undisturbedMovePassesExpectedPoints() {
     beginWith(-1, () -> {});
     assertEndsAt(1);
     assertThat(passed).isEqualTo(POINTS);
@@ -84,7 +87,7 @@ final class SlotMoverTest {
 
   @ParameterizedTest
   @MethodSource("points")
-  void theLeaderDies(int point) {
+  void moveCompletesAfterLeaderDies(int point) {
     beginWith(
         point,
         () -> {
@@ -96,7 +99,7 @@ final class SlotMoverTest {
 
   @ParameterizedTest
   @MethodSource("points")
-  void aCallOrItsAnswerIsLost(int point) {
+  void moveCompletesAfterLostRequestOrResponse(int point) {
     beginWith(
         point,
         () -> {
@@ -107,53 +110,53 @@ final class SlotMoverTest {
 
   @ParameterizedTest
   @MethodSource("points")
-  void theLeaderWakesUpAfterAnotherHasDoneAll(int point) {
+  void deposedLeaderResumesHarmlessly(int point) {
     beginWith(point, () -> cluster.drive(0));
     assertEndsAt(1);
   }
 
   @ParameterizedTest
   @MethodSource("points")
-  void itIsCancelled(int point) {
+  void cancelledMoveLeavesOneOwner(int point) {
     beginWith(point, () -> operations.cancel(1));
     cluster.drive(0);
     assertEndsAt(operation().getMoveSlots().getSlotsMoved());
   }
 
-  /** Whoever finds its shard in a cut-over waits for the end of it. */
+  /** A flush that finds its shard in a cut-over waits for the cut-over to end. */
   @ParameterizedTest
   @MethodSource("points")
-  void noKeyOutlivesAFlushOfBothShards(int point) {
+  void noKeySurvivesFlushOfBothShards(int point) {
     flushAt(point, false);
   }
 
   @ParameterizedTest
   @MethodSource("points")
-  void norWhereSlotsAreFrozenFirst(int point) {
+  void noKeySurvivesFlushWithFreezeFirst(int point) {
     flushAt(Math.min(point, POINTS - 3), true);
   }
 
   private void flushAt(int point, boolean freezeFirst) {
-    cluster.say(0, "SET", "k", "v");
+    cluster.execute(0, "SET", "k", "v");
     operations.begin(SLOTS, cluster.metadata().getShards(1), freezeFirst);
     List<Integer> unflushed = new ArrayList<>(List.of(0, 1));
     cluster.between =
         () -> {
           if (passed++ >= point) {
-            unflushed.removeIf(shard -> cluster.say(shard, "FLUSHALL").equals(Reply.OK));
+            unflushed.removeIf(shard -> cluster.execute(shard, "FLUSHALL").equals(Reply.OK));
           }
         };
     cluster.drive(0);
     assertThat(unflushed).isEmpty();
-    assertThat(cluster.say(1, "EXISTS", "k")).isEqualTo(Reply.ZERO);
+    assertThat(cluster.execute(1, "EXISTS", "k")).isEqualTo(Reply.ZERO);
   }
 
   @Test
-  void writesThatCannotBeFollowedAreHeldBackInTheEnd() {
+  void unforwardableWritesEventuallyTriggerFreeze() {
     begin(SLOTS);
     cluster.between =
         () -> {
-          if (cluster.say(
+          if (cluster.execute(
                   0,
                   "EVAL",
                   "redis.call('COPY', 'other', KEYS[1], 'REPLACE') redis.call('INCR', KEYS[1]) return redis.call('INCR', 'other')",
@@ -167,66 +170,69 @@ final class SlotMoverTest {
   }
 
   @Test
-  void scriptsGoAheadAndAClockThatIsAheadDoesNot() {
-    cluster.say(0, "EVAL", "return 5", "0");
-    cluster.say(0, "SET", "k", "v", "PX", "1000");
+  void scriptsMigrateButSourceClockDoesNot() {
+    cluster.execute(0, "EVAL", "return 5", "0");
+    cluster.execute(0, "SET", "k", "v", "PX", "1000");
     begin(SLOTS);
     cluster.between = () -> cluster.clocks[0] += passed++ == 6 ? 3_600_000 : 0;
     cluster.drive(0);
-    assertThat(cluster.say(1, "EVALSHA", Sha1.hex(Ascii.bytes("return 5")), "1", "k"))
+    assertThat(cluster.execute(1, "EVALSHA", Sha1.hex(Ascii.bytes("return 5")), "1", "k"))
         .isEqualTo(Reply.integer(5));
-    assertThat(cluster.say(1, "EXISTS", "k"))
-        .as("what the source has called gone")
+    assertThat(cluster.execute(1, "EXISTS", "k"))
+        .as("a key that already expired on the source")
         .isEqualTo(Reply.ZERO);
-    assertThat(cluster.machines.get(1).machineTimeMillis()).isEqualTo(cluster.clocks[1]);
+    assertThat(cluster.machines.get(1).replicatedTimeMillis()).isEqualTo(cluster.clocks[1]);
   }
 
   @Test
-  void whatIsEvictedMeanwhileIsGoneThereToo() {
+  void keyEvictedDuringMoveIsAbsentAtDestination() {
     cluster.apply(
         0,
-        stamp ->
-            new Entry.Settle(
-                stamp, 1, Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru")));
-    cluster.say(0, "SET", "k", "v");
+        timestamp ->
+            new LogEntry.Settle(
+                timestamp, 1, Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru")));
+    cluster.execute(0, "SET", "k", "v");
     begin(SLOTS);
     cluster.between =
         () -> {
           if (passed++ == 6) {
             cluster.apply(
-                0, stamp -> new Entry.Evict(stamp, cluster.machines.getFirst().victims(1, stamp)));
+                0,
+                timestamp ->
+                    new LogEntry.Evict(
+                        timestamp, cluster.machines.getFirst().evictionCandidates(1, timestamp)));
           }
         };
     cluster.drive(0);
     assertThat(passed).as("at the first attempt").isEqualTo(POINTS);
-    assertThat(cluster.say(1, "EXISTS", "k")).isEqualTo(Reply.ZERO);
+    assertThat(cluster.execute(1, "EXISTS", "k")).isEqualTo(Reply.ZERO);
   }
 
   @Test
-  void aSlotThatMovesAlreadyIsRefused() {
+  void alreadyMovingSlotIsRejected() {
     begin(SLOTS);
     assertThatThrownBy(() -> begin(SlotSet.of(IntStream.range(0, HashSlot.COUNT))))
         .hasMessage("slot " + SLOT + " is moving already, in operation 1");
   }
 
   @Test
-  void aDestinationWithoutMemoryIsRefusedBeforeAndFailsLater() {
-    cluster.say(0, "SETRANGE", "k", "3000000", "v");
-    cluster.roomBytes = 1 << 20;
+  void destinationWithoutMemoryRejectsOrFailsMove() {
+    cluster.execute(0, "SETRANGE", "k", "3000000", "v");
+    cluster.freeBytes = 1 << 20;
     assertThatThrownBy(() -> begin(SLOTS))
-        .hasMessage("node n1 of shard 1 has room for 1 MiB, and the slots need 3 MiB there");
+        .hasMessage("node n1 of shard 1 has 1 MiB free, but the slots need 3 MiB there");
     assertThat(cluster.metadata().getOperationsList()).isEmpty();
-    cluster.roomBytes = 4 << 20;
+    cluster.freeBytes = 4 << 20;
     begin(SLOTS);
-    cluster.roomBytes = 0;
+    cluster.freeBytes = 0;
     cluster.drive(0);
     assertThat(operation().getState()).isEqualTo(Operation.State.STATE_FAILED);
-    assertThat(cluster.say(0, "EXISTS", "k")).isEqualTo(Reply.integer(1));
+    assertThat(cluster.execute(0, "EXISTS", "k")).isEqualTo(Reply.integer(1));
   }
 
   @ParameterizedTest
   @MethodSource("points")
-  void logsThatEndAtOneMomentCanBeRecovered(int point) {
+  void logsEndingAtSamePointAreRecoverable(int point) {
     beginWith(
         point,
         () -> {
@@ -241,7 +247,7 @@ final class SlotMoverTest {
   }
 
   @Test
-  void logsOnBothSidesOfACommitCannot() {
+  void logsOnOppositeSidesOfCommitAreDisputed() {
     MetadataState before = cluster.metadata();
     begin(SLOTS);
     cluster.drive(0);

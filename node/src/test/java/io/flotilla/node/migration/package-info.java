@@ -1,4 +1,4 @@
-/** Moves of slots between bare machines. */
+/** Tests of slot migration between bare state machines. */
 @NullMarked
 package io.flotilla.node.migration;
 

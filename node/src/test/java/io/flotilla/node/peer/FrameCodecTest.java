@@ -3,16 +3,16 @@ package io.flotilla.node.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.Confirm;
-import io.flotilla.node.proposal.Confirmed;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.GroupTerm;
-import io.flotilla.node.proposal.MemoryReport;
-import io.flotilla.node.proposal.ProgressReport;
-import io.flotilla.node.proposal.ReadIndexAnswer;
-import io.flotilla.node.proposal.ReadIndexRequest;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.GroupTerm;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.shard.hooks.MemoryReport;
+import io.flotilla.node.shard.readindex.ProgressReport;
+import io.flotilla.node.shard.readindex.ReadIndexRequest;
+import io.flotilla.node.shard.readindex.ReadIndexResponse;
+import io.flotilla.node.shard.readindex.TermCheckRequest;
+import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
@@ -28,24 +28,24 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * The frames' bytes stay as they are, since two releases meet during a rolling upgrade; and bytes
- * that are no frame are refused, never half believed.
+ * Pins the frame encoding, since two releases communicate during a rolling upgrade, and checks that
+ * malformed frames are rejected as a whole.
  */
 final class FrameCodecTest {
   private static final GroupId GROUP =
       new GroupId(new UUID(0x0102030405060708L, 0x090a0b0c0d0e0f10L));
   private static final NodeId NODE = new NodeId("00112233445566778899aabbccddeeff01234567");
 
-  private static final Confirm CONFIRM =
-      new Confirm(
+  private static final TermCheckRequest CONFIRM =
+      new TermCheckRequest(
           0x1111,
           0x2222,
           List.of(new GroupTerm(GROUP, 3), new GroupTerm(new GroupId(new UUID(0, 1)), 4)));
-  private static final Confirmed CONFIRMED =
-      new Confirmed(0x1111, 0x2222, List.of(new GroupTerm(GROUP, 3)));
-  private static final ReadIndexRequest ASK = new ReadIndexRequest(0x1111, 7, GROUP);
-  private static final ReadIndexAnswer ANSWER =
-      new ReadIndexAnswer(0x1111, 7, ReadIndexAnswer.REFUSED);
+  private static final TermCheckResponse CONFIRMED =
+      new TermCheckResponse(0x1111, 0x2222, List.of(new GroupTerm(GROUP, 3)));
+  private static final ReadIndexRequest REQUEST = new ReadIndexRequest(0x1111, 7, GROUP);
+  private static final ReadIndexResponse RESPONSE =
+      new ReadIndexResponse(0x1111, 7, ReadIndexResponse.REJECTED);
   private static final LeaderHint HINT = new LeaderHint(9, NODE);
   private static final ProgressReport PROGRESS =
       new ProgressReport(true, Map.of(GROUP, new ProgressReport.Progress(7, false, true, true)));
@@ -85,15 +85,15 @@ final class FrameCodecTest {
             FrameCodec::confirmed,
             CONFIRMED),
         golden(
-            FrameCodec.indexAsk(ASK),
+            FrameCodec.readIndexRequest(REQUEST),
             "00000000000011110000000000000007" + GROUP_HEX,
-            FrameCodec::indexAsk,
-            ASK),
+            FrameCodec::readIndexRequest,
+            REQUEST),
         golden(
-            FrameCodec.indexAnswer(ANSWER),
+            FrameCodec.readIndexResponse(RESPONSE),
             "00000000000011110000000000000007" + "ffffffffffffffff",
-            FrameCodec::indexAnswer,
-            ANSWER),
+            FrameCodec::readIndexResponse,
+            RESPONSE),
         golden(
             FrameCodec.leaderHint(GROUP, HINT),
             GROUP_HEX + "0000000000000009" + NODE.hex(),
@@ -115,22 +115,22 @@ final class FrameCodecTest {
 
   @ParameterizedTest
   @MethodSource("golden")
-  void aFrameThatIsCutShortOrTooLongIsRefused(
+  void truncatedOrOversizedFrameIsRejected(
       byte[] written, String hex, Function<ByteBuffer, Object> read, Object frame) {
     for (int length = 0; length < written.length; length++) {
-      ByteBuffer cut = ByteBuffer.wrap(written, 0, length);
-      assertThatThrownBy(() -> read.apply(cut)).isInstanceOf(MalformedFrameException.class);
+      ByteBuffer truncated = ByteBuffer.wrap(written, 0, length);
+      assertThatThrownBy(() -> read.apply(truncated)).isInstanceOf(MalformedFrameException.class);
     }
     ByteBuffer longer = ByteBuffer.wrap(java.util.Arrays.copyOf(written, written.length + 1));
     assertThatThrownBy(() -> read.apply(longer)).isInstanceOf(MalformedFrameException.class);
   }
 
   @Property(tries = 200)
-  void roundsOfAnySizeComeBackAsTheyWere(
+  void roundsOfAnySizeRoundTrip(
       @ForAll long incarnation, @ForAll long round, @ForAll @Size(max = 40) List<Long> terms) {
     List<GroupTerm> groups =
         terms.stream().map(t -> new GroupTerm(new GroupId(new UUID(t, ~t)), t)).toList();
-    Confirm frame = new Confirm(incarnation, round, groups);
+    TermCheckRequest frame = new TermCheckRequest(incarnation, round, groups);
     assertThat(FrameCodec.confirm(ByteBuffer.wrap(FrameCodec.confirm(frame)))).isEqualTo(frame);
   }
 }

@@ -9,7 +9,7 @@ import io.flotilla.node.config.PeerAuthentication;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -33,10 +33,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/**
- * Real sockets on loopback: who may speak with whom, what arrives, and what comes back after a
- * loss.
- */
+/** Tests handshakes, delivery and reconnection over real loopback sockets. */
 final class PeerMeshTest {
   private static final PeerCalls.Subject ECHO = new PeerCalls.Subject(1, "echo");
   private static final String CLUSTER = "c".repeat(40);
@@ -54,8 +51,9 @@ final class PeerMeshTest {
     return mesh(number, cluster, port, 0);
   }
 
-  private PeerMesh mesh(int number, String cluster, int port, int longestEntry) throws IOException {
-    return mesh(number, cluster, port, longestEntry, ClusterSecret.NONE);
+  private PeerMesh mesh(int number, String cluster, int port, int maxEntryBytes)
+      throws IOException {
+    return mesh(number, cluster, port, maxEntryBytes, ClusterSecret.NONE);
   }
 
   private PeerMesh mesh(int number, PeerAuthentication mode, String... tokens) throws IOException {
@@ -63,7 +61,7 @@ final class PeerMeshTest {
   }
 
   private PeerMesh mesh(
-      int number, String cluster, int port, int longestEntry, ClusterSecret secret)
+      int number, String cluster, int port, int maxEntryBytes, ClusterSecret secret)
       throws IOException {
     PeerMesh mesh =
         PeerMesh.start(
@@ -73,7 +71,7 @@ final class PeerMeshTest {
             new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
             loops,
             PeerMesh.FRAME_BYTES_MAX,
-            longestEntry,
+            maxEntryBytes,
             PortTls.PLAIN,
             secret);
     meshes.add(mesh);
@@ -100,10 +98,10 @@ final class PeerMeshTest {
         });
   }
 
-  private static LinkStatus awaitTrouble(PeerMesh mesh, int number, String words) {
+  private static LinkStatus awaitError(PeerMesh mesh, int number, String message) {
     return await()
         .until(
-            () -> mesh.link(node(number)), link -> link != null && link.trouble().contains(words));
+            () -> mesh.link(node(number)), link -> link != null && link.error().contains(message));
   }
 
   private static byte[] bytes(String text) {
@@ -121,7 +119,7 @@ final class PeerMeshTest {
   }
 
   @Test
-  void framesArriveInOrderAndAnswersComeBackOverTheSameConnection() throws IOException {
+  void framesArriveInOrderAndResponsesUseSameConnection() throws IOException {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
     Queue<String> back = new ConcurrentLinkedQueue<>();
@@ -137,58 +135,58 @@ final class PeerMeshTest {
     for (String each : back) {
       assertThat(each).isEqualTo(node(1).hex() + " " + expected++);
     }
-    assertThat(b.links()).as("the answers needed no link of b's own").isEmpty();
+    assertThat(b.links()).as("responses need no outbound link from b").isEmpty();
   }
 
   /**
-   * A leader must take no command that a follower's log has no room for: both ends of a connection
-   * learn what the other takes, and a peer that is no more bounds nobody.
+   * A leader must not accept a command that is too large for a follower's log: both ends of a
+   * connection learn the other's limit, and a removed peer's limit no longer applies.
    */
   @Test
-  void theLongestEntryOfAllPeersIsHeard() throws IOException {
+  void smallestPeerEntryLimitIsReported() throws IOException {
     PeerMesh a = mesh(1, CLUSTER, 0, 9000);
     PeerMesh b = mesh(2, CLUSTER, 0, 8000);
     PeerMesh c = mesh(3, CLUSTER, 0, 7000);
-    AtomicInteger heardByA = new AtomicInteger();
-    AtomicInteger heardByC = new AtomicInteger();
-    a.onLongestEntry(heardByA::set);
-    c.onLongestEntry(heardByC::set);
+    AtomicInteger limitAtA = new AtomicInteger();
+    AtomicInteger limitAtC = new AtomicInteger();
+    a.onEntryLimit(limitAtA::set);
+    c.onEntryLimit(limitAtC::set);
     a.peers(() -> Map.of(node(2), List.of(b.address()), node(3), List.of(c.address())));
-    await().until(() -> heardByA.get() == 7000);
-    await().until(() -> heardByC.get() == 9000);
+    await().until(() -> limitAtA.get() == 7000);
+    await().until(() -> limitAtC.get() == 9000);
     a.peers(() -> Map.of(node(2), List.of(b.address())));
-    await().until(() -> heardByA.get() == 8000);
+    await().until(() -> limitAtA.get() == 8000);
     a.peers(Map::of);
-    await().until(() -> heardByA.get() == Integer.MAX_VALUE);
+    await().until(() -> limitAtA.get() == Integer.MAX_VALUE);
   }
 
   @Test
-  void aForeignClusterIsRefusedInWords() throws IOException {
+  void foreignClusterIsRejectedWithReason() throws IOException {
     PeerMesh a = mesh(1);
-    PeerMesh stranger = mesh(2, "d".repeat(40), 0);
-    introduce(a, node(2), stranger);
-    awaitTrouble(a, 2, "belongs to cluster " + "d".repeat(40) + ", not to " + CLUSTER);
-    assertThat(stranger.counters().refusals()).isPositive();
+    PeerMesh outsider = mesh(2, "d".repeat(40), 0);
+    introduce(a, node(2), outsider);
+    awaitError(a, 2, "belongs to cluster " + "d".repeat(40) + ", not to " + CLUSTER);
+    assertThat(outsider.counters().rejections()).isPositive();
   }
 
   @Test
-  void anotherNodeAtTheAddressIsRefusedInWords() throws IOException {
+  void wrongNodeAtAddressIsRejectedWithReason() throws IOException {
     PeerMesh a = mesh(1);
     PeerMesh c = mesh(3);
     introduce(a, node(2), c);
-    awaitTrouble(a, 2, "this is node " + node(3) + ", not " + node(2));
+    awaitError(a, 2, "this is node " + node(3) + ", not " + node(2));
   }
 
   @Test
-  void aNodeWithoutAClusterMeetsNobody() throws IOException {
+  void nodeWithoutClusterRejectsPeers() throws IOException {
     PeerMesh a = mesh(1);
     PeerMesh fresh = mesh(2, "", 0);
     introduce(a, node(2), fresh);
-    awaitTrouble(a, 2, "belongs to no cluster yet");
+    awaitError(a, 2, "has not joined a cluster yet");
   }
 
   @Test
-  void aLostPeerIsFoundAgainWhenItReturns() throws IOException {
+  void reconnectsToRestartedPeer() throws IOException {
     PeerMesh a = mesh(1);
     int port = TestPorts.one();
     PeerMesh b = mesh(2, CLUSTER, port);
@@ -197,29 +195,29 @@ final class PeerMeshTest {
     b.close();
     awaitState(a, 2, LinkStatus.State.DOWN);
     PeerMesh again = mesh(2, CLUSTER, port);
-    Queue<String> heard = new ConcurrentLinkedQueue<>();
-    again.handle(TEST, (from, body, back) -> heard.add(text(body)));
+    Queue<String> received = new ConcurrentLinkedQueue<>();
+    again.handle(TEST, (from, body, back) -> received.add(text(body)));
     awaitUp(a, 2);
     a.send(node(2), TEST, bytes("hello again"));
-    await().until(() -> heard.contains("hello again"));
+    await().until(() -> received.contains("hello again"));
     assertThat(a.counters().connects()).isEqualTo(2);
     assertThat(a.counters().disconnects()).isEqualTo(1);
   }
 
   @Test
-  void aPeerThatMovesIsFollowedAndOneThatIsForgottenIsLeft() throws IOException {
+  void followsMovedPeerAndDisconnectsRemovedPeer() throws IOException {
     PeerMesh a = mesh(1);
     PeerMesh old = mesh(2);
     introduce(a, node(2), old);
     awaitUp(a, 2);
     PeerMesh moved = mesh(2, CLUSTER, 0);
-    Queue<String> heard = new ConcurrentLinkedQueue<>();
-    moved.handle(TEST, (from, body, back) -> heard.add(text(body)));
+    Queue<String> received = new ConcurrentLinkedQueue<>();
+    moved.handle(TEST, (from, body, back) -> received.add(text(body)));
     introduce(a, node(2), moved);
     await()
         .until(() -> {
           a.send(node(2), TEST, bytes("there"));
-          return !heard.isEmpty();
+          return !received.isEmpty();
         });
     a.peers(Map::of);
     await().until(() -> a.links().isEmpty());
@@ -229,11 +227,11 @@ final class PeerMeshTest {
   }
 
   /**
-   * A node that has moved is looked for at all places that were ever heard of: at one there is
-   * nobody, at one another node by now, and each is only found out by trying.
+   * All known addresses of a moved node are tried: one has no listener, and one now belongs to
+   * another node.
    */
   @Test
-  void aPeerIsFoundAtWhicheverPlaceItIs() throws IOException {
+  void triesAllCandidateAddresses() throws IOException {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
     PeerMesh other = mesh(3);
@@ -241,7 +239,7 @@ final class PeerMeshTest {
         new InetSocketAddress(InetAddress.getLoopbackAddress(), TestPorts.one());
     a.peers(() -> Map.of(node(2), List.of(empty, other.address(), b.address())));
     awaitUp(a, 2);
-    // It stays where it was found, whatever else is heard; and is left where it is said not to be.
+    // The link is kept while its address is listed, and closed once it is not.
     a.peers(() -> Map.of(node(2), List.of(other.address(), b.address())));
     PeerMesh moved = mesh(2);
     a.peers(() -> Map.of(node(2), List.of(other.address(), moved.address())));
@@ -256,25 +254,25 @@ final class PeerMeshTest {
   }
 
   @Test
-  void anUnknownKindIsSkippedAndAnOverlongFrameClosesTheConnection() throws IOException {
+  void unknownKindIsSkippedAndOversizedFrameClosesConnection() throws IOException {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
-    Queue<Integer> heard = new ConcurrentLinkedQueue<>();
-    b.handle(TEST, (from, body, back) -> heard.add(body.remaining()));
+    Queue<Integer> received = new ConcurrentLinkedQueue<>();
+    b.handle(TEST, (from, body, back) -> received.add(body.remaining()));
     introduce(a, node(2), b);
     awaitUp(a, 2);
     a.send(node(2), new FrameKind(250, "OF_A_NEWER_RELEASE"), bytes("?"));
     a.send(node(2), TEST, new byte[1 << 20]);
-    await().until(() -> heard.contains(1 << 20));
+    await().until(() -> received.contains(1 << 20));
     assertThat(b.counters().framesUnknown()).isEqualTo(1);
     a.send(node(2), TEST, new byte[5 << 20]);
     await().until(() -> a.counters().disconnects() == 1);
-    assertThat(heard).hasSize(1);
+    assertThat(received).hasSize(1);
     awaitUp(a, 2);
   }
 
   @Test
-  void somethingThatIsNoPeerIsRefusedAndClosed() throws IOException {
+  void nonPeerConnectionIsRejected() throws IOException {
     PeerMesh b = mesh(2);
     for (byte[] noise :
         List.of(
@@ -287,17 +285,17 @@ final class PeerMeshTest {
         InputStream in = socket.getInputStream();
         byte[] buffer = new byte[1024];
         while (in.read(buffer) >= 0) {
-          // a refusal may come before the end
+          // a rejection may arrive before EOF
         }
       } catch (IOException e) {
         assertThat(e).hasMessageContaining("reset");
       }
     }
-    assertThat(b.counters().refusals()).isEqualTo(2);
+    assertThat(b.counters().rejections()).isEqualTo(2);
   }
 
   @Test
-  void aPortInUseIsSaid() throws IOException {
+  void portInUseIsReported() throws IOException {
     PeerMesh a = mesh(1);
     assertThatThrownBy(() -> mesh(2, CLUSTER, a.address().getPort()))
         .isInstanceOf(IOException.class)
@@ -305,157 +303,157 @@ final class PeerMeshTest {
   }
 
   @Test
-  void questionsGetAnAnswerARefusalOrATimeOut() throws Exception {
+  void callsSucceedAreRejectedOrTimeOut() throws Exception {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
-    PeerCalls asking = new PeerCalls(a);
-    PeerCalls answering = new PeerCalls(b);
-    PeerCalls.Subject refuse = new PeerCalls.Subject(2, "refuse");
+    PeerCalls caller = new PeerCalls(a);
+    PeerCalls callee = new PeerCalls(b);
+    PeerCalls.Subject reject = new PeerCalls.Subject(2, "refuse");
     PeerCalls.Subject silence = new PeerCalls.Subject(3, "silence");
     PeerCalls.Subject unknown = new PeerCalls.Subject(4, "unknown");
-    answering.answer(ECHO, PeerMeshTest::echo);
-    answering.answer(
-        refuse, (from, body) -> CompletableFuture.failedFuture(new IllegalStateException("no")));
-    answering.answer(silence, (from, body) -> new CompletableFuture<>());
-    assertThatThrownBy(() -> ask(asking, ECHO, "x", TestTimeouts.WAIT).get())
+    callee.register(ECHO, PeerMeshTest::echo);
+    callee.register(
+        reject, (from, body) -> CompletableFuture.failedFuture(new IllegalStateException("no")));
+    callee.register(silence, (from, body) -> new CompletableFuture<>());
+    assertThatThrownBy(() -> call(caller, ECHO, "x", TestTimeouts.WAIT).get())
         .isInstanceOf(ExecutionException.class)
         .hasMessageContaining("no connection");
     introduce(a, node(2), b);
     awaitUp(a, 2);
     assertThat(
-            ask(asking, ECHO, "hi", TestTimeouts.WAIT)
+            call(caller, ECHO, "hi", TestTimeouts.WAIT)
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .isEqualTo(bytes("hi!"));
     assertThatThrownBy(() ->
-            ask(asking, refuse, "hi", TestTimeouts.WAIT)
+            call(caller, reject, "hi", TestTimeouts.WAIT)
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
-        .hasCauseInstanceOf(PeerCalls.Refused.class)
+        .hasCauseInstanceOf(PeerCalls.RejectedException.class)
         .hasMessageContaining("no");
     assertThatThrownBy(() ->
-            ask(asking, unknown, "hi", TestTimeouts.WAIT)
+            call(caller, unknown, "hi", TestTimeouts.WAIT)
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
-        .hasCauseInstanceOf(PeerCalls.Refused.class)
-        .hasMessageContaining("not known here");
+        .hasCauseInstanceOf(PeerCalls.RejectedException.class)
+        .hasMessageContaining("unknown subject");
     assertThatThrownBy(() ->
-            ask(asking, silence, "hi", Duration.ofMillis(50))
+            call(caller, silence, "hi", Duration.ofMillis(50))
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
-        .hasMessageContaining("did not answer silence in time");
+        .hasMessageContaining("did not respond to silence in time");
   }
 
-  private static CompletableFuture<byte[]> ask(
-      PeerCalls asking, PeerCalls.Subject subject, String text, Duration patience) {
+  private static CompletableFuture<byte[]> call(
+      PeerCalls caller, PeerCalls.Subject subject, String text, Duration timeout) {
     byte[] body = bytes(text);
-    return asking.ask(node(2), subject, body.length, out -> out.put(body), patience);
+    return caller.call(node(2), subject, body.length, out -> out.put(body), timeout);
   }
 
   private static CompletableFuture<byte[]> echo(NodeId from, ByteBuffer body) {
     return CompletableFuture.completedFuture(bytes(text(body) + "!"));
   }
 
-  /** Node 1's questions, connected to node 2, which answers {@link #ECHO}. */
-  private PeerCalls askingAnEcho() throws Exception {
+  /** Node 1's calls, connected to node 2, which handles {@link #ECHO}. */
+  private PeerCalls echoCaller() throws Exception {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
-    PeerCalls asking = new PeerCalls(a);
-    new PeerCalls(b).answer(ECHO, PeerMeshTest::echo);
+    PeerCalls caller = new PeerCalls(a);
+    new PeerCalls(b).register(ECHO, PeerMeshTest::echo);
     introduce(a, node(2), b);
     awaitUp(a, 2);
-    return asking;
+    return caller;
   }
 
   /**
-   * Raft writes its entries straight into the frame. One that cannot be written is told to who
-   * asks, nothing of it is sent, and the connection goes on.
+   * Raft writes its entries directly into the frame. If that fails, the caller gets the failure,
+   * nothing is sent, and the connection stays usable.
    */
   @Test
-  void aQuestionThatCannotBeWrittenFailsAlone() throws Exception {
-    PeerCalls asking = askingAnEcho();
+  void writeFailureFailsOnlyThatCall() throws Exception {
+    PeerCalls caller = echoCaller();
     Consumer<ByteBuffer> fails =
         out -> {
           throw new OutOfMemoryError("not this");
         };
     assertThatThrownBy(() ->
-            asking
-                .ask(node(2), ECHO, 2, fails, TestTimeouts.WAIT)
+            caller
+                .call(node(2), ECHO, 2, fails, TestTimeouts.WAIT)
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasMessageContaining("not this");
     assertThatThrownBy(() ->
-            asking
-                .ask(node(2), ECHO, 3, out -> out.put(bytes("hi")), TestTimeouts.WAIT)
+            caller
+                .call(node(2), ECHO, 3, out -> out.put(bytes("hi")), TestTimeouts.WAIT)
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
-        .hasMessageContaining("lacks 1");
+        .hasMessageContaining("missing=1");
     assertThat(
-            ask(asking, ECHO, "hi", TestTimeouts.WAIT)
+            call(caller, ECHO, "hi", TestTimeouts.WAIT)
                 .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .isEqualTo(bytes("hi!"));
   }
 
-  /** A full append arrives in many pieces of the socket. */
+  /** A full append arrives in many socket reads. */
   @Test
-  void aLongQuestionArrivesWhole() throws Exception {
-    PeerCalls asking = askingAnEcho();
+  void largeRequestArrivesIntact() throws Exception {
+    PeerCalls caller = echoCaller();
     String first = "abcdefg".repeat(40_000);
     String second = "1234567890".repeat(30_000);
-    CompletableFuture<byte[]> one = ask(asking, ECHO, first, TestTimeouts.WAIT);
-    CompletableFuture<byte[]> other = ask(asking, ECHO, second, TestTimeouts.WAIT);
+    CompletableFuture<byte[]> one = call(caller, ECHO, first, TestTimeouts.WAIT);
+    CompletableFuture<byte[]> other = call(caller, ECHO, second, TestTimeouts.WAIT);
     assertThat(one.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .isEqualTo(bytes(first + "!"));
     assertThat(other.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .isEqualTo(bytes(second + "!"));
   }
 
-  /** Raft sends its entries again after a failure, so it must not wait for a peer that is gone. */
+  /** Raft resends its entries after a failure, so it must not wait for a disconnected peer. */
   @Test
-  void aQuestionFailsWhenItsConnectionIsLost() throws Exception {
+  void callFailsOnConnectionLoss() throws Exception {
     PeerMesh a = mesh(1);
     PeerMesh b = mesh(2);
-    PeerCalls asking = new PeerCalls(a);
+    PeerCalls caller = new PeerCalls(a);
     PeerCalls.Subject silence = new PeerCalls.Subject(3, "silence");
-    CompletableFuture<NodeId> heard = new CompletableFuture<>();
+    CompletableFuture<NodeId> received = new CompletableFuture<>();
     new PeerCalls(b)
-        .answer(
+        .register(
             silence,
             (from, body) -> {
-              heard.complete(from);
+              received.complete(from);
               return new CompletableFuture<>();
             });
     introduce(a, node(2), b);
     awaitUp(a, 2);
-    CompletableFuture<byte[]> answer = ask(asking, silence, "hi", Duration.ofMinutes(5));
-    assertThat(heard.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)).isEqualTo(node(1));
+    CompletableFuture<byte[]> response = call(caller, silence, "hi", Duration.ofMinutes(5));
+    assertThat(received.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS)).isEqualTo(node(1));
     b.close();
-    assertThatThrownBy(() -> answer.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
+    assertThatThrownBy(() -> response.get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS))
         .hasMessageContaining("was lost");
   }
 
-  /** Both strangers know the ids, which INFO shows. */
+  /** Both unauthorized peers know the ids, which INFO shows. */
   @Test
-  void withoutTheSecretNobodyIsLetInOrBelieved() throws IOException {
+  void peerWithoutSecretIsRejectedInBothDirections() throws IOException {
     PeerMesh a = mesh(1, PeerAuthentication.REQUIRED, "ours");
     for (int number : List.of(2, 3)) {
-      PeerMesh stranger = number == 2 ? mesh(2) : mesh(3, PeerAuthentication.ACCEPTED, "theirs");
-      introduce(stranger, node(1), a);
-      awaitTrouble(stranger, 1, "refused: no proof");
-      introduce(a, node(number), stranger);
-      awaitTrouble(a, number, "no proof");
-      assertThat(stranger.counters().connects() + a.counters().connects()).isZero();
+      PeerMesh outsider = number == 2 ? mesh(2) : mesh(3, PeerAuthentication.ACCEPTED, "theirs");
+      introduce(outsider, node(1), a);
+      awaitError(outsider, 1, "rejected: no proof");
+      introduce(a, node(number), outsider);
+      awaitError(a, number, "no proof");
+      assertThat(outsider.counters().connects() + a.counters().connects()).isZero();
     }
-    assertThat(a.handshake().secret().refusals()).isGreaterThanOrEqualTo(2);
+    assertThat(a.handshake().secret().rejections()).isGreaterThanOrEqualTo(2);
   }
 
   @Test
-  void neighbouringStepsOfAChangeOfTokensSpeak() throws IOException {
+  void adjacentTokenRotationStepsInteroperate() throws IOException {
     PeerMesh before = mesh(1, PeerAuthentication.REQUIRED, "old");
     int number = 1;
     for (String tokens : List.of("old new", "new old", "new")) {
       PeerMesh next = mesh(number + 1, PeerAuthentication.REQUIRED, tokens.split(" ", -1));
-      meet(before, number, next, number + 1);
+      connect(before, number, next, number + 1);
       before = next;
       number++;
     }
   }
 
-  private static void meet(PeerMesh a, int numberOfA, PeerMesh b, int numberOfB) {
+  private static void connect(PeerMesh a, int numberOfA, PeerMesh b, int numberOfB) {
     introduce(a, node(numberOfB), b);
     introduce(b, node(numberOfA), a);
     awaitUp(a, numberOfB);
@@ -463,31 +461,31 @@ final class PeerMeshTest {
   }
 
   @Test
-  void linksWithoutAProofEndWithTheUpgrade() throws IOException {
+  void upgradeClosesUnauthenticatedLinks() throws IOException {
     PeerMesh a = mesh(1, PeerAuthentication.AUTO, "ours");
     PeerMesh older = mesh(2);
-    a.handshake().secret().reached(1);
-    meet(a, 1, older, 2);
-    a.handshake().secret().reached(2);
-    awaitTrouble(a, 2, "no proof");
-    awaitTrouble(older, 1, "refused: no proof");
+    a.handshake().secret().onFeatureLevel(1);
+    connect(a, 1, older, 2);
+    a.handshake().secret().onFeatureLevel(2);
+    awaitError(a, 2, "no proof");
+    awaitError(older, 1, "rejected: no proof");
   }
 
   @Test
-  void aProofIsGoodForOneEndOfOneConnection() {
+  void proofIsValidForOneSideOfOneConnection() {
     ClusterSecret secret = new ClusterSecret(List.of("ours"), PeerAuthentication.REQUIRED);
     Handshake handshake = new Handshake(() -> CLUSTER, node(1), 1, 0, secret);
     ByteString hello = ByteString.copyFrom(handshake.hello(node(2)));
     ByteString nextHello = ByteString.copyFrom(handshake.hello(node(2)));
-    ByteString challenge = Proofs.drawChallenge();
-    Proofs proofs = new Proofs(secret, hello, challenge);
-    ByteString proof = proofs.of(Proofs.End.CONNECTS);
-    assertThat(proofs.isOf(Proofs.End.CONNECTS, proof)).isTrue();
-    assertThat(proofs.isOf(Proofs.End.ACCEPTS, proof)).isFalse();
+    ByteString challenge = HandshakeProofs.newChallenge();
+    HandshakeProofs proofs = new HandshakeProofs(secret, hello, challenge);
+    ByteString proof = proofs.of(HandshakeProofs.End.CONNECTS);
+    assertThat(proofs.verify(HandshakeProofs.End.CONNECTS, proof)).isTrue();
+    assertThat(proofs.verify(HandshakeProofs.End.ACCEPTS, proof)).isFalse();
     assertThat(
             List.of(
-                new Proofs(secret, hello, Proofs.drawChallenge()),
-                new Proofs(secret, nextHello, challenge)))
-        .noneMatch(other -> other.isOf(Proofs.End.CONNECTS, proof));
+                new HandshakeProofs(secret, hello, HandshakeProofs.newChallenge()),
+                new HandshakeProofs(secret, nextHello, challenge)))
+        .noneMatch(other -> other.verify(HandshakeProofs.End.CONNECTS, proof));
   }
 }

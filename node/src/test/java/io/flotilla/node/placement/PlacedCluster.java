@@ -2,14 +2,14 @@ package io.flotilla.node.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.metadata.Formation;
-import io.flotilla.node.metadata.Views;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.metadata.BootstrapPlan;
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.MoveException;
-import io.flotilla.node.migration.MoveLinks;
 import io.flotilla.node.migration.SlotOperations;
-import io.flotilla.node.placement.LocalGroups.Led;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
+import io.flotilla.node.placement.LocalGroups.LeaderView;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.metadata.BeginMigration;
@@ -29,11 +29,11 @@ import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataInvariants;
 import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.SlotRanges;
-import io.flotilla.statemachine.metadata.Steps;
-import io.flotilla.statemachine.metadata.Verdict;
+import io.flotilla.statemachine.metadata.TopologySteps;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -52,19 +52,22 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The real metadata machine, step takers, keepers and caretakers over groups that are only their
- * members. It fails where a voter loses its replica, or a node becomes one without a replica.
+ * Simulated cluster that runs the real metadata state machine, plan executors, replica reconcilers
+ * and supervisors over groups modeled only by their membership. Fails if a voter loses its replica
+ * or a node becomes a voter without one.
  */
-final class PlacedCluster implements MoveLinks, PlacementLinks {
+final class PlacedCluster implements MigrationRpc, PlacementRpc {
   static final GroupId METADATA = new GroupId(new UUID(0, 0));
 
   final Random random;
   final SlotOperations operations = new SlotOperations(this, () -> this.millis);
   final Map<String, Member> members = new LinkedHashMap<>();
-  final Map<GroupId, Led> groups = new LinkedHashMap<>();
+  final Map<GroupId, LeaderView> groups = new LinkedHashMap<>();
   IntToLongFunction slotBytes = slot -> 0;
 
-  /** One call in so many fails, before or behind its effect; 0: none. */
+  /**
+   * On average one in this many calls fails, before or after taking effect; 0 disables failures.
+   */
   int failEvery;
 
   private final Map<GroupId, String> leaders = new HashMap<>();
@@ -74,26 +77,27 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
   private long millis;
   private int lag;
 
-  /** One node for each letter, which is its zone. */
+  /** Creates one node for each letter of {@code zones}; the letter is its zone. */
   PlacedCluster(long seed, String zones, int shards, int replicas) {
     random = new Random(seed);
     List<Node> nodes = zones.chars().mapToObj(zone -> start(Character.toString(zone))).toList();
     change(
         MetadataEntry.newBuilder()
-            .setFormCluster(Formation.plan(nodes, shards, replicas, random).getCluster())
+            .setFormCluster(BootstrapPlan.plan(nodes, shards, replicas, random).getCluster())
             .build());
     form(METADATA, ids(Node::getMetadataVoter), ids(node -> !node.getMetadataVoter()));
     metadata()
         .getShardsList()
-        .forEach(shard -> form(Views.group(shard), shard.getReplicasList(), List.of()));
+        .forEach(
+            shard -> form(ClusterViewBuilder.group(shard), shard.getReplicasList(), List.of()));
   }
 
-  List<String> ids(Predicate<Node> which) {
-    return metadata().getNodesList().stream().filter(which).map(Node::getId).toList();
+  List<String> ids(Predicate<Node> filter) {
+    return metadata().getNodesList().stream().filter(filter).map(Node::getId).toList();
   }
 
   private void form(GroupId group, List<String> voters, List<String> listeners) {
-    groups.put(group, new Led(group, 1, voters, listeners));
+    groups.put(group, new LeaderView(group, 1, voters, listeners));
     Stream.concat(voters.stream(), listeners.stream()).forEach(id -> member(id).held.add(group));
   }
 
@@ -123,19 +127,19 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     return member("%040x".formatted(number));
   }
 
-  Led group(GroupId id) {
+  LeaderView group(GroupId id) {
     return Objects.requireNonNull(groups.get(id));
   }
 
-  Planner planner(Measure by) {
-    return new Planner(
+  TopologyPlanner planner(Measure by) {
+    return new TopologyPlanner(
         metadata(),
         survey(members.values().stream().map(each -> each.node).toList(), by),
         by,
         random);
   }
 
-  Planner planner() {
+  TopologyPlanner planner() {
     return planner(Measure.MEASURE_SLOTS);
   }
 
@@ -150,35 +154,35 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     return metadata().getOperationsList().getLast();
   }
 
-  /** Begins a plan, and sees it done. */
+  /** Starts a plan and runs it to completion. */
   void run(Reshaping plan) {
     operations.begin(plan);
-    pass(6 * plan.getStepsCount());
+    advance(6 * plan.getStepsCount());
     assertThat(last().getState()).as("%s", last()).isEqualTo(Operation.State.STATE_DONE);
   }
 
-  /** Each node that lives looks once a second. */
-  void pass(int seconds) {
+  /** Advances time; each live node ticks once per second. */
+  void advance(int seconds) {
     for (int second = 0; second < seconds; second++) {
       millis += 1000;
       for (Member each : members.values()) {
-        if (each.alive && hasMajority(METADATA)) {
-          look(new ReplicaKeeper(operations, each)::look);
-          look(new StepTaker(operations, each, this)::look);
-          each.caretaker.look(Duration.ofSeconds(1));
+        if (each.alive && hasQuorum(METADATA)) {
+          runTick(new ReplicaReconciler(operations, each)::tick);
+          runTick(new PlanExecutor(operations, each, this)::tick);
+          each.supervisor.tick(Duration.ofSeconds(1));
         }
       }
-      Steps.running(metadata().getOperationsList())
+      TopologySteps.running(metadata().getOperationsList())
           .filter(Operation::hasMoveSlots)
           .ifPresent(this::moveSlots);
     }
   }
 
-  /** Among faults, a node begins from metadata of any age. */
-  private void look(Runnable look) {
+  /** While faults are enabled, a node may start from arbitrarily stale metadata. */
+  private void runTick(Runnable task) {
     lag = failEvery > 0 && random.nextInt(4) == 0 ? random.nextInt(history.size()) : 0;
     try {
-      look.run();
+      task.run();
     } catch (MoveException e) {
       assertThat(e.reason()).isEqualTo("fault");
     }
@@ -214,7 +218,7 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     }
   }
 
-  private boolean hasMajority(GroupId group) {
+  private boolean hasQuorum(GroupId group) {
     List<String> voters = group(group).voters();
     return 2 * voters.stream().filter(id -> member(id).alive).count() > voters.size();
   }
@@ -225,27 +229,27 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
       effect.run();
     }
     if (fails) {
-      throw new MoveException("fault", "no answer");
+      throw new MoveException("fault", "no response");
     }
   }
 
-  /** Metadata, groups and directories say the same. */
-  void assertAtRest() {
-    assertThat(Steps.running(metadata().getOperationsList())).isEmpty();
+  /** Asserts that the metadata, the groups and the data directories agree. */
+  void assertConverged() {
+    assertThat(TopologySteps.running(metadata().getOperationsList())).isEmpty();
     assertThat(group(METADATA).voters())
         .containsExactlyInAnyOrderElementsOf(ids(Node::getMetadataVoter))
-        .hasSizeGreaterThanOrEqualTo(Formation.metadataVoters(metadata().getNodesCount()));
+        .hasSizeGreaterThanOrEqualTo(BootstrapPlan.metadataVoters(metadata().getNodesCount()));
     assertThat(group(METADATA).listeners())
         .containsExactlyInAnyOrderElementsOf(ids(node -> !node.getMetadataVoter()));
     for (Shard shard : metadata().getShardsList()) {
-      assertThat(group(Views.group(shard)).voters())
+      assertThat(group(ClusterViewBuilder.group(shard)).voters())
           .containsExactlyInAnyOrderElementsOf(shard.getReplicasList());
     }
     for (Shard shard :
         Stream.concat(
                 metadata().getShardsList().stream(), metadata().getRemovedShardsList().stream())
             .toList()) {
-      assertThat(ids(node -> member(node.getId()).held.contains(Views.group(shard))))
+      assertThat(ids(node -> member(node.getId()).held.contains(ClusterViewBuilder.group(shard))))
           .containsExactlyInAnyOrderElementsOf(shard.getReplicasList());
     }
   }
@@ -256,17 +260,17 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
   }
 
   @Override
-  public Verdict change(MetadataEntry entry) {
+  public ApplyResult change(MetadataEntry entry) {
     lag = 0;
     MetadataState before = machine.state();
-    Verdict verdict = machine.apply(++index, entry);
+    ApplyResult result = machine.apply(++index, entry);
     if (!machine.state().equals(before)) {
       MetadataInvariants.checkStep(before, machine.state());
       machine = MetadataMachine.of(machine.state());
-      Verdict unused = machine.apply(++index, entry); // whoever hears no answer asks again
+      ApplyResult unused = machine.apply(++index, entry); // a caller that gets no response retries
       history.add(machine.state());
     }
-    return verdict;
+    return result;
   }
 
   @Override
@@ -288,7 +292,7 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     return nodes.stream()
         .map(node -> member(node.getId()))
         .filter(each -> each.alive)
-        .map(each -> slots.setNodeId(each.self()).setRoomBytes(each.roomBytes).build())
+        .map(each -> slots.setNodeId(each.self()).setRoomBytes(each.freeBytes).build())
         .toList();
   }
 
@@ -310,11 +314,12 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
   final class Member implements LocalGroups {
     final Node node;
     boolean alive = true;
-    long roomBytes = 1L << 40;
+    long freeBytes = 1L << 40;
     private final Set<GroupId> held = new HashSet<>();
     private final Set<GroupId> hidden = new HashSet<>();
     Runnable beforeDiscard = () -> {};
-    private final Caretaker caretaker = new Caretaker(operations, this, PlacedCluster.this);
+    private final PlacementSupervisor supervisor =
+        new PlacementSupervisor(operations, this, PlacedCluster.this);
 
     Member(Node node) {
       this.node = node;
@@ -336,8 +341,8 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     }
 
     @Override
-    public @Nullable Led led(GroupId group) {
-      if (!held.contains(group) || !group(group).voters().contains(self()) || !hasMajority(group)) {
+    public @Nullable LeaderView leaderView(GroupId group) {
+      if (!held.contains(group) || !group(group).voters().contains(self()) || !hasQuorum(group)) {
         return null;
       }
       return leaders.merge(group, self(), (old, me) -> isAlive(old) ? old : me).equals(self())
@@ -345,29 +350,32 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
           : null;
     }
 
-    /** As Raft's host does it, what leaves may have left while nobody has come yet. */
+    /** As in the Raft host, departing members may be removed before any new member is added. */
     @Override
-    public void change(Led seen, List<String> voters, List<String> listeners) {
-      assertThat(voters).contains(self()).allMatch(id -> member(id).held.contains(seen.group()));
+    public void change(LeaderView expected, List<String> voters, List<String> listeners) {
+      assertThat(voters)
+          .contains(self())
+          .allMatch(id -> member(id).held.contains(expected.group()));
       mayFail(() ->
           groups.put(
-              seen.group(),
-              new Led(
-                  seen.group(),
+              expected.group(),
+              new LeaderView(
+                  expected.group(),
                   1,
-                  seen.voters().stream().filter(voters::contains).toList(),
+                  expected.voters().stream().filter(voters::contains).toList(),
                   listeners)));
-      mayFail(() -> groups.put(seen.group(), new Led(seen.group(), 1, voters, listeners)));
+      mayFail(() ->
+          groups.put(expected.group(), new LeaderView(expected.group(), 1, voters, listeners)));
     }
 
     @Override
-    public LogPosition confirm(Led seen) {
+    public LogPosition confirm(LeaderView expected) {
       mayFail(() -> {});
       return new LogPosition(1, index);
     }
 
     @Override
-    public void handOver(GroupId group, String to) {
+    public void transferLeadership(GroupId group, String to) {
       assertThat(group(group).voters()).contains(to);
       mayFail(() -> leaders.put(group, to));
     }
@@ -388,13 +396,13 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     }
 
     @Override
-    public void found(GroupId group) {
-      assertThat(groups).as("a group is made once").doesNotContainKey(group);
+    public void createGroup(GroupId group) {
+      assertThat(groups).as("a group is created only once").doesNotContainKey(group);
       mayFail(() -> form(group, List.of(self()), List.of()));
     }
 
     @Override
-    public void open(GroupId group, LogPosition floor) {
+    public void open(GroupId group, LogPosition fence) {
       mayFail(() -> held.add(group));
     }
 
@@ -410,7 +418,9 @@ final class PlacedCluster implements MoveLinks, PlacementLinks {
     @Override
     public void discard(GroupId group) {
       beforeDiscard.run();
-      if (history.getLast().getShardsList().stream().map(Views::group).anyMatch(group::equals)) {
+      if (history.getLast().getShardsList().stream()
+          .map(ClusterViewBuilder::group)
+          .anyMatch(group::equals)) {
         assertThat(group(group).voters()).doesNotContain(self());
       }
       mayFail(() -> held.remove(group));

@@ -2,17 +2,17 @@ package io.flotilla.node.pubsub;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.pubsub.MessageLog.Place;
+import io.flotilla.node.pubsub.MessageLog.ResumePoint;
 import org.junit.jupiter.api.Test;
 
 /**
- * A node that comes back must hear all that it has missed and nothing that nobody there waits for,
- * or be told that something is gone.
+ * A reconnecting node must receive everything that it missed and nothing that predates its
+ * subscribers, or be notified of the loss.
  */
 final class MessageLogTest {
   private static final int MESSAGE = 800;
 
-  /** Ten messages fit, one a nanosecond. */
+  /** The log holds ten messages; one is appended per nanosecond. */
   private static MessageLog logOf(int messages) {
     MessageLog log = new MessageLog(10 * MessageLog.cost(MESSAGE));
     for (int i = 0; i < messages; i++) {
@@ -22,30 +22,30 @@ final class MessageLogTest {
   }
 
   @Test
-  void whoWasAwayGoesOnWhereHeHasStopped() {
-    assertThat(logOf(5).placeOf(3, -1)).isEqualTo(new Place(3, false));
-    assertThat(logOf(5).placeOf(5, -1)).isEqualTo(new Place(5, false));
+  void reconnectedNodeResumesAtItsPosition() {
+    assertThat(logOf(5).resumePoint(3, -1)).isEqualTo(new ResumePoint(3, false));
+    assertThat(logOf(5).resumePoint(5, -1)).isEqualTo(new ResumePoint(5, false));
   }
 
   @Test
-  void whatWasPublishedBeforeAnybodyListenedIsPassedOver() {
-    assertThat(logOf(5).placeOf(0, 3)).isEqualTo(new Place(3, false));
-    assertThat(logOf(5).placeOf(0, 9)).isEqualTo(new Place(5, false));
-    assertThat(logOf(20).placeOf(0, 15))
-        .as("what is gone was nobody's")
-        .isEqualTo(new Place(15, false));
+  void messagesBeforeFirstSubscriberAreSkipped() {
+    assertThat(logOf(5).resumePoint(0, 3)).isEqualTo(new ResumePoint(3, false));
+    assertThat(logOf(5).resumePoint(0, 9)).isEqualTo(new ResumePoint(5, false));
+    assertThat(logOf(20).resumePoint(0, 15))
+        .as("the dropped messages had no subscribers")
+        .isEqualTo(new ResumePoint(15, false));
   }
 
   @Test
-  void theOldestGoesFirstAndThatIsSaid() {
+  void dropsOldestFirstAndReportsLoss() {
     MessageLog log = logOf(20);
     assertThat(log.first()).isEqualTo(10);
-    assertThat(log.placeOf(9, 0)).isEqualTo(new Place(10, true));
-    assertThat(log.placeOf(10, 0)).isEqualTo(new Place(10, false));
+    assertThat(log.resumePoint(9, 0)).isEqualTo(new ResumePoint(10, true));
+    assertThat(log.resumePoint(10, 0)).isEqualTo(new ResumePoint(10, false));
   }
 
   @Test
-  void aLongMessageIsInPartsAndStaysWhole() {
+  void longMessageIsSplitAndFullyRetained() {
     MessageLog log = logOf(5);
     int length = 2 * MessageLog.PART_BYTES + 1;
     long before = log.costBefore(log.end());
@@ -57,7 +57,7 @@ final class MessageLogTest {
     assertThat(log.part(7).ends()).isTrue();
     assertThat(log.part(7).bytes()).hasSize(1);
     assertThat(log.costBefore(log.end()) - before).isEqualTo(MessageLog.cost(length));
-    log.forgetBefore(8);
+    log.truncateBefore(8);
     assertThat(log.first()).isEqualTo(8);
   }
 }

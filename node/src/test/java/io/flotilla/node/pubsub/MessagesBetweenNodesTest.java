@@ -11,7 +11,7 @@ import io.flotilla.node.session.TestNode;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -24,8 +24,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Who was told that he has subscribed must hear what other nodes publish, once and in order, even
- * if the link between them breaks; or be closed. Over real sockets, from client to client.
+ * A confirmed subscriber must either receive what other nodes publish, once and in order, even
+ * across link failures, or be closed. Tested end to end over real sockets.
  */
 final class MessagesBetweenNodesTest {
   private static final NodeId HERE = node(1);
@@ -35,8 +35,8 @@ final class MessagesBetweenNodesTest {
   private final TestNode here = TestNode.leading(1);
   private final TestNode there = TestNode.leading(1);
   private final List<PeerMesh> meshes = new ArrayList<>();
-  private final PeerMesh met = mesh(THERE);
-  private final PeerMesh links = mesh(HERE).beside("link for messages");
+  private final PeerMesh receiverMesh = mesh(THERE);
+  private final PeerMesh links = mesh(HERE).secondary("link for messages");
 
   private static NodeId node(int number) {
     return new NodeId("%040x".formatted(number));
@@ -64,7 +64,7 @@ final class MessagesBetweenNodesTest {
 
   @BeforeEach
   void serve() {
-    MessageReceiver.serve(met, there.exchange);
+    MessageReceiver.serve(receiverMesh, there.broker);
   }
 
   @AfterEach
@@ -83,19 +83,19 @@ final class MessagesBetweenNodesTest {
   }
 
   private void join() {
-    links.peers(() -> Map.of(THERE, List.of(met.address())));
+    links.peers(() -> Map.of(THERE, List.of(receiverMesh.address())));
     awaitLink(LinkStatus.State.UP);
   }
 
-  /** The other node is looked for where it is not. */
-  private void part() {
-    InetSocketAddress nobody =
+  /** Disconnects by pointing the link at an unused address. */
+  private void disconnect() {
+    InetSocketAddress unused =
         new InetSocketAddress(InetAddress.getLoopbackAddress(), TestPorts.one());
-    links.peers(() -> Map.of(THERE, List.of(nobody)));
+    links.peers(() -> Map.of(THERE, List.of(unused)));
     await()
         .until(() -> {
           LinkStatus link = links.link(THERE);
-          return link != null && link.address().endsWith(":" + nobody.getPort());
+          return link != null && link.address().endsWith(":" + unused.getPort());
         });
   }
 
@@ -108,7 +108,7 @@ final class MessagesBetweenNodesTest {
   }
 
   @Test
-  void whatOneNodePublishesIsHeardAtTheOtherInOrder() {
+  void messagesReachOtherNodeInOrder() {
     connect();
     join();
     try (RespClient publisher = here.connect();
@@ -123,53 +123,53 @@ final class MessagesBetweenNodesTest {
         publisher.expectNext("0");
         listener.expectNext("[\"message\", \"news\", \"" + i + "\"]");
       }
-      String novel = "word,".repeat(200_000);
-      publisher.expect("PUBLISH news " + novel, "0").expect("PUBLISH news end", "0");
-      listener.expectNext("[\"message\", \"news\", \"" + novel + "\"]");
+      String largeMessage = "word,".repeat(200_000);
+      publisher.expect("PUBLISH news " + largeMessage, "0").expect("PUBLISH news end", "0");
+      listener.expectNext("[\"message\", \"news\", \"" + largeMessage + "\"]");
       listener.expectNext("[\"message\", \"news\", \"end\"]");
     }
   }
 
   @Test
-  void aBrokenLinkLosesNothingAndRepeatsNothing() {
+  void reconnectCausesNoLossOrDuplicates() {
     connect();
     try (RespClient publisher = here.connect();
         RespClient listener = there.connect()) {
       listener.expect("PSUBSCRIBE n*", "[\"psubscribe\", \"n*\", 1]");
-      int said = 0;
+      int published = 0;
       for (int times = 0; times < 3; times++) {
-        publisher.expect("PUBLISH news " + said++, "0");
+        publisher.expect("PUBLISH news " + published++, "0");
         join();
-        publisher.expect("PUBLISH news " + said++, "0");
-        part();
+        publisher.expect("PUBLISH news " + published++, "0");
+        disconnect();
       }
-      publisher.expect("PUBLISH news " + said++, "0");
+      publisher.expect("PUBLISH news " + published++, "0");
       join();
-      for (int i = 0; i < said; i++) {
+      for (int i = 0; i < published; i++) {
         listener.expectNext("[\"pmessage\", \"n*\", \"news\", \"" + i + "\"]");
       }
     }
   }
 
   @Test
-  void whoseNodeWasAwayForTooLongIsClosedInsteadOfMissingSomething() {
-    MessageSender forgetful = new MessageSender(10 * MessageLog.cost(100));
-    forgetful.connect(loops.home(), links, 7);
+  void subscriberIsClosedWhenMessagesAreLost() {
+    MessageSender smallLogSender = new MessageSender(10 * MessageLog.cost(100));
+    smallLogSender.connect(loops.home(), links, 7);
     join();
     try (RespClient listener = there.connect();
         RespClient other = there.connect()) {
       listener.expect("SUBSCRIBE news", "[\"subscribe\", \"news\", 1]");
-      forgetful.publish(Ascii.bytes("news"), new byte[] {'a'});
+      smallLogSender.publish(Ascii.bytes("news"), new byte[] {'a'});
       listener.expectNext("[\"message\", \"news\", \"a\"]");
-      part();
+      disconnect();
       for (int i = 0; i < 50; i++) {
-        forgetful.publish(Ascii.bytes("news"), new byte[100]);
+        smallLogSender.publish(Ascii.bytes("news"), new byte[100]);
       }
       join();
       listener.readToEnd();
       other.expect("PING", "PONG");
       await().until(() -> other.call("PUBSUB NUMSUB news").equals("[\"news\", 0]"));
-      await().untilAsserted(() -> assertThat(there.exchange.listeningNanos()).isZero());
+      await().untilAsserted(() -> assertThat(there.broker.listeningNanos()).isZero());
     }
   }
 }

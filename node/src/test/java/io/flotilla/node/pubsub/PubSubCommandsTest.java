@@ -3,15 +3,15 @@ package io.flotilla.node.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * A client that listens is told what it has subscribed to, hears that and nothing else, and harms
- * nobody by not reading. The words are Redis's, for clients go by them.
+ * A subscriber gets a confirmation, receives exactly what it subscribed to, and cannot harm other
+ * clients by not reading. Replies must match Redis's, because clients depend on them.
  */
 final class PubSubCommandsTest {
   private final TestNode node = TestNode.leading(2);
@@ -22,7 +22,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void messagesAreHeardOncePerSubscription() {
+  void messagesAreDeliveredOncePerSubscription() {
     try (RespClient listener = node.connect();
         RespClient publisher = node.connect()) {
       listener.pipeline("SUBSCRIBE a b a", "PSUBSCRIBE a*");
@@ -58,7 +58,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void costlyPatternsAreRefusedOrCloseTheirSubscribers() {
+  void costlyPatternsAreRejectedOrCloseTheirSubscribers() {
     String channel = "a".repeat(50_000);
     String costly = "*" + "a".repeat(5000) + "b*";
     try (RespClient plain = node.connect();
@@ -85,16 +85,19 @@ final class PubSubCommandsTest {
     }
   }
 
-  /** Clients say so to be sure; it ends nothing, least of all the connection. */
+  /**
+   * Clients unsubscribe defensively; it must not affect other subscriptions or close the
+   * connection.
+   */
   @Test
-  void whoHasNotSubscribedMayUnsubscribe() {
+  void unsubscribeWithoutSubscriptionSucceeds() {
     try (RespClient client = node.connect()) {
       for (String kind : new String[] {"", "p", "s"}) {
-        String told = "[\"" + kind + "unsubscribe\", ";
+        String prefix = "[\"" + kind + "unsubscribe\", ";
         client
-            .expect(kind + "unsubscribe a b", told + "\"a\", 0]")
-            .expectNext(told + "\"b\", 0]")
-            .expect(kind + "unsubscribe", told + "nil, 0]");
+            .expect(kind + "unsubscribe a b", prefix + "\"a\", 0]")
+            .expectNext(prefix + "\"b\", 0]")
+            .expect(kind + "unsubscribe", prefix + "nil, 0]");
       }
       client
           .expect("SUBSCRIBE a", "[\"subscribe\", \"a\", 1]")
@@ -103,7 +106,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void inResp2WhoListensDoesNothingElse() {
+  void resp2SubscriberCannotRunOtherCommands() {
     try (RespClient listener = node.connect()) {
       listener
           .expect("SUBSCRIBE a", "[\"subscribe\", \"a\", 1]")
@@ -123,7 +126,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void inResp3MessagesComeBetweenRepliesAndOnesOwnBehindTheReply() {
+  void resp3InterleavesMessagesAndDeliversOwnAfterReply() {
     try (RespClient client = node.connect()) {
       client.call("HELLO 3");
       client
@@ -141,7 +144,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void aTransactionMaySubscribe() {
+  void transactionMaySubscribe() {
     try (RespClient client = node.connect()) {
       client
           .expect("MULTI", "OK")
@@ -152,7 +155,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void aShardChannelIsHeardUntilItsShardIsLedElsewhere() {
+  void shardSubscriptionEndsWhenLeaderMoves() {
     try (RespClient listener = node.connect();
         RespClient publisher = node.connect()) {
       listener
@@ -176,9 +179,11 @@ final class PubSubCommandsTest {
     }
   }
 
-  /** By Redis's limits for the class pubsub; all others hear everything meanwhile. */
+  /**
+   * Uses Redis's output limits for the pubsub class; other subscribers still receive everything.
+   */
   @Test
-  void whoDoesNotReadIsClosedAndHoldsNobodyUp() {
+  void slowSubscriberIsClosedWithoutBlockingOthers() {
     String text = "x".repeat(1 << 20);
     try (RespClient slow = node.connect();
         RespClient quick = node.connect();
@@ -207,7 +212,7 @@ final class PubSubCommandsTest {
   }
 
   @Test
-  void whoHasGoneListensNoMore() {
+  void disconnectRemovesSubscriptions() {
     try (RespClient other = node.connect()) {
       try (RespClient client = node.connect()) {
         client.expect("SUBSCRIBE a", "[\"subscribe\", \"a\", 1]");

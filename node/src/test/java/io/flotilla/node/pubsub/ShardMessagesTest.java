@@ -7,7 +7,10 @@ import io.flotilla.node.session.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Sessions that expire and queues built of scripts depend on what shards publish. */
+/**
+ * Tests the messages that shards publish, which session expiry handlers and script-based queues
+ * depend on.
+ */
 final class ShardMessagesTest {
   private final TestNode node = TestNode.leading(2);
   private final RespClient listener = node.connect();
@@ -20,25 +23,25 @@ final class ShardMessagesTest {
     node.close();
   }
 
-  private void listen(String choice) {
-    writer.expect("CONFIG SET notify-keyspace-events " + choice, "OK");
+  private void listen(String flags) {
+    writer.expect("CONFIG SET notify-keyspace-events " + flags, "OK");
     listener.call("PSUBSCRIBE *");
   }
 
-  private void hear(String channel, String text) {
+  private void expectMessage(String channel, String text) {
     listener.expectNext("[\"pmessage\", \"*\", \"%s\", \"%s\"]".formatted(channel, text));
   }
 
   @Test
-  void onlyTheChosenClassesArePublished() {
+  void onlyConfiguredClassesArePublished() {
     listen("KEl");
     writer.expect("SET a 1", "OK").expect("RPUSH q 1", "1");
-    hear("__keyspace@0__:q", "rpush");
-    hear("__keyevent@0__:rpush", "q");
+    expectMessage("__keyspace@0__:q", "rpush");
+    expectMessage("__keyevent@0__:rpush", "q");
   }
 
   @Test
-  void readsMissAndWritesMakeNewKeys() {
+  void publishesKeymissAndNewEvents() {
     listen("Emn");
     writer
         .expect("SETNX a 1", "1")
@@ -46,23 +49,23 @@ final class ShardMessagesTest {
         .expect("TTL b", "-2")
         .expect("EVAL redis.call('hgetall','c') 1 c", "nil")
         .expect("SET d 1", "OK");
-    hear("__keyevent@0__:new", "a");
-    hear("__keyevent@0__:keymiss", "b");
-    hear("__keyevent@0__:keymiss", "c");
-    hear("__keyevent@0__:new", "d");
+    expectMessage("__keyevent@0__:new", "a");
+    expectMessage("__keyevent@0__:keymiss", "b");
+    expectMessage("__keyevent@0__:keymiss", "c");
+    expectMessage("__keyevent@0__:new", "d");
   }
 
   @Test
-  void aScriptsMessagesAndEventsKeepTheirOrderAmongThoseOfItsClient() {
+  void scriptMessagesAndEventsKeepClientOrder() {
     listen("EA");
     writer.pipeline(
         "EVAL redis.call('publish','news',1);redis.call('set','a',1) 1 a", "PUBLISH news 2");
-    hear("news", "1");
-    hear("__keyevent@0__:set", "a");
-    hear("news", "2");
+    expectMessage("news", "1");
+    expectMessage("__keyevent@0__:set", "a");
+    expectMessage("news", "2");
   }
 
-  /** The events wait in memory until the script has ended. */
+  /** The events are buffered in memory until the script ends. */
   @Test
   void subscribersAreClosedWhenAScriptCausesTooManyEvents() {
     writer.expect("CONFIG SET notify-keyspace-events EA", "OK");
@@ -74,7 +77,7 @@ final class ShardMessagesTest {
   }
 
   @Test
-  void aScriptPublishesToTheShardChannelsOfItsShard() {
+  void scriptPublishesOnlyToOwnShardChannels() {
     listener.call("SSUBSCRIBE a");
     assertThat(writer.call("EVAL redis.call('spublish','a',1) 1 b")).contains("non local key");
     assertThat(writer.call("EVAL_RO redis.call('spublish','a',2) 1 a"))
@@ -84,7 +87,7 @@ final class ShardMessagesTest {
   }
 
   @Test
-  void aLetterThatMeansNothingChangesNothing() {
+  void invalidEventClassChangesNothing() {
     listen("EKA");
     assertThat(writer.call("CONFIG SET notify-keyspace-events K?"))
         .contains("Invalid event class character");

@@ -1,4 +1,4 @@
-/** Messages from clients to clients, tested over real sockets. */
+/** Tests of Pub/Sub over real sockets. */
 @NullMarked
 package io.flotilla.node.pubsub;
 

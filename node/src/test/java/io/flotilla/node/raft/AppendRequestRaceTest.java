@@ -3,7 +3,7 @@ package io.flotilla.node.raft;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;

@@ -3,10 +3,11 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.raft.RaftLinks.Subject;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.transport.RaftLinks.Subject;
+import io.flotilla.statemachine.ids.NodeId;
 import java.lang.management.LockInfo;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
@@ -26,8 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A replica that waits for its disk holds up no other group of its node: heartbeats, rounds of
- * reads and clients of all groups pass through a few threads, which must never wait with it.
+ * A replica that waits for its disk must not stall the node's other groups: heartbeats, ReadIndex
+ * rounds and clients of all groups share a few threads, which must never block on it.
  */
 @Tag("cluster")
 class BusyReplicaTest {
@@ -36,48 +37,49 @@ class BusyReplicaTest {
   @TempDir Path dir;
 
   @Test
-  void aSnapshotThatIsSlowlyPutInPlaceHoldsUpNoOtherGroup() throws Exception {
+  void slowSnapshotInstallDoesNotStallOtherGroups() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
-      GroupId filled = cluster.createGroup();
+      GroupId catchingUp = cluster.createGroup();
       GroupId other = cluster.createGroup();
-      NodeId node = cluster.others(cluster.leader(filled)).getFirst();
-      LogPosition last = LaggingReplica.leaveBehind(cluster, filled, node, 900, "x".repeat(1000));
+      NodeId node = cluster.others(cluster.leader(catchingUp)).getFirst();
+      LogPosition last =
+          LaggingReplica.leaveBehind(cluster, catchingUp, node, 900, "x".repeat(1000));
       CompletableFuture<Void> begins = new CompletableFuture<>();
-      cluster.road((subject, question) ->
-          subject == Subject.SNAPSHOT ? begins.thenCompose(now -> question.get()) : question.get());
+      cluster.interceptRpcs((subject, request) ->
+          subject == Subject.SNAPSHOT ? begins.thenCompose(now -> request.get()) : request.get());
       cluster.start(node);
       cluster.transferLeadership(other, node);
-      SnapshotFiles files = cluster.snapshots(node, filled);
-      synchronized (files) { // To put a snapshot in place takes this, under Ratis' lock.
+      SnapshotFiles files = cluster.snapshots(node, catchingUp);
+      synchronized (files) { // Installing a snapshot takes this monitor while holding Ratis's lock.
         begins.complete(null);
-        await("the snapshot arrives").until(() -> somebodyWaitsFor(files));
-        servesAlone(cluster, other, node);
+        await("the snapshot arrives").until(() -> hasBlockedThread(files));
+        assertGroupServes(cluster, other, node);
       }
-      cluster.awaitApplied(node, filled, last.index());
+      cluster.awaitApplied(node, catchingUp, last.index());
       assertThat(cluster.halts()).isEmpty();
     }
   }
 
-  /** More than Ratis' log takes in without blocking whoever brings it. */
+  /** Sends more than Ratis's log can queue without blocking the caller. */
   @Test
-  void aLongCatchUpOnASlowDiskHoldsUpNoOtherGroup() throws Exception {
+  void longCatchUpOnSlowDiskDoesNotStallOtherGroups() throws Exception {
     RaftSettings large = RaftCluster.stable().withLog(1 << 20, 4 << 20, 64L << 20, 1_000_000, 0);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, large)) {
-      GroupId filled = cluster.createGroup();
+      GroupId catchingUp = cluster.createGroup();
       GroupId other = cluster.createGroup();
-      NodeId node = cluster.others(cluster.leader(filled)).getFirst();
+      NodeId node = cluster.others(cluster.leader(catchingUp)).getFirst();
       cluster.stop(node);
-      NodeId leader = cluster.leader(filled);
+      NodeId leader = cluster.leader(catchingUp);
       for (int i = 0; i < 60; i++) {
         for (int j = 0; j < 99; j++) {
-          cluster.propose(leader, filled, "a short one");
+          cluster.propose(leader, catchingUp, "a short one");
         }
-        RaftCluster.awaitEvent(cluster.propose(leader, filled, "and wait"), "applied");
+        RaftCluster.awaitEvent(cluster.propose(leader, catchingUp, "and wait"), "applied");
       }
-      long last = cluster.write(filled, "last").index();
-      try (StillDisk disk = new StillDisk(node, filled)) {
-        CountDownLatch hears = new CountDownLatch(1);
-        ByteString id = RaftGroupId.valueOf(filled.uuid()).toByteString();
+      long last = cluster.write(catchingUp, "last").index();
+      try (StalledDisk disk = new StalledDisk(node, catchingUp)) {
+        CountDownLatch received = new CountDownLatch(1);
+        ByteString id = RaftGroupId.valueOf(catchingUp.uuid()).toByteString();
         CodeInjectionForTesting.put(
             APPEND,
             (local, remote, args) -> {
@@ -85,16 +87,16 @@ class BusyReplicaTest {
               if (node.hex().equals(String.valueOf(local))
                   && request.getEntriesCount() > 0
                   && request.getServerRequest().getRaftGroupId().getId().equals(id)) {
-                hears.countDown();
+                received.countDown();
               }
               return false;
             });
         cluster.start(node);
-        await("the first append reaches the replica").until(() -> hears.getCount() == 0);
+        await("the first append reaches the replica").until(() -> received.getCount() == 0);
         cluster.transferLeadership(other, node);
-        servesAlone(cluster, other, node);
-        disk.goOn();
-        cluster.awaitApplied(node, filled, last);
+        assertGroupServes(cluster, other, node);
+        disk.resume();
+        cluster.awaitApplied(node, catchingUp, last);
       } finally {
         CodeInjectionForTesting.remove(APPEND);
       }
@@ -104,7 +106,7 @@ class BusyReplicaTest {
 
   /** A log can be larger than the heap, and a restart replays all of it. */
   @Test
-  void committedEntriesStayInTheLogWhileTheReplicasLoopIsBusy() throws Exception {
+  void committedEntriesStayInLogWhileLoopIsBusy() throws Exception {
     int entries = 48;
     RaftSettings large = RaftCluster.stable().withLog(1 << 20, 4 << 20, 64L << 20, 1_000_000, 0);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, large)) {
@@ -121,7 +123,7 @@ class BusyReplicaTest {
         }
         last = cluster.write(group, "last").index();
         RaftServer.Division division = cluster.division(node, group);
-        await("Ratis has handed over all that it will")
+        await("Ratis has delivered all the entries that it will")
             .until(() -> division.getRaftLog().getLastCommittedIndex() >= last && isIdle(division));
         journal.loop().execute(() -> queued.complete(journal.entries().size()));
       } finally {
@@ -135,7 +137,7 @@ class BusyReplicaTest {
 
   /** Ratis applies all committed entries before it closes a replica and reports the reason. */
   @Test
-  void aBusyReplicaThatLearnsOfItsRemovalDoesNotHaltItsNode() throws Exception {
+  void removalOfBusyReplicaDoesNotHaltNode() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.others(cluster.leader(group)).getFirst();
@@ -147,7 +149,7 @@ class BusyReplicaTest {
         long last = cluster.write(group, "unapplied").index();
         await().until(() -> division.getRaftLog().getLastCommittedIndex() >= last);
         cluster.firewall().isolate(node, others);
-        cluster.changing(
+        cluster.retryAtLeader(
             group,
             leader ->
                 leader
@@ -155,7 +157,7 @@ class BusyReplicaTest {
                     .join());
         cluster.firewall().heal();
         await().until(() -> division.getInfo().getLifeCycleState() == LifeCycle.State.CLOSING);
-        await("the watchdog leaves it alone")
+        await("the watchdog does not halt the node")
             .during(Duration.ofMillis(2 * CloseTimer.REPORT_MILLIS_MAX))
             .failFast(() -> !cluster.halts().isEmpty())
             .until(() -> cluster.halts().isEmpty());
@@ -175,11 +177,11 @@ class BusyReplicaTest {
   }
 
   /**
-   * Commits some dozens of writes and waits until both followers have applied them, which takes an
+   * Commits a few dozen writes and waits until both followers have applied them, which takes an
    * append and a later heartbeat on each link. The busy replica stays blocked until this returns,
-   * so a thread that waited with it would fail the test however long the timeouts are.
+   * so a shared thread blocked on it would fail the test however long the timeouts are.
    */
-  private static void servesAlone(RaftCluster cluster, GroupId group, NodeId leader) {
+  private static void assertGroupServes(RaftCluster cluster, GroupId group, NodeId leader) {
     long term = cluster.log(leader, group).currentTerm();
     for (int i = 0; i < 50; i++) {
       RaftCluster.awaitEvent(cluster.propose(leader, group, "served " + i), "applied");
@@ -189,7 +191,7 @@ class BusyReplicaTest {
     assertThat(cluster.log(leader, group).currentTerm()).isEqualTo(term);
   }
 
-  private static boolean somebodyWaitsFor(Object lock) {
+  private static boolean hasBlockedThread(Object lock) {
     return Arrays.stream(ManagementFactory.getThreadMXBean().dumpAllThreads(false, false))
         .anyMatch(thread -> {
           LockInfo waits = thread.getLockInfo();

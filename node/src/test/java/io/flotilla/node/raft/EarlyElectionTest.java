@@ -3,8 +3,8 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,13 +17,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Why: a leader whose process has ended is replaced without a time-out, and one follower's broken
- * link unseats nobody.
+ * A leader whose process has exited is replaced without waiting for a timeout, and one follower's
+ * broken link does not depose a leader.
  */
 @Tag("cluster")
 final class EarlyElectionTest {
   /** Longer than any wait of the test, so that only an early election can raise the term. */
-  private static final RaftSettings PATIENT =
+  private static final RaftSettings LONG_TIMEOUTS =
       RaftCluster.quick()
           .withElectionTimeouts(
               TestTimeouts.WAIT.multipliedBy(10), TestTimeouts.WAIT.multipliedBy(12));
@@ -31,8 +31,8 @@ final class EarlyElectionTest {
   @TempDir Path dir;
 
   @Test
-  void followersStandWhenTheirLeadersLinksClose() throws Exception {
-    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, PATIENT)) {
+  void followersCampaignWhenLeadersLinksClose() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, LONG_TIMEOUTS)) {
       GroupId group = growToThree(cluster);
       long term = cluster.write(group, "before").term();
       NodeId leader = cluster.leader(group);
@@ -41,7 +41,7 @@ final class EarlyElectionTest {
               cluster.others(leader).stream()
                   .allMatch(node -> cluster.log(node, group).leader() != null));
 
-      EarlyElection.maybeBegin(
+      EarlyElection.maybeStart(
           Objects.requireNonNull(cluster.host(cluster.others(leader).getFirst()).replica(group)),
           leader);
       await().during(Duration.ofSeconds(1)).until(() -> cluster.log(leader, group).isLeader());
@@ -60,7 +60,8 @@ final class EarlyElectionTest {
   }
 
   /**
-   * One voter wins its first election for sure; a split vote of three would wait for the time-out.
+   * A single voter always wins its first election; a split vote among three would wait for the
+   * timeout.
    */
   private static GroupId growToThree(RaftCluster cluster) throws IOException {
     GroupId group = cluster.createGroup();

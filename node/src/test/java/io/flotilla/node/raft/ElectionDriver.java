@@ -1,6 +1,6 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -76,7 +76,7 @@ final class ElectionDriver implements AutoCloseable {
             .filter(member -> mayCampaign(member) && reachesMajority(member, members))
             .toList();
     if (!eligible.isEmpty()) {
-      // In turns, because a replica with a shorter log cannot win.
+      // Round-robin, because a replica with a shorter log cannot win.
       ElectionHooks.campaign(
           eligible.get(attempts.merge(group, 1, Integer::sum) % eligible.size()));
     }

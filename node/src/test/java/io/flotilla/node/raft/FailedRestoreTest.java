@@ -3,9 +3,9 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -18,12 +18,13 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 final class FailedRestoreTest {
   @Test
-  void aFailedInstallHaltsTheReplicaBeforeItsNextTask(@TempDir Path dir) throws Exception {
+  void failedInstallHaltsReplicaBeforeNextTask(@TempDir Path dir) throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       LogPosition last = cluster.write(group, "entry");
-      Replica replica = ((RatisMachine) cluster.division(node, group).getStateMachine()).replica();
+      Replica replica =
+          ((RatisStateMachine) cluster.division(node, group).getStateMachine()).replica();
       AtomicBoolean served = new AtomicBoolean();
       InputStream unreadable =
           new InputStream() {

@@ -1,17 +1,16 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.ratis.util.CodeInjectionForTesting;
 
 /**
- * A network between the Raft servers of one JVM whose links can be cut, one direction at a time, by
- * the hooks that Ratis has at its own tests' service: the receiver throws before it has looked at a
- * message.
+ * Simulates partitions between the Raft servers of one JVM, per direction, using Ratis's test
+ * hooks: the receiver throws before it processes a message.
  *
- * <p>The hooks are global to the JVM, so one firewall lives at a time; {@link #close} takes them
- * out.
+ * <p>The hooks are global to the JVM, so only one firewall may exist at a time; {@link #close}
+ * removes them.
  */
 public final class Firewall implements AutoCloseable {
   private static final String[] HOOKS = {
@@ -21,12 +20,12 @@ public final class Firewall implements AutoCloseable {
     "RaftServerImpl.startLeaderElection"
   };
 
-  /** After a follower has appended and flushed, before it answers. */
+  /** Runs after a follower has appended and flushed, before it responds. */
   private static final String ACKNOWLEDGE = "RaftServerImpl.appendEntries.logComplete";
 
   private record Link(String from, String to) {}
 
-  private final Set<Link> cut = ConcurrentHashMap.newKeySet();
+  private final Set<Link> blocked = ConcurrentHashMap.newKeySet();
   private final Set<String> mute = ConcurrentHashMap.newKeySet();
 
   public Firewall() {
@@ -34,9 +33,9 @@ public final class Firewall implements AutoCloseable {
       CodeInjectionForTesting.put(
           hook,
           (local, remote, args) -> {
-            if (cut.contains(new Link(String.valueOf(remote), String.valueOf(local)))) {
+            if (blocked.contains(new Link(String.valueOf(remote), String.valueOf(local)))) {
               throw new IllegalStateException(
-                  "the firewall stands between " + remote + " and " + local);
+                  "firewall blocks traffic between " + remote + " and " + local);
             }
             return false;
           });
@@ -45,46 +44,46 @@ public final class Firewall implements AutoCloseable {
         ACKNOWLEDGE,
         (local, remote, args) -> {
           if (mute.contains(String.valueOf(local))) {
-            throw new IllegalStateException("the answer of " + local + " is lost");
+            throw new IllegalStateException("the response of " + local + " is lost");
           }
           return false;
         });
   }
 
-  /** Lets nothing pass from one node to the other. */
-  public void cut(NodeId from, NodeId to) {
-    cut.add(new Link(from.hex(), to.hex()));
+  /** Blocks all traffic from one node to the other. */
+  public void block(NodeId from, NodeId to) {
+    blocked.add(new Link(from.hex(), to.hex()));
   }
 
-  /** Lets nothing pass between a node and the others, either way. */
+  /** Blocks all traffic between a node and the others, in both directions. */
   public void isolate(NodeId node, Iterable<NodeId> others) {
     for (NodeId other : others) {
       if (!other.equals(node)) {
-        cut(node, other);
-        cut(other, node);
+        block(node, other);
+        block(other, node);
       }
     }
   }
 
-  /** Whether a message from one node reaches the other: for links that are not Ratis' own. */
+  /** Whether a message from one node reaches the other; for links outside Ratis. */
   public boolean passes(NodeId from, NodeId to) {
-    return !cut.contains(new Link(from.hex(), to.hex()));
+    return !blocked.contains(new Link(from.hex(), to.hex()));
   }
 
-  /** Lets the node take entries in, but loses its answers to them. */
+  /** Lets the node append entries, but drops its acknowledgments. */
   public void muteAcknowledgements(NodeId node) {
     mute.add(node.hex());
   }
 
   /** Opens the links between two nodes. */
   public void join(NodeId one, NodeId other) {
-    cut.remove(new Link(one.hex(), other.hex()));
-    cut.remove(new Link(other.hex(), one.hex()));
+    blocked.remove(new Link(one.hex(), other.hex()));
+    blocked.remove(new Link(other.hex(), one.hex()));
   }
 
   /** Opens all links. */
   public void heal() {
-    cut.clear();
+    blocked.clear();
     mute.clear();
   }
 

@@ -2,8 +2,8 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -29,7 +29,7 @@ final class FirstElectionsTest {
   }
 
   @Test
-  void groupWithoutAPreferredLeaderUsesTheConfiguredTimeout() {
+  void groupWithoutPreferredLeaderUsesConfiguredTimeout() {
     assertThat(elections.timeout(new GroupId(new UUID(5, 6)))).isEmpty();
   }
 }

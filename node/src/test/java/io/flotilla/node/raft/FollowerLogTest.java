@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,17 +54,17 @@ final class FollowerLogTest {
   }
 
   @Test
-  void leaderWithAQueuedTruncationDoesNotCountItsOwnDisk() throws IOException {
+  void leaderWithQueuedTruncationDoesNotCountItsOwnDisk() throws IOException {
     first.noOps(10).deliver(follower, 0, 10);
     ScriptedLog second = first.successor(0).voters(voters);
     second.deliver(other, 0, 1);
     cluster.stop(follower);
 
-    try (StillDisk disk = new StillDisk(follower)) {
+    try (StalledDisk disk = new StalledDisk(follower)) {
       cluster.start(follower);
       var unused = second.send(follower, 1, 1);
       cluster.firewall().heal();
-      cluster.firewall().cut(other, follower); // so that the follower wins
+      cluster.firewall().block(other, follower); // so that the follower wins
       await("the new leader's first entry on the other disk")
           .ignoreExceptions()
           .until(() -> cluster.status(other, GROUP).flushed() >= 2);
@@ -73,13 +73,13 @@ final class FollowerLogTest {
           .during(Duration.ofSeconds(1))
           .failFast(() -> cluster.status(follower, GROUP).committed() >= 2)
           .until(() -> cluster.status(follower, GROUP).flushed() == 0);
-      disk.goOn();
+      disk.resume();
     }
     cluster.awaitApplied(other, GROUP, cluster.write(GROUP, "on both disks").index());
   }
 
   @Test
-  void repeatedAppendKeepsTheConfigurationOfALaterEntry() throws IOException {
+  void repeatedAppendKeepsLaterConfiguration() throws IOException {
     NodeId added = cluster.addNode();
     first.noOps(3).voters(cluster.nodes()).deliver(follower, 0, 4);
 
@@ -89,7 +89,7 @@ final class FollowerLogTest {
   }
 
   @Test
-  void conflictingAppendDiscardsTheConfigurationOfALaterEntry() throws IOException {
+  void conflictingAppendDiscardsLaterConfiguration() throws IOException {
     NodeId added = cluster.addNode();
     first.noOps(3).voters(cluster.nodes()).deliver(follower, 0, 4);
 
@@ -99,7 +99,7 @@ final class FollowerLogTest {
   }
 
   @Test
-  void configurationOfASnapshotOutlastsTheAppendsBeforeItsEntry() throws Exception {
+  void snapshotConfigurationSurvivesEarlierAppends() throws Exception {
     NodeId added = cluster.addNode();
     Path snapshot = snapshotOf(first.noOps(7).voters(cluster.nodes()));
     first.install(follower, snapshot, SNAPSHOT);
@@ -111,7 +111,7 @@ final class FollowerLogTest {
 
   @ParameterizedTest(name = "configuration at index {0}")
   @ValueSource(ints = {7, 8}) // at the log's next index, and beyond it
-  void supersededConfigurationOfASnapshotDoesNotReturnAtStartup(int index) throws Exception {
+  void supersededSnapshotConfigurationDoesNotReturnAtStartup(int index) throws Exception {
     NodeId added = cluster.addNode();
     first.install(follower, snapshotOf(first.noOps(index - 1).voters(cluster.nodes())), SNAPSHOT);
     first.successor(SNAPSHOT).voters(voters).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 1);
@@ -122,10 +122,10 @@ final class FollowerLogTest {
     assertThat(cluster.log(follower, GROUP).voters().current()).doesNotContain(added);
   }
 
-  /** A crash can come after the snapshot is in place and before the log is discarded. */
+  /** A crash can occur after the snapshot is installed and before the log is discarded. */
   @ParameterizedTest(name = "stale entries up to {0}, crash: {1}")
   @CsvSource({"3, false", "5, false", "9, false", "3, true", "5, true", "9, true"})
-  void snapshotReplacesAStaleLog(int last, boolean crash) throws Exception {
+  void snapshotReplacesStaleLog(int last, boolean crash) throws Exception {
     first.noOps(last).deliver(follower, 0, last);
     ScriptedLog second = first.successor(0).voters(voters).noOps(5);
     Path snapshot = snapshotOf(second);
@@ -142,7 +142,7 @@ final class FollowerLogTest {
 
   /** Releases without the check continued the log after the stale entries. */
   @Test
-  void startupDiscardsStaleEntriesUnderASnapshotAndKeepsLaterOnes() throws Exception {
+  void startupDiscardsStaleEntriesUnderSnapshotAndKeepsLaterOnes() throws Exception {
     first.noOps(5).deliver(follower, 0, SNAPSHOT);
     first.successor(SNAPSHOT).noOps(2).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 2);
 
@@ -152,7 +152,7 @@ final class FollowerLogTest {
   }
 
   @Test
-  void startupDiscardsStaleEntriesOfALaterTermThatIsOlderThanTheSnapshots() throws Exception {
+  void startupDiscardsLaterEntriesWithTermBelowSnapshotTerm() throws Exception {
     first.noOps(5).deliver(follower, 0, SNAPSHOT);
     first.successor(SNAPSHOT).noOps(2).deliver(follower, SNAPSHOT + 1, SNAPSHOT + 2);
 
@@ -162,11 +162,11 @@ final class FollowerLogTest {
   }
 
   @Test
-  void snapshotIsNotInstalledOverAStaleLogThatCannotBeTruncated() throws Exception {
+  void snapshotIsNotInstalledIfStaleLogCannotBeTruncated() throws Exception {
     first.noOps(9).deliver(follower, 0, 9);
     ScriptedLog second = first.successor(0).voters(voters).noOps(4);
     Path snapshot = snapshotOf(second);
-    Path segment = cluster.folder(follower, GROUP).resolve("current/log_inprogress_0");
+    Path segment = cluster.groupDirectory(follower, GROUP).resolve("current/log_inprogress_0");
     Files.delete(segment);
     Files.createDirectory(segment);
 
@@ -175,7 +175,7 @@ final class FollowerLogTest {
   }
 
   @Test
-  void matchingLogContinuesAfterASnapshot() throws Exception {
+  void matchingLogContinuesAfterSnapshot() throws Exception {
     first.noOps(9).deliver(follower, 0, 8);
 
     first.install(follower, snapshotOf(first), SNAPSHOT);
@@ -192,9 +192,9 @@ final class FollowerLogTest {
   }
 
   private void restartWith(Path snapshot) throws IOException {
-    Path folder = cluster.snapshots(follower, GROUP).folder();
+    Path directory = cluster.snapshots(follower, GROUP).directory();
     cluster.stop(follower);
-    Files.copy(snapshot, Files.createDirectories(folder).resolve(snapshot.getFileName()));
+    Files.copy(snapshot, Files.createDirectories(directory).resolve(snapshot.getFileName()));
     cluster.start(follower);
   }
 

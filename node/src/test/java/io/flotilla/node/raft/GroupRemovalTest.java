@@ -4,10 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.GroupDirectories;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.UntrustedDataException;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,8 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A replica that is removed is there as a whole or not at all, wherever the process ends: half of
- * one was refused at the next start as a log that had lost entries, and the node with it.
+ * A removed replica is either complete or absent, whenever the process exits. A partial one used to
+ * be rejected at startup as a log that had lost entries, so the node did not start.
  */
 @Tag("cluster")
 class GroupRemovalTest {
@@ -32,8 +36,8 @@ class GroupRemovalTest {
 
   @TempDir Path dir;
 
-  /** A node's Raft directory with two groups, closed in order. */
-  private Path whole;
+  /** The Raft directory of a cleanly stopped node with two groups. */
+  private Path raftDir;
 
   private GroupId stays;
   private GroupId leaves;
@@ -43,7 +47,7 @@ class GroupRemovalTest {
   }
 
   @BeforeEach
-  void makeReplicas() throws Exception {
+  void createReplicas() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       NodeId node = cluster.nodes().getFirst();
       stays = cluster.createGroup();
@@ -53,7 +57,7 @@ class GroupRemovalTest {
         cluster.host(node).takeSnapshot(group).join();
         cluster.write(group, "behind it");
       }
-      whole = cluster.dir(node);
+      raftDir = cluster.dir(node);
     }
   }
 
@@ -65,30 +69,30 @@ class GroupRemovalTest {
     }
   }
 
-  /** What a node does with its folders before it opens any. */
-  private static GroupFolders open(Path raft, GroupId... leaving) throws IOException {
-    GroupFolders folders = new GroupFolders(raft, step -> {});
+  /** Performs the node's startup steps on its directories. */
+  private static GroupDirectories open(Path raft, GroupId... leaving) throws IOException {
+    GroupDirectories directories = new GroupDirectories(raft, step -> {});
     for (GroupId group : leaving) {
-      folders.takeAway(group);
+      directories.markForDeletion(group);
     }
-    folders.inspect(ENTRY_BYTES);
-    return folders;
+    directories.inspect(ENTRY_BYTES);
+    return directories;
   }
 
-  private static Path folderOf(Path raft, GroupId group) {
-    return raft.resolve(RatisSettings.GROUPS_FOLDER).resolve(group.toString());
+  private static Path directoryOf(Path raft, GroupId group) {
+    return raft.resolve(RatisSettings.GROUPS_DIRECTORY).resolve(group.toString());
   }
 
   @Test
-  void killedAtEachStepItGoesOnAtTheNextStart() throws Exception {
+  void removalResumesAfterCrashAtAnyStep() throws Exception {
     int kills = 0;
     boolean killed = true;
     while (killed) {
       Path raft = dir.resolve("killed at " + kills);
-      copy(whole, raft);
+      copy(raftDir, raft);
       int[] left = {kills};
-      GroupFolders ending =
-          new GroupFolders(
+      GroupDirectories dying =
+          new GroupDirectories(
               raft,
               step -> {
                 if (left[0]-- == 0) {
@@ -96,39 +100,39 @@ class GroupRemovalTest {
                 }
               });
       try {
-        ending.takeAway(leaves);
-        ending.finishRemovals();
+        dying.markForDeletion(leaves);
+        dying.finishRemovals();
         killed = false;
       } catch (Killed e) {
         kills++;
       }
-      // Also where it is not known that the group was being removed.
+      // Startup must also succeed without knowing that the group was being removed.
       open(raft);
       open(raft, leaves).finishRemovals();
-      assertThat(Disk.list(raft.resolve(RatisSettings.GROUPS_FOLDER)))
-          .containsExactly(folderOf(raft, stays));
-      assertThat(Disk.list(raft.resolve(RatisSettings.REMOVED_FOLDER))).isEmpty();
+      assertThat(DurableFiles.list(raft.resolve(RatisSettings.GROUPS_DIRECTORY)))
+          .containsExactly(directoryOf(raft, stays));
+      assertThat(DurableFiles.list(raft.resolve(RatisSettings.REMOVED_DIRECTORY))).isEmpty();
     }
     assertThat(kills).as("steps at which it was killed").isGreaterThan(8);
   }
 
-  /** As it was left by a program that deleted file by file in place. */
+  /** The state left by a version that deleted the files in place, one by one. */
   @Test
-  void theRemainsOfAReplicaThatWasLeavingAreRemovedUnread() throws Exception {
-    try (Stream<Path> log = Files.list(folderOf(whole, leaves).resolve("current"))) {
+  void remainsOfLeavingReplicaAreDeletedUnread() throws Exception {
+    try (Stream<Path> log = Files.list(directoryOf(raftDir, leaves).resolve("current"))) {
       for (Path file : (Iterable<Path>) log::iterator) {
         Files.delete(file);
       }
     }
-    assertThatThrownBy(() -> open(whole)).isInstanceOf(UntrustedDataException.class);
-    open(whole, leaves);
-    assertThat(folderOf(whole, leaves)).doesNotExist();
-    assertThat(folderOf(whole, stays)).exists();
+    assertThatThrownBy(() -> open(raftDir)).isInstanceOf(UntrustedDataException.class);
+    open(raftDir, leaves);
+    assertThat(directoryOf(raftDir, leaves)).doesNotExist();
+    assertThat(directoryOf(raftDir, stays)).exists();
   }
 
-  /** Ratis' log may wait for itself for ever when it is closed; here the machine's loop does. */
+  /** Ratis's log may deadlock on close; here the state machine's loop hangs instead. */
   @Test
-  void aReplicaThatDoesNotCloseIsRemovedAllTheSame() throws Exception {
+  void replicaThatHangsOnCloseIsStillRemoved() throws Exception {
     CompletableFuture<Void> held = new CompletableFuture<>();
     try (RaftCluster cluster =
         RaftCluster.ofJournals(dir.resolve("hangs"), 1, RaftCluster.stable())) {
@@ -141,24 +145,24 @@ class GroupRemovalTest {
       await("an entry that waits for the loop")
           .until(() -> log.committedIndex() > log.lastApplied().index());
       host.removeGroup(group, true).get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
-      assertThat(cluster.folder(node, group)).doesNotExist();
+      assertThat(cluster.groupDirectory(node, group)).doesNotExist();
       assertThat(cluster.halts()).isEmpty();
     } finally {
       held.complete(null);
     }
   }
 
-  /** One that waited for its turn to be written made the folder again. */
+  /** A queued snapshot used to recreate the directory. */
   @Test
-  void aSnapshotThatComesLateDoesNotBringTheFolderBack() throws Exception {
-    GroupFolders folders = open(whole);
-    GroupFolder folder = folders.of(leaves);
-    folders.takeAway(leaves);
+  void lateSnapshotDoesNotRecreateDirectory() throws Exception {
+    GroupDirectories directories = open(raftDir);
+    GroupDirectory directory = directories.of(leaves);
+    directories.markForDeletion(leaves);
     assertThatThrownBy(
-            () -> JournalCut.write(folder.snapshots(), new LogPosition(1, 100), "too late"))
+            () -> JournalSnapshot.write(directory.snapshots(), new LogPosition(1, 100), "too late"))
         .isInstanceOf(NoSuchFileException.class);
-    assertThatThrownBy(() -> folder.spentSegments().keep(100))
+    assertThatThrownBy(() -> directory.fileDeleter().linkUpTo(100))
         .isInstanceOf(NoSuchFileException.class);
-    assertThat(folder.root()).doesNotExist();
+    assertThat(directory.root()).doesNotExist();
   }
 }

@@ -35,7 +35,7 @@ final class InterruptedCatchUpTest extends LostLeaderFixture {
 
   /** The leader clears "initializing" as soon as it has appended the joint configuration. */
   @Test
-  void newVoterWithoutTheJointEntryStillVotesAfterItsElectionTimeout() throws IOException {
+  void newVoterWithoutJointEntryStillVotesAfterElectionTimeout() throws IOException {
     log.joint(three, four);
     log.deliver(b, 0, 1);
     log.deliver(c, 0, 1);
@@ -53,7 +53,7 @@ final class InterruptedCatchUpTest extends LostLeaderFixture {
   }
 
   @Test
-  void deposedLeaderRestartsDuringASnapshotTransfer() throws Exception {
+  void deposedLeaderRestartsDuringSnapshotTransfer() throws Exception {
     log.joint(three, four).deliver(b, 0, 1);
     ScriptedLog second = log.successor(0).voters(three).noOps(4);
     snapshotOf(second);
@@ -65,22 +65,22 @@ final class InterruptedCatchUpTest extends LostLeaderFixture {
   }
 
   @Test
-  void startupForgetsTheConfigurationOfADiscardedEntry() throws Exception {
+  void startupForgetsConfigurationOfDiscardedEntry() throws Exception {
     log.noOps(2).joint(three, four).deliver(b, 0, 3);
     ScriptedLog second = log.successor(0).voters(three).noOps(4);
     Path snapshot = snapshotOf(second);
     sendFirstChunk(second);
 
-    Path folder = cluster.snapshots(b, GROUP).folder();
+    Path directory = cluster.snapshots(b, GROUP).directory();
     cluster.stop(b);
-    Files.copy(snapshot, Files.createDirectories(folder).resolve(snapshot.getFileName()));
+    Files.copy(snapshot, Files.createDirectories(directory).resolve(snapshot.getFileName()));
     cluster.start(b);
 
     assertThat(cluster.log(b, GROUP).voters().current()).doesNotContain(d);
   }
 
   @Test
-  void replicaThatLoadsASnapshotRejectsACandidateWithAShorterLog() throws Exception {
+  void replicaLoadingSnapshotRejectsCandidateWithShorterLog() throws Exception {
     var shorter = log.noOps(1).voteRequest(b);
     log.noOps(4).deliver(b, 0, 3);
     Path snapshot = snapshotOf(log);
@@ -108,7 +108,7 @@ final class InterruptedCatchUpTest extends LostLeaderFixture {
 
   /** A snapshot carries the leader's newest configuration, which need not be committed. */
   @Test
-  void leaderWhoseLogEndsBeforeTheConfigurationOfItsSnapshotServes() throws Exception {
+  void leaderServesWhenLogEndsBeforeSnapshotConfiguration() throws Exception {
     log.noOps(7).joint(three, four);
     log.install(b, snapshotOf(log), SNAPSHOT);
     log.deliver(b, SNAPSHOT + 1, SNAPSHOT + 1);
@@ -120,7 +120,7 @@ final class InterruptedCatchUpTest extends LostLeaderFixture {
   }
 
   @Test
-  void listenerIsPromotedWhileItsElectionTimerWaitsForTheLock() throws Exception {
+  void listenerIsPromotedWhileElectionTimerWaitsForLock() throws Exception {
     log.joint(three, four);
     createListener(d);
     log.deliverToJoining(d, 0);
@@ -145,7 +145,7 @@ final class InterruptedCatchUpTest extends LostLeaderFixture {
         .anyMatch(t -> t.getState() == Thread.State.BLOCKED);
   }
 
-  /** Begins a transfer to b. Every chunk carries the leader's configuration, here entry 1. */
+  /** Starts a transfer to b. Every chunk carries the leader's configuration, here entry 1. */
   private void sendFirstChunk(ScriptedLog leader) throws IOException {
     InstallSnapshotRequestProto chunk =
         InstallSnapshotRequestProto.newBuilder()

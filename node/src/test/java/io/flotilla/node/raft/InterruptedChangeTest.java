@@ -3,9 +3,10 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.RaftHost.Members;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -25,7 +26,7 @@ final class InterruptedChangeTest {
   @TempDir Path dir;
 
   @Test
-  void nothingIsCommittedWhileAMajorityOfTheOldVotersKnowsOfNoChange() throws Exception {
+  void nothingCommitsWhileOldQuorumLacksTheChange() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       List<NodeId> old = List.copyOf(cluster.nodes());
@@ -36,15 +37,15 @@ final class InterruptedChangeTest {
       NodeId staying = othersOf(old, leader).getFirst();
       long committed = status(cluster, leader, group).committed();
 
-      // One of the old voters gives its vote, and gets no entry.
-      cluster.road((subject, question) ->
+      // One of the old voters grants its vote, but receives no entry.
+      cluster.interceptRpcs((subject, request) ->
           subject == RaftLinks.Subject.APPEND
               ? CompletableFuture.failedFuture(new IOException("lost"))
-              : question.get());
+              : request.get());
       cluster.firewall().join(leader, staying);
       soon("it leads again").until(() -> cluster.log(leader, group).isLeader());
       cluster.firewall().isolate(staying, cluster.others(staying));
-      cluster.road((subject, question) -> question.get());
+      cluster.interceptRpcs((subject, request) -> request.get());
 
       soon("it commits or gives up")
           .until(() ->
@@ -57,17 +58,17 @@ final class InterruptedChangeTest {
   }
 
   /**
-   * Where a node is a listener among the old members and a voter among the new, whoever is elected
-   * fails to lead, for ever.
+   * If a node is a listener in the old configuration and a voter in the new one, every elected
+   * leader fails, forever.
    */
   @Test
-  void groupGoesOnAfterAnInterruptedPromotion() throws Exception {
+  void groupRecoversFromInterruptedPromotion() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       List<NodeId> old = List.copyOf(cluster.nodes());
       NodeId fresh = cluster.addNode();
       cluster.start(fresh).joinEmpty(group).join();
-      cluster.changing(
+      cluster.retryAtLeader(
           group, host -> host.addMembers(group, List.of(), peers(cluster, List.of(fresh))).join());
       Members before = new Members(peers(cluster, old), peers(cluster, List.of(fresh)));
       NodeId leader = interrupt(cluster, group, old, before, List.of(fresh));
@@ -79,7 +80,7 @@ final class InterruptedChangeTest {
   }
 
   @Test
-  void whoLeftByAnInterruptedChangeCanBeAddedAgain() throws Exception {
+  void memberRemovedByInterruptedChangeCanRejoin() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       List<NodeId> old = List.copyOf(cluster.nodes());
@@ -92,7 +93,7 @@ final class InterruptedChangeTest {
       cluster.host(leaving).joinEmpty(group).join();
       cluster.firewall().heal();
 
-      cluster.changing(
+      cluster.retryAtLeader(
           group,
           host -> host.addMembers(group, peers(cluster, List.of(leaving)), List.of()).join());
       cluster.awaitApplied(leaving, group, cluster.write(group, "with three").index());
@@ -101,13 +102,13 @@ final class InterruptedChangeTest {
   }
 
   /**
-   * Cuts off the leader's two fellows, and has it begin to put the coming in the place of the last
-   * of them.
+   * Isolates the leader's two followers and starts replacing the second of them with the joining
+   * nodes.
    *
-   * @return that leader, when it has stepped down
+   * @return that leader, after it has stepped down
    */
   private static NodeId interrupt(
-      RaftCluster cluster, GroupId group, List<NodeId> old, Members before, List<NodeId> coming) {
+      RaftCluster cluster, GroupId group, List<NodeId> old, Members before, List<NodeId> joining) {
     return soon("a change has begun before its leader stepped down")
         .until(
             () -> {
@@ -116,7 +117,7 @@ final class InterruptedChangeTest {
               NodeId leader = cluster.leader(group);
               othersOf(old, leader)
                   .forEach(node -> cluster.firewall().isolate(node, cluster.others(node)));
-              List<NodeId> wanted = new ArrayList<>(coming);
+              List<NodeId> wanted = new ArrayList<>(joining);
               wanted.addAll(List.of(leader, othersOf(old, leader).getFirst()));
               assertThat(
                       cluster

@@ -1,10 +1,10 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ReplicatedMachine;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardLoop;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLoop;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -22,8 +22,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plainest machine: it keeps the entries in their order, as text. It checks what every machine
- * may rely on, and notes what it was told.
+ * A minimal state machine that stores its entries in order, as text. It checks the guarantees that
+ * every state machine relies on, and records its callbacks.
  */
 public final class JournalMachine implements ReplicatedMachine {
   private final ShardLoop loop;
@@ -70,7 +70,7 @@ public final class JournalMachine implements ReplicatedMachine {
 
   private void step(long newTerm, long newIndex) {
     if (!loop.isOnLoop() || !busy.compareAndSet(false, true)) {
-      faults.add("not alone at " + newIndex);
+      faults.add("not exclusively on the loop at " + newIndex);
     }
     if (newIndex != index + 1 || newTerm < term) {
       faults.add("(" + newTerm + ", " + newIndex + ") after (" + term + ", " + index + ")");
@@ -95,11 +95,11 @@ public final class JournalMachine implements ReplicatedMachine {
   }
 
   @Override
-  public SnapshotCut beginSnapshot() {
+  public PendingSnapshot beginSnapshot() {
     List<String> frozen = new ArrayList<>(entries);
     LogPosition position = new LogPosition(term, index);
     CountDownLatch gate = snapshotGate;
-    return new SnapshotCut() {
+    return new PendingSnapshot() {
       @Override
       public LogPosition position() {
         return position;
@@ -144,27 +144,27 @@ public final class JournalMachine implements ReplicatedMachine {
     return List.copyOf(entries);
   }
 
-  /** What broke the contract of {@link ReplicatedMachine}; empty in a good world. */
+  /** Violations of the {@link ReplicatedMachine} contract; should be empty. */
   public List<String> faults() {
     return List.copyOf(faults);
   }
 
-  /** What it was told of leaders, in order. */
+  /** The leader changes that it was notified of, in order. */
   public List<String> leaders() {
     return List.copyOf(leaders);
   }
 
-  /** How often it took a snapshot in. */
+  /** How many snapshots it has restored. */
   public int restored() {
     return restored.get();
   }
 
-  /** Runs before each entry is applied; what it throws is thrown at apply. */
+  /** Sets a hook that runs before each entry is applied; its exceptions propagate from apply. */
   public void beforeApply(Consumer<String> hook) {
     beforeApply = hook;
   }
 
-  /** Snapshots that begin from now on are not written before the latch opens. */
+  /** Snapshots started from now on are not written until the latch opens. */
   public void holdSnapshotsUntil(CountDownLatch gate) {
     snapshotGate = gate;
   }

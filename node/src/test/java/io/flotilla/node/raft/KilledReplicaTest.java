@@ -2,11 +2,11 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.BufferedReader;
@@ -25,9 +25,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A process killed in the middle of its writes comes back with all that it had acknowledged, and
- * its preflight does not take the traces of the kill for damage: a replica that refuses without
- * reason is lost as well.
+ * A process killed during writes restarts with everything that it acknowledged, and its preflight
+ * does not mistake the effects of the kill for corruption: a replica that needlessly refuses to
+ * start is lost too.
  */
 @Tag("cluster")
 class KilledReplicaTest {
@@ -44,7 +44,7 @@ class KilledReplicaTest {
   @TempDir Path dir;
 
   @Test
-  void whatWasAcknowledgedBeforeAKillIsThereAfterIt() throws Exception {
+  void acknowledgedWritesSurviveKill() throws Exception {
     long acknowledged = -1;
     for (int kill = 0; kill < KILLS; kill++) {
       Path output = dir.resolve("output-" + kill);
@@ -64,21 +64,21 @@ class KilledReplicaTest {
       try (BufferedReader lines =
           new BufferedReader(
               new InputStreamReader(writer.getInputStream(), StandardCharsets.UTF_8))) {
-        int heard = 0;
+        int received = 0;
         for (String line = lines.readLine();
-            line != null && heard < ACKNOWLEDGED[kill];
+            line != null && received < ACKNOWLEDGED[kill];
             line = lines.readLine()) {
           if (line.startsWith("acknowledged ")) {
             long number = Long.parseLong(line.substring("acknowledged ".length()));
             assertThat(number)
-                .as("the writer counts on from what it found")
+                .as("the writer continues from the recovered entries")
                 .isGreaterThan(acknowledged);
             acknowledged = number;
-            heard++;
+            received++;
           }
         }
-        assertThat(heard)
-            .as("acknowledgements; the writer said: %s", Files.readString(output))
+        assertThat(received)
+            .as("acknowledgments; the writer's output: %s", Files.readString(output))
             .isEqualTo(ACKNOWLEDGED[kill]);
       } finally {
         writer.destroyForcibly();
@@ -114,8 +114,8 @@ class KilledReplicaTest {
                 small.withTransport(RaftSettings.Transport.GRPC),
                 null),
             (group, log, loop) -> journal[0] = new JournalMachine(log, loop),
-            (why, cause) -> {
-              throw new AssertionError(why, cause);
+            (reason, cause) -> {
+              throw new AssertionError(reason, cause);
             });
     if (host.groups().isEmpty()) {
       host.createGroup(GROUP, List.of(new Peer(NODE, "127.0.0.1", port)), List.of()).join();
@@ -124,8 +124,8 @@ class KilledReplicaTest {
   }
 
   /**
-   * The process that is killed: one voter that writes without end, eight entries in flight, and
-   * says what was acknowledged.
+   * The process that is killed: a single voter that writes continuously with eight entries in
+   * flight, and prints each acknowledgment.
    */
   static final class Writer {
     private Writer() {}
@@ -158,7 +158,7 @@ class KilledReplicaTest {
     }
 
     @Override
-    void applied(LogPosition place, String applied) {
+    void applied(LogPosition position, String applied) {
       System.out.println("acknowledged " + number);
       log.propose(new Numbered(log, number + 8));
     }

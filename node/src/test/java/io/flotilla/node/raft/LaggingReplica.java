@@ -2,12 +2,14 @@ package io.flotilla.node.raft;
 
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.Objects;
 
-/** A follower that was away while entries came whose log is gone now: it needs a snapshot. */
+/**
+ * Sets up a follower that missed entries which have since been purged, so that it needs a snapshot.
+ */
 final class LaggingReplica {
   private LaggingReplica() {}
 

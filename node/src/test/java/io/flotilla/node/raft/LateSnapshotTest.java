@@ -2,8 +2,9 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.transport.InboundRpcQueue;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Objects;
@@ -26,8 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A piece of a snapshot that arrives when nobody needs it any more, from a leader that was deposed
- * or over a link that was slow: the members that stand in it are those of its time.
+ * An obsolete snapshot chunk, from a deposed leader or delayed by a slow link, carries an outdated
+ * configuration.
  */
 @Tag("cluster")
 class LateSnapshotTest {
@@ -40,9 +41,9 @@ class LateSnapshotTest {
     cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable());
     GroupId group = cluster.createGroup();
     long last = cluster.write(group, "before").index();
-    NodeId leads = cluster.leader(group);
-    leader = RaftPeerId.valueOf(leads.hex());
-    NodeId node = cluster.others(leads).getFirst();
+    NodeId leaderNode = cluster.leader(group);
+    leader = RaftPeerId.valueOf(leaderNode.hex());
+    NodeId node = cluster.others(leaderNode).getFirst();
     cluster.awaitApplied(node, group, last);
     follower =
         Objects.requireNonNull(
@@ -58,33 +59,33 @@ class LateSnapshotTest {
     cluster.close();
   }
 
-  /** Should a release of Ratis mend it, this fails. */
+  /** This fails if a Ratis release fixes the bug. */
   @Test
-  void ratisTakesItsMembersForTheNewest() throws Exception {
-    assertThat(((RaftServerProtocol) follower).installSnapshot(piece(0)).getResult())
+  void ratisAdoptsStaleConfiguration() throws Exception {
+    assertThat(((RaftServerProtocol) follower).installSnapshot(chunk(0)).getResult())
         .isEqualTo(InstallSnapshotResult.NOT_LEADER);
     assertThat(follower.getRaftConf().getCurrentPeers()).hasSize(1);
   }
 
   @Test
-  void aDeposedLeadersPieceChangesNothing() throws Exception {
-    assertThat(answerTo(piece(0))).isEqualTo(InstallSnapshotResult.NOT_LEADER);
+  void deposedLeadersChunkChangesNothing() throws Exception {
+    assertThat(resultOf(chunk(0))).isEqualTo(InstallSnapshotResult.NOT_LEADER);
     assertThat(follower.getRaftConf().getCurrentPeers()).hasSize(3);
   }
 
   @Test
-  void aPieceOfWhatIsCommittedHereChangesNothing() throws Exception {
-    assertThat(answerTo(piece(follower.getInfo().getCurrentTerm())))
+  void chunkOfCommittedEntriesChangesNothing() throws Exception {
+    assertThat(resultOf(chunk(follower.getInfo().getCurrentTerm())))
         .isEqualTo(InstallSnapshotResult.ALREADY_INSTALLED);
     assertThat(follower.getRaftConf().getCurrentPeers()).hasSize(3);
   }
 
-  private InstallSnapshotResult answerTo(InstallSnapshotRequestProto piece) {
-    return new Intake(follower, Runnable::run).install(piece, () -> {}).join().getResult();
+  private InstallSnapshotResult resultOf(InstallSnapshotRequestProto chunk) {
+    return new InboundRpcQueue(follower, Runnable::run).install(chunk, () -> {}).join().getResult();
   }
 
-  /** The first of several, of a snapshot at entry 0, when the group had one member. */
-  private InstallSnapshotRequestProto piece(long term) {
+  /** The first of several chunks of a snapshot at entry 0, when the group had one member. */
+  private InstallSnapshotRequestProto chunk(long term) {
     RaftGroupId group = follower.getMemberId().getGroupId();
     return InstallSnapshotRequestProto.newBuilder()
         .setServerRequest(

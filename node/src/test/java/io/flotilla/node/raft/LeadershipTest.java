@@ -7,9 +7,10 @@ import static org.awaitility.Awaitility.await;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.lang.reflect.Field;
@@ -34,8 +35,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
 /**
- * What is told of an entry when leadership changes under it: each of the fates that {@link
- * io.flotilla.node.proposal.Proposal} draws, made to happen with a firewall.
+ * Uses a firewall to produce each outcome that {@link io.flotilla.node.consensus.Proposal}
+ * documents for an entry during a leadership change.
  */
 @Tag("cluster")
 class LeadershipTest {
@@ -57,11 +58,10 @@ class LeadershipTest {
   }
 
   /**
-   * Ratis answers NotLeader for such an entry, which a careless client would send again: it would
-   * be done twice.
+   * Ratis returns NotLeader for such an entry; a naive client would resend it and apply it twice.
    */
   @Test
-  void anEntryWhoseAcknowledgementsAreLostIsUnknownAndThenAppliedAfterAll() {
+  void entryWithLostAcksIsUnknownThenApplied() {
     GroupId group = cluster.createGroup();
     cluster.write(group, "before");
     NodeId leader = cluster.leader(group);
@@ -80,16 +80,16 @@ class LeadershipTest {
     cluster.firewall().heal();
     RaftCluster.awaitEvent(p, "applied");
     assertThat(p.events()).containsExactly("unknown", "applied");
-    LogPosition place = Objects.requireNonNull(p.position());
+    LogPosition position = Objects.requireNonNull(p.position());
     for (NodeId node : cluster.nodes()) {
-      cluster.awaitApplied(node, group, place.index());
+      cluster.awaitApplied(node, group, position.index());
       assertThat(cluster.journal(node, group).entries()).containsExactly("before", "ambiguous");
       assertThat(cluster.journal(node, group).faults()).isEmpty();
     }
   }
 
   @Test
-  void anEntryOfACutOffLeaderIsUnknownAndThenOvertaken() {
+  void partitionedLeadersEntryIsUnknownThenOverwritten() {
     GroupId group = cluster.createGroup();
     cluster.write(group, "before");
     NodeId old = cluster.leader(group);
@@ -110,18 +110,18 @@ class LeadershipTest {
   }
 
   /**
-   * Ratis alone would lead for ever here: each write keeps its event queue from being empty for a
-   * whole timeout.
+   * Without the watchdog this leader would never step down: the writes keep its event queue from
+   * being empty for a whole timeout.
    */
   @Test
-  void aCutOffLeaderStepsDownEvenWhileWritesKeepComing() {
+  void partitionedLeaderStepsDownUnderWrites() {
     GroupId group = cluster.createGroup();
     NodeId old = cluster.leader(group);
     long before = cluster.host(old).counters().watchdogStepDowns.sum();
     cluster.firewall().isolate(old, cluster.nodes());
     try (Watchdog watchdog = watchdogWithDefaultTimeouts(old)) {
       watchdog.start();
-      await("the cut-off leader steps down under writes")
+      await("the partitioned leader steps down under writes")
           .pollInterval(Duration.ofMillis(5))
           .until(() -> {
             cluster.propose(old, group, "unheard");
@@ -129,24 +129,24 @@ class LeadershipTest {
           });
     }
     assertThat(cluster.host(old).counters().watchdogStepDowns.sum()).isGreaterThan(before);
-    await("its machine is told")
+    await("its state machine is notified")
         .until(() -> cluster.journal(old, group).leaders().getLast().equals("nobody"));
   }
 
   /**
-   * Ratis drops its look at the commit index where a thread asks for it that was interrupted. With
-   * one entry in flight none would follow.
+   * Ratis drops a commit check that is requested from an interrupted thread. With one entry in
+   * flight, no other check would follow.
    */
   @Test
-  void aLookThatIsLostWithBothAnswersIsMadeUpFor() {
+  void lostCommitCheckIsRetried() {
     GroupId group = cluster.createGroup();
     cluster.write(group, "before");
     NodeId leader = cluster.leader(group);
     long before = cluster.host(leader).counters().watchdogStepDowns.sum();
     RaftLog raftLog = division(leader, group).getRaftLog();
     long index = raftLog.getNextIndex();
-    cluster.gateAnswers(() -> {
-      // Behind the leader's own disk, whose look is not lost.
+    cluster.onAppendResponse(() -> {
+      // Wait for the leader's own flush, whose commit check is not lost.
       await().pollInterval(Duration.ofMillis(1)).until(() -> raftLog.getFlushIndex() >= index);
       Thread.currentThread().interrupt();
     });
@@ -155,14 +155,14 @@ class LeadershipTest {
       RaftCluster.awaitEvent(p, "applied");
       assertThat(p.events()).containsExactly("applied");
     } finally {
-      cluster.gateAnswers(null);
+      cluster.onAppendResponse(null);
     }
     assertThat(cluster.host(leader).counters().watchdogStepDowns.sum()).isEqualTo(before);
   }
 
   /**
    * A second watchdog for a node, whose own never times out in a stable cluster. Tests start it
-   * once the fault is in place, so that a stall cannot end the leadership before that.
+   * after injecting the fault, so that a stall cannot end the leadership earlier.
    */
   private static Watchdog watchdogWithDefaultTimeouts(NodeId node) {
     return new Watchdog(cluster.host(node), RaftCluster.quick());
@@ -178,12 +178,12 @@ class LeadershipTest {
   }
 
   /**
-   * A chaos run ended with such a leader: Ratis had not looked, and the next entry, which would
-   * have made it look, waited for this one. Here it is Ratis' own setting against slow followers
-   * that keeps the leader from committing what two of three have.
+   * A chaos run ended with such a leader: Ratis missed a commit check, and the next entry, which
+   * would have triggered one, was waiting for this one. Here Ratis's own follower gap limit keeps
+   * the leader from committing an entry that two of three have.
    */
   @Test
-  void aLeaderThatDoesNotCommitWhatAMajorityHoldsStepsDown() {
+  void leaderWithStalledCommitStepsDown() {
     GroupId group = cluster.createGroup();
     NodeId old = cluster.nodes().getFirst();
     List<NodeId> others = cluster.others(old);
@@ -191,14 +191,14 @@ class LeadershipTest {
     RaftServerConfigKeys.Write.setFollowerGapRatioMax(properties, 1e-6f);
     try {
       cluster.transferLeadership(group, others.getFirst());
-      cluster.transferLeadership(group, old); // a leader reads its settings when it begins
+      cluster.transferLeadership(group, old); // a leader reads its settings when elected
       cluster.write(group, "before");
       long before = cluster.host(old).counters().watchdogStepDowns.sum();
       cluster.firewall().isolate(others.getLast(), cluster.nodes());
       TestProposal p = cluster.propose(old, group, "held by two");
-      await("it is known to wait")
+      await("the entry is reported as pending")
           .pollInterval(Duration.ofMillis(5))
-          .until(() -> cluster.host(old).waitsMillis(group) > 500);
+          .until(() -> cluster.host(old).pendingMillis(group) > 500);
 
       // The next leader, even if it is the same node, commits normally.
       RaftServerConfigKeys.Write.setFollowerGapRatioMax(properties, -1f);
@@ -211,32 +211,32 @@ class LeadershipTest {
       RaftCluster.awaitEvent(p, "applied");
       assertThat(p.events()).containsExactly("unknown", "applied");
       NodeId next = cluster.leader(group);
-      await("nothing waits").until(() -> cluster.host(next).waitsMillis(group) == 0);
+      await("nothing is pending").until(() -> cluster.host(next).pendingMillis(group) == 0);
     } finally {
       RaftServerConfigKeys.Write.setFollowerGapRatioMax(properties, -1f);
     }
   }
 
   /**
-   * The thread of Ratis that looks what is committed also steps down. A leader whose thread has
-   * ended keeps the others from electing by its heartbeats, for ever.
+   * The Ratis thread that advances the commit index also performs step-downs. If it dies, the
+   * leader's heartbeats keep the others from ever electing a new one.
    */
   @Test
-  void aNodeWhoseLeaderNeitherCommitsNorStepsDownHalts() {
+  void nodeHaltsIfLeaderNeitherCommitsNorStepsDown() {
     GroupId group = cluster.createGroup();
     cluster.write(group, "before");
     NodeId old = cluster.leader(group);
-    // Ratis writes a group's number in capitals.
+    // Ratis prints group ids in uppercase.
     String member = old.hex() + "@group-" + group.toString().substring(24);
-    Thread processor =
+    Thread eventThread =
         Thread.getAllStackTraces().keySet().stream()
             .filter(t -> t.getName().equalsIgnoreCase(member + "-LeaderStateImpl"))
             .findFirst()
             .orElseThrow();
-    processor.interrupt();
-    await("it ends")
-        .dontCatchUncaughtExceptions() // it ends by one
-        .until(() -> !processor.isAlive());
+    eventThread.interrupt();
+    await("the thread exits")
+        .dontCatchUncaughtExceptions() // it exits with one
+        .until(() -> !eventThread.isAlive());
     TestProposal p = cluster.propose(old, group, "not looked at");
     try (Watchdog watchdog = watchdogWithDefaultTimeouts(old)) {
       watchdog.start();
@@ -253,7 +253,7 @@ class LeadershipTest {
   }
 
   @Test
-  void leadershipIsHandedOverOnRequest() {
+  void leadershipIsTransferredOnRequest() {
     GroupId group = cluster.createGroup();
     NodeId old = cluster.leader(group);
     NodeId target = cluster.others(old).getFirst();
@@ -264,7 +264,7 @@ class LeadershipTest {
   }
 
   @Test
-  void aFollowerDoesNotHandOverWhatItDoesNotHave() {
+  void followerCannotTransferLeadership() {
     GroupId group = cluster.createGroup();
     NodeId leader = cluster.leader(group);
     NodeId follower = cluster.others(leader).getFirst();
@@ -277,11 +277,11 @@ class LeadershipTest {
   }
 
   /**
-   * The loop contract under its worst: others keep it busy while entries arrive, so most cannot
-   * take the turn themselves.
+   * Worst case for the loop contract: other tasks keep it busy while entries arrive, so most
+   * entries cannot run on the apply thread.
    */
   @Test
-  void entriesAreAppliedInOrderWhileOthersUseTheLoop() throws Exception {
+  void entriesAreAppliedInOrderOnBusyLoop() throws Exception {
     GroupId group = cluster.createGroup();
     NodeId leader = cluster.leader(group);
     var loop = Objects.requireNonNull(cluster.host(leader).loop(group));
@@ -309,7 +309,7 @@ class LeadershipTest {
   }
 
   @Test
-  void aMachineThatThrowsHaltsTheNodeAndSaysWhere() {
+  void applyFailureHaltsNodeAndNamesEntry() {
     GroupId group = cluster.createGroup();
     NodeId leader = cluster.leader(group);
     cluster
@@ -320,12 +320,13 @@ class LeadershipTest {
     TestProposal poison = cluster.propose(leader, group, "poison");
     await("a halt")
         .until(() -> cluster.halts().stream().anyMatch(h -> h.contains(group.toString())));
-    LogPosition place = Objects.requireNonNull(poison.position());
+    LogPosition position = Objects.requireNonNull(poison.position());
     assertThat(cluster.halts())
         .anySatisfy(h ->
             assertThat(h)
                 .contains(
-                    "entry " + group + "/" + place.term() + "/" + place.index() + ":", "a bug"));
+                    "entry " + group + "/" + position.term() + "/" + position.index() + ":",
+                    "a bug"));
     assertThat(cluster.log(leader, group).isLeader())
         .as("a halted replica claims no leadership")
         .isFalse();
@@ -334,11 +335,9 @@ class LeadershipTest {
     assertThat(after.events()).doesNotContain("applied");
   }
 
-  /**
-   * Ratis closes a group by itself when its log or its apply thread fails, and lives on without it.
-   */
+  /** Ratis closes a group when its log or apply thread fails, and keeps running without it. */
   @Test
-  void aGroupThatRatisClosesHaltsTheNode() {
+  void groupClosedByRatisHaltsNode() {
     GroupId group = cluster.createGroup();
     NodeId node = cluster.nodes().getFirst();
     division(node, group).close();
@@ -348,13 +347,13 @@ class LeadershipTest {
                 .anyMatch(h -> h.contains(group.toString()) && h.contains("has closed it")));
   }
 
-  /** Its log, closed, answers by exceptions, and the other groups of the node are looked at too. */
+  /** A closed log throws when queried, and the node's other groups must still be checked. */
   @Test
-  void theWatchdogGoesOnWhereRatisHasClosedALeader() {
-    ListAppender<ILoggingEvent> said = new ListAppender<>();
+  void watchdogSurvivesClosedLeader() {
+    ListAppender<ILoggingEvent> logged = new ListAppender<>();
     Logger watchdog = (Logger) LoggerFactory.getLogger(Watchdog.class);
-    said.start();
-    watchdog.addAppender(said);
+    logged.start();
+    watchdog.addAppender(logged);
     try {
       GroupId group = cluster.createGroup();
       division(cluster.leader(group), group).close();
@@ -363,14 +362,14 @@ class LeadershipTest {
               cluster.halts().stream()
                   .anyMatch(h -> h.contains(group.toString()) && h.contains("has closed it")));
     } finally {
-      watchdog.detachAppender(said);
+      watchdog.detachAppender(logged);
     }
-    // One look may have met the log as it closed.
-    assertThat(said.list).extracting(ILoggingEvent::getFormattedMessage).hasSizeLessThan(2);
+    // One check may have raced with the log closing.
+    assertThat(logged.list).extracting(ILoggingEvent::getFormattedMessage).hasSizeLessThan(2);
   }
 
   @Test
-  void aLogThatCannotBeWrittenHaltsTheNode() {
+  void logWriteFailureHaltsNode() {
     GroupId group = cluster.createGroup();
     NodeId node = cluster.nodes().getFirst();
     RaftServer.Division division = division(node, group);
@@ -380,9 +379,9 @@ class LeadershipTest {
     assertThat(cluster.log(node, group).isLeaderReady()).isFalse();
   }
 
-  /** By this the balancer knows a node that has ended, long before it has been silent for long. */
+  /** This lets the balancer detect a stopped node long before it counts as silent. */
   @Test
-  void aLeaderTellsWhichFollowerItsCallsFailTo() throws IOException {
+  void leaderReportsFailingFollowers() throws IOException {
     GroupId group = cluster.createGroup();
     NodeId follower = cluster.others(cluster.leader(group)).getFirst();
     cluster.stop(follower);
@@ -407,7 +406,7 @@ class LeadershipTest {
   }
 
   @Test
-  void writesGoOnAfterATransferWhoseCallFailsAtOnce() throws ReflectiveOperationException {
+  void writesContinueAfterTransferRpcFailsImmediately() throws ReflectiveOperationException {
     GroupId group = cluster.createGroup();
     NodeId leader = cluster.leader(group);
     NodeId target = cluster.others(leader).getFirst();
@@ -423,8 +422,8 @@ class LeadershipTest {
     Object pool = executor.get(division);
     executor.set(division, MoreExecutors.newDirectExecutorService());
     CompletableFuture<byte[]> noLink = CompletableFuture.failedFuture(new IOException("no link"));
-    cluster.road(
-        (subject, question) -> subject == RaftLinks.Subject.STAND ? noLink : question.get());
+    cluster.interceptRpcs(
+        (subject, request) -> subject == RaftLinks.Subject.START_ELECTION ? noLink : request.get());
     try {
       assertThat(cluster.host(leader).transferLeadership(group, target))
           .failsWithin(TestTimeouts.WAIT);
@@ -432,7 +431,7 @@ class LeadershipTest {
       RaftCluster.awaitEvent(cluster.propose(leader, group, "after"), "applied");
     } finally {
       executor.set(division, pool);
-      cluster.road((subject, question) -> question.get());
+      cluster.interceptRpcs((subject, request) -> request.get());
     }
   }
 }

@@ -40,7 +40,7 @@ class LogChecksumTest {
   }
 
   @Test
-  void bothChecksumsAreTheSame() {
+  void jdkAndRatisChecksumsMatch() {
     long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 2_000; i++) {

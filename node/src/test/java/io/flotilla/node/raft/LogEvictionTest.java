@@ -2,8 +2,8 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 final class LogEvictionTest {
   @Test
-  void closingStopsTheThreadBeforeItTakesTheLock(@TempDir Path directory) throws Exception {
+  void closeStopsEvictionThreadBeforeTakingLock(@TempDir Path directory) throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, RaftCluster.stable())) {
       NodeId node = cluster.nodes().getFirst();
       GroupId group = cluster.createGroup();

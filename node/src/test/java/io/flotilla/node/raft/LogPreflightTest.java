@@ -3,8 +3,13 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.storage.DurabilityMarker;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.LogPreflight;
+import io.flotilla.node.raft.storage.UntrustedDataException;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -19,9 +24,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A node refuses to start on a log that lost what was acknowledged, and starts where only the
- * unacknowledged is torn. The files are those that a real replica left behind; each test damages a
- * copy.
+ * A node refuses to start on a log that lost acknowledged entries, and starts if only
+ * unacknowledged ones are torn. Each test damages a copy of a real replica's files.
  */
 @Tag("cluster")
 class LogPreflightTest {
@@ -31,26 +35,26 @@ class LogPreflightTest {
   private static GroupId group;
 
   @TempDir Path dir;
-  private GroupFolder folder;
+  private GroupDirectory directory;
 
-  /** One voter, three hundred entries of a kilobyte in several segments, stopped in order. */
+  /** One voter with 300 entries of 1 KB in several segments, stopped cleanly. */
   @BeforeAll
-  static void writeALog(@TempDir Path where) throws IOException {
+  static void writeLog(@TempDir Path tempDir) throws IOException {
     RaftSettings small =
         RaftCluster.stable().withLog(64 * 1024, 128 * 1024, 64L << 20, 1_000_000, 0);
-    try (RaftCluster cluster = RaftCluster.ofJournals(where, 1, small)) {
+    try (RaftCluster cluster = RaftCluster.ofJournals(tempDir, 1, small)) {
       group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       for (int i = 0; i < ENTRIES - 1; i++) {
         cluster.propose(node, group, i + "x".repeat(1000));
       }
       cluster.write(group, "last");
-      original = cluster.folder(node, group);
+      original = cluster.groupDirectory(node, group);
     }
   }
 
   @BeforeEach
-  void copyIt() throws IOException {
+  void copyLog() throws IOException {
     Path groups = dir.resolve("groups");
     try (Stream<Path> all = Files.walk(original)) {
       for (Path p : (Iterable<Path>) all::iterator) {
@@ -62,24 +66,24 @@ class LogPreflightTest {
         }
       }
     }
-    folder = new GroupFolder(group, groups);
+    directory = new GroupDirectory(group, groups);
   }
 
   /** Returns the index of the last entry, or -1. */
   private long inspect() throws IOException {
-    return LogPreflight.inspect(folder, 64 * 1024);
+    return LogPreflight.inspect(directory, 64 * 1024);
   }
 
-  private void refuses(String... words) {
+  private void assertRejected(String... fragments) {
     assertThatThrownBy(this::inspect)
         .isInstanceOf(UntrustedDataException.class)
         .hasMessageContaining(group.toString())
         .hasMessageContaining("flotilla node replace")
-        .satisfies(e -> assertThat(e.getMessage()).contains(words));
+        .satisfies(e -> assertThat(e.getMessage()).contains(fragments));
   }
 
   private List<Path> segments() throws IOException {
-    try (Stream<Path> all = Files.list(folder.log())) {
+    try (Stream<Path> all = Files.list(directory.log())) {
       return all.filter(p -> p.getFileName().toString().startsWith("log_"))
           .sorted(java.util.Comparator.comparingLong(LogPreflightTest::start))
           .toList();
@@ -95,15 +99,15 @@ class LogPreflightTest {
     return segments().getLast();
   }
 
-  /** Lets the marker say that less is durable, as it does within half a second after an entry. */
-  private void markerSays(long index) throws IOException {
-    DurabilityMarker.Mark now = java.util.Objects.requireNonNull(folder.marker().read());
-    Files.delete(folder.marker().file());
-    DurabilityMarker marker = new DurabilityMarker(folder.marker().file());
+  /** Lowers the marker, as if it still lagged (it can for half a second after an entry). */
+  private void setMarker(long index) throws IOException {
+    DurabilityMarker.Mark now = java.util.Objects.requireNonNull(directory.marker().read());
+    Files.delete(directory.marker().file());
+    DurabilityMarker marker = new DurabilityMarker(directory.marker().file());
     marker.raiseTo(() -> index, now.term());
   }
 
-  private static void cut(Path file, long bytes) throws IOException {
+  private static void truncate(Path file, long bytes) throws IOException {
     try (RandomAccessFile f = new RandomAccessFile(file.toFile(), "rw")) {
       f.setLength(f.length() - bytes);
     }
@@ -145,7 +149,7 @@ class LogPreflightTest {
   }
 
   @Test
-  void aWholeLogPassesAndIsLeftAsItIs() throws IOException {
+  void intactLogPassesUnchanged() throws IOException {
     byte[] before = Files.readAllBytes(open());
     assertThat(segments()).hasSizeGreaterThan(2);
     inspect();
@@ -153,7 +157,7 @@ class LogPreflightTest {
   }
 
   @Test
-  void zerosBehindTheLastRecordAreTheRoomThatWasMadeAhead() throws IOException {
+  void trailingZerosAreTreatedAsPreallocation() throws IOException {
     append(open(), new byte[5000]);
     byte[] before = Files.readAllBytes(open());
 
@@ -162,32 +166,33 @@ class LogPreflightTest {
     assertThat(open()).hasBinaryContent(before);
   }
 
-  /** The case that neither Ratis nor any look at the log alone can see. */
+  /** Neither Ratis nor any check of the log alone can detect this. */
   @Test
-  void aLogCutAtAnEntrysBoundaryIsRefused() throws IOException {
-    cut(open(), lastRecord().length);
-    refuses(open().getFileName().toString(), "ends at entry " + (ENTRIES - 1), "up to " + ENTRIES);
+  void logTruncatedAtEntryBoundaryIsRejected() throws IOException {
+    truncate(open(), lastRecord().length);
+    assertRejected(
+        open().getFileName().toString(), "ends at entry " + (ENTRIES - 1), "up to " + ENTRIES);
   }
 
   @Test
-  void aLogWithoutItsLastSegmentIsRefused() throws IOException {
+  void missingLastSegmentIsRejected() throws IOException {
     Files.delete(open());
-    refuses("the log ends at entry");
+    assertRejected("the log ends at entry");
   }
 
   @Test
-  void aLogCutInsideADurableRecordIsRefused() throws IOException {
-    cut(open(), 3);
-    refuses("was durable");
+  void logTruncatedInsideDurableRecordIsRejected() throws IOException {
+    truncate(open(), 3);
+    assertRejected("was durable");
   }
 
   @Test
-  void aTornRecordThatWasNeverAcknowledgedIsCutOff() throws IOException {
-    markerSays(ENTRIES - 1);
+  void unacknowledgedTornRecordIsTruncated() throws IOException {
+    setMarker(ENTRIES - 1);
     byte[] record = lastRecord();
     long good = Files.size(open()) - record.length;
-    // One record in 256 ends in a zero, as its checksum has it: without that byte it is whole, for
-    // zeros follow.
+    // One checksum in 256 ends in a zero; such a record is intact without that byte, since zeros
+    // follow.
     int needed = record.length;
     while (record[needed - 1] == 0) {
       needed--;
@@ -198,68 +203,69 @@ class LogPreflightTest {
       append(open(), new byte[4096]);
       inspect();
       assertThat(Files.size(open()))
-          .as("cut to the good records when %d bytes were left", kept)
+          .as("truncated to the good records when %d bytes were left", kept)
           .isEqualTo(good);
     }
   }
 
   @Test
-  void aDamagedRecordWithOthersBehindItIsRefusedEvenBeyondTheMarker() throws IOException {
-    markerSays(1);
+  void damagedRecordFollowedByOthersIsRejectedBeyondMarker() throws IOException {
+    setMarker(1);
     flip(open(), 30);
-    refuses("is damaged", "other bytes stand behind it");
+    assertRejected("is damaged", "followed by other data");
   }
 
   @Test
-  void aFlippedBitIsRefusedWhereverItIs() throws IOException {
+  void flippedBitIsRejectedAtAnyOffset() throws IOException {
     for (Path segment : segments()) {
       long size = Files.size(segment);
       for (long at = 0; at < size; at += Math.max(1, size / 40)) {
         flip(segment, at);
-        refuses(segment.getFileName().toString());
+        assertRejected(segment.getFileName().toString());
         flip(segment, at);
       }
     }
     inspect();
   }
 
-  /** Ratis cuts a closed segment first, and renames it then. */
+  /** Ratis truncates a closed segment before renaming it. */
   @Test
-  void anInterruptedCutIsFinished() throws IOException {
-    Path cutOff = segments().get(1);
-    long first = start(cutOff);
+  void interruptedTruncationIsCompleted() throws IOException {
+    Path truncated = segments().get(1);
+    long first = start(truncated);
     for (Path later : segments().subList(2, segments().size())) {
       Files.delete(later);
     }
-    byte[] all = Files.readAllBytes(cutOff);
+    byte[] all = Files.readAllBytes(truncated);
     int twoEntries = recordEnd(all, recordEnd(all, 8));
-    Files.write(cutOff, java.util.Arrays.copyOf(all, twoEntries));
-    refuses("its name says that it ends at entry");
+    Files.write(truncated, java.util.Arrays.copyOf(all, twoEntries));
+    assertRejected("according to its name the segment ends at entry");
 
-    markerSays(first + 1);
+    setMarker(first + 1);
     inspect();
-    assertThat(cutOff).doesNotExist();
+    assertThat(truncated).doesNotExist();
     assertThat(segments().getLast()).hasFileName("log_" + first + "-" + (first + 1));
     inspect();
   }
 
   @Test
-  void aMissingSegmentInTheMiddleIsRefused() throws IOException {
+  void missingMiddleSegmentIsRejected() throws IOException {
     Files.delete(segments().get(1));
-    refuses("does not follow");
+    assertRejected("does not follow");
   }
 
   @Test
-  void aMissingFirstSegmentIsRefusedWithoutASnapshot() throws IOException {
+  void missingFirstSegmentIsRejectedWithoutSnapshot() throws IOException {
     Files.delete(segments().getFirst());
-    refuses("the log begins at entry");
+    assertRejected("the log begins at entry");
   }
 
   /** Ratis purges the newest purgeable segment first. */
   @Test
-  void anInterruptedPurgeIsFinished() throws IOException {
+  void interruptedPurgeIsCompleted() throws IOException {
     long end = start(segments().get(2)) - 1;
-    JournalCut.write(folder.snapshots(), new io.flotilla.node.proposal.LogPosition(1, end), "");
+    JournalSnapshot.write(
+        directory.snapshots(), new io.flotilla.node.consensus.LogPosition(1, end), "");
     Path older = segments().getFirst();
     Files.delete(segments().get(1));
     inspect();
@@ -268,88 +274,88 @@ class LogPreflightTest {
   }
 
   @Test
-  void aMissingVoteIsRefused() throws IOException {
-    Files.delete(folder.votes());
-    refuses("term and vote is missing");
+  void missingVoteFileIsRejected() throws IOException {
+    Files.delete(directory.voteFile());
+    assertRejected("term and vote file is missing");
   }
 
   @Test
-  void anOlderVoteIsRefused() throws IOException {
-    Files.writeString(folder.votes(), "term=0\nvotedFor=\n");
-    refuses("it is of term 0");
+  void outdatedVoteFileIsRejected() throws IOException {
+    Files.writeString(directory.voteFile(), "term=0\nvotedFor=\n");
+    assertRejected("the vote file has term 0");
   }
 
-  /** Ratis puts an empty file in the place of the vote when the disk is full. */
+  /** Ratis replaces the vote file with an empty one when the disk is full. */
   @Test
-  void aVoteThatAFullDiskEmptiedIsPutBack() throws IOException {
-    folder.keptVote().keep();
-    byte[] told = Files.readAllBytes(folder.votes());
+  void emptiedVoteFileIsRestored() throws IOException {
+    directory.voteBackup().keep();
+    byte[] expected = Files.readAllBytes(directory.voteFile());
     putEmptyVote();
     inspect();
-    assertThat(Files.readAllBytes(folder.votes())).isEqualTo(told);
+    assertThat(Files.readAllBytes(directory.voteFile())).isEqualTo(expected);
   }
 
   @Test
-  void anEmptyVoteIsRefusedWhereNoneIsKept() throws IOException {
+  void emptyVoteFileWithoutBackupIsRejected() throws IOException {
     putEmptyVote();
-    refuses("term and vote cannot be read");
+    assertRejected("term and vote file cannot be parsed");
   }
 
   @Test
-  void aKeptVoteThatIsOlderThanTheLogIsRefused() throws IOException {
-    Files.writeString(folder.votes(), "term=0\nvotedFor=\n");
-    folder.keptVote().keep();
+  void outdatedVoteBackupIsRejected() throws IOException {
+    Files.writeString(directory.voteFile(), "term=0\nvotedFor=\n");
+    directory.voteBackup().keep();
     putEmptyVote();
-    refuses("it is of term 0");
+    assertRejected("the vote file has term 0");
   }
 
   private void putEmptyVote() throws IOException {
     Path empty = Files.createFile(dir.resolve("empty"));
-    Files.move(empty, folder.votes(), java.nio.file.StandardCopyOption.REPLACE_EXISTING);
+    Files.move(empty, directory.voteFile(), java.nio.file.StandardCopyOption.REPLACE_EXISTING);
   }
 
   @Test
-  void aDamagedMarkerIsRefused() throws IOException {
-    flip(folder.marker().file(), 10);
-    refuses("the durability marker is damaged");
+  void damagedMarkerIsRejected() throws IOException {
+    flip(directory.marker().file(), 10);
+    assertRejected("the durability marker is damaged");
   }
 
   @Test
-  void aMissingMarkerIsRefusedBesideALog() throws IOException {
-    Files.delete(folder.marker().file());
-    refuses("the durability marker is missing");
+  void logWithoutMarkerIsRejected() throws IOException {
+    Files.delete(directory.marker().file());
+    assertRejected("the durability marker is missing");
   }
 
   @Test
-  void aForeignFileAmongTheSegmentsIsRefused() throws IOException {
-    Files.writeString(folder.log().resolve("log_0-5.orig"), "x");
-    refuses("foreign");
+  void unexpectedFileAmongSegmentsIsRejected() throws IOException {
+    Files.writeString(directory.log().resolve("log_0-5.orig"), "x");
+    assertRejected("unexpected file");
   }
 
   @Test
-  void aGroupWhoseMakingWasInterruptedIsNotRefused() throws IOException {
-    Disk.removeTree(folder.root());
-    assertThat(inspect()).as("the last entry without a folder").isEqualTo(-1);
-    assertThat(folder.root()).doesNotExist();
+  void interruptedGroupCreationIsAccepted() throws IOException {
+    DurableFiles.removeTree(directory.root());
+    assertThat(inspect()).as("the last entry without a directory").isEqualTo(-1);
+    assertThat(directory.root()).doesNotExist();
 
-    folder.create();
-    assertThat(inspect()).as("the last entry in an empty folder").isEqualTo(-1);
-    assertThat(folder.root()).isDirectory();
-    assertThat(folder.marker().read()).isNull();
-    assertThat(folder.votes()).doesNotExist();
+    directory.create();
+    assertThat(inspect()).as("the last entry in an empty directory").isEqualTo(-1);
+    assertThat(directory.root()).isDirectory();
+    assertThat(directory.marker().read()).isNull();
+    assertThat(directory.voteFile()).doesNotExist();
   }
 
   @Test
-  void aLogWithLargerEntriesThanAllowedSaysSo() {
-    assertThatThrownBy(() -> LogPreflight.inspect(folder, 500))
+  void oversizedEntryErrorNamesSetting() {
+    assertThatThrownBy(() -> LogPreflight.inspect(directory, 500))
         .isInstanceOf(IOException.class)
         .isNotInstanceOf(UntrustedDataException.class)
         .hasMessageContaining("entry-bytes-max");
   }
 
   @Test
-  void theHostRefusesToOpenAndChangesNothing() throws IOException {
-    cut(open(), lastRecord().length);
+  void hostFailsToOpenAndChangesNothing() throws IOException {
+    truncate(open(), lastRecord().length);
     byte[] before = Files.readAllBytes(open());
     assertThatThrownBy(() ->
             RaftHost.open(
@@ -361,8 +367,8 @@ class LogPreflightTest {
                     RaftCluster.stable().withTransport(RaftSettings.Transport.GRPC),
                     null),
                 (g, log, loop) -> new JournalMachine(log, loop),
-                (why, cause) -> {
-                  throw new AssertionError(why);
+                (reason, cause) -> {
+                  throw new AssertionError(reason);
                 }))
         .isInstanceOf(UntrustedDataException.class);
     assertThat(Files.readAllBytes(open())).isEqualTo(before);

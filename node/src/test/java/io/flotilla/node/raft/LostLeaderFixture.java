@@ -3,8 +3,8 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

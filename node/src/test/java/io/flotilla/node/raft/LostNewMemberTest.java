@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ShardLog;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.raft.MembershipException.Reason;
 import io.flotilla.node.raft.RaftHost.Members;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,19 +23,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A new member that is lost while it is filled costs its group nothing: the change fails soon, and
- * whoever was a member before stays one.
+ * Losing a new member during catch-up does not harm its group: the change fails quickly, and
+ * existing members are unaffected.
  */
 @Tag("cluster")
 class LostNewMemberTest {
-  /** Ten election timeouts of silence fail a change; the rest is for a busy machine. */
+  /** A change fails after ten election timeouts of silence; the rest allows for a busy host. */
   private static final Duration SOON = Duration.ofSeconds(25);
 
   @TempDir Path dir;
 
-  /** Tries at the leader of the moment, which may change under a request. */
+  /** Retries at the current leader, which may change during a request. */
   private static void change(RaftCluster cluster, GroupId group, Members from, Members to) {
-    cluster.changing(group, host -> host.changeMembers(group, from, to).join());
+    cluster.retryAtLeader(group, host -> host.changeMembers(group, from, to).join());
   }
 
   private static Members members(RaftCluster cluster, List<NodeId> voters, NodeId... listeners) {
@@ -50,7 +50,7 @@ class LostNewMemberTest {
     return all;
   }
 
-  /** A node that joins empty and is lost before its leader has reached it. */
+  /** Adds a node that joins empty and stops before the leader reaches it. */
   private static NodeId lostMember(RaftCluster cluster, GroupId group) throws Exception {
     NodeId lost = cluster.addNode();
     cluster.start(lost).joinEmpty(group).join();
@@ -60,7 +60,7 @@ class LostNewMemberTest {
 
   /**
    * Asserts that the change fails because the new member is too slow. These tests need Ratis's
-   * timers, so a stall can end the leadership first; the next leader is then asked.
+   * timers, so a stall can end the leadership first; the change is then retried at the next leader.
    */
   private static void assertTooSlow(RaftCluster cluster, GroupId group, Members from, Members to) {
     await("a change that fails within one term")
@@ -84,11 +84,11 @@ class LostNewMemberTest {
 
   /**
    * Ratis marks a new member as caught up only if it became a voter, and stops the appenders of all
-   * that are not marked when a change fails: a listener, and one that was promoted since, heard
-   * nothing any more, and to hand the leadership to it threw and left the group refusing writes.
+   * unmarked members when a change fails. Listeners and promoted listeners then received nothing,
+   * and a leadership transfer to one threw and left the group rejecting writes.
    */
   @Test
-  void thoseWhoJoinedAsListenersAreStillSentTo() throws Exception {
+  void membersThatJoinedAsListenersStillReceiveEntries() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       List<NodeId> three = cluster.nodes();
@@ -104,12 +104,12 @@ class LostNewMemberTest {
       NodeId lost = lostMember(cluster, group);
       Members before = members(cluster, four, listener);
       Members wanted = members(cluster, with(four, lost), listener);
-      await("a leader that begins to fill the lost one")
+      await("a leader that starts bootstrapping the lost member")
           .until(() -> {
             try {
               RaftHost host = cluster.host(cluster.leader(group));
               host.changeMembers(group, before, wanted).get(SOON.toSeconds(), TimeUnit.SECONDS);
-              throw new AssertionError("a member that is lost was taken in");
+              throw new AssertionError("an unreachable member was added");
             } catch (java.util.concurrent.ExecutionException e) {
               return e.getCause() instanceof MembershipException m
                   && m.reason() == Reason.NEW_MEMBER_TOO_SLOW;
@@ -126,11 +126,11 @@ class LostNewMemberTest {
   }
 
   /**
-   * Ratis looks at its new members when one of them answers, or when nothing else happens for an
-   * election timeout: with writes coming a lost one was waited for as long as they came.
+   * Ratis checks new members only when one responds or after an idle election timeout, so it waited
+   * for a lost one as long as writes kept coming.
    */
   @Test
-  void theChangeFailsSoonThoughTheGroupIsBusy() throws Exception {
+  void changeFailsQuicklyInBusyGroup() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       List<NodeId> three = cluster.nodes();
@@ -155,9 +155,9 @@ class LostNewMemberTest {
     }
   }
 
-  /** A voter that has nothing counts against a majority all the same. */
+  /** A voter with an empty log still raises the quorum size. */
   @Test
-  void aListenerThatIsLostOrLagsIsNotPromoted() throws Exception {
+  void lostOrLaggingListenerIsNotPromoted() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       List<NodeId> three = cluster.nodes();

@@ -3,8 +3,9 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.transport.SerializedRaftServer;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.List;
 import org.apache.ratis.server.RaftServer;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("cluster")
 final class MajorityElectsTest extends LostLeaderFixture {
   @Test
-  void voterThatMissedAReplacementVotesForTheNewMember() throws IOException {
+  void voterThatMissedReplacementVotesForNewMember() throws IOException {
     List<NodeId> replaced = List.of(lost, b, d);
     log.voters(three).joint(three, four).voters(four).joint(four, replaced).voters(replaced);
     create(three, b);
@@ -56,7 +57,7 @@ final class MajorityElectsTest extends LostLeaderFixture {
   }
 
   @Test
-  void initialVoterWithAnEmptyLogIsCounted() throws IOException {
+  void initialVoterWithEmptyLogIsCounted() throws IOException {
     log.voters(three).commit(0);
     create(three, b, c);
     log.deliver(b, 0, 0);
@@ -66,7 +67,7 @@ final class MajorityElectsTest extends LostLeaderFixture {
 
   @ParameterizedTest(name = "restarted: {0}")
   @ValueSource(booleans = {false, true})
-  void leavingVoterWithTheLongestLogCompletesItsRemoval(boolean restarted) throws IOException {
+  void leavingVoterWithLongestLogCompletesItsRemoval(boolean restarted) throws IOException {
     log.voters(four).joint(four, three);
     create(four, b, c, d);
     log.deliver(b, 0, 0);
@@ -81,7 +82,7 @@ final class MajorityElectsTest extends LostLeaderFixture {
 
   @ParameterizedTest(name = "a listener until then: {0}")
   @ValueSource(booleans = {false, true})
-  void newVoterWithTheLongestLogCampaigns(boolean listener) throws IOException {
+  void newVoterWithLongestLogCampaigns(boolean listener) throws IOException {
     log.voters(three).joint(three, four).noOps(1);
     create(three, b, c);
     log.deliver(b, 0, 1);
@@ -108,10 +109,10 @@ final class MajorityElectsTest extends LostLeaderFixture {
   }
 
   @Test
-  void replicaBelowItsFloorDoesNotVoteOverGrpc() throws IOException {
+  void replicaBelowFenceDoesNotVoteOverGrpc() throws IOException {
     log.voters(three).noOps(2);
-    cluster.start(d).joinAgain(GROUP, new LogPosition(1, 2)).join();
-    RaftServer server = GuardedServer.of(cluster.division(d, GROUP).getRaftServer());
+    cluster.start(d).rejoin(GROUP, new LogPosition(1, 2)).join();
+    RaftServer server = SerializedRaftServer.of(cluster.division(d, GROUP).getRaftServer());
 
     log.deliverToJoining(d, 1);
     assertThatThrownBy(() -> server.requestVote(log.voteRequest(d)))

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,7 +21,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Members come and go one at a time, and a group that exists is never made again by mistake. */
+/**
+ * Members are added and removed one at a time, and an existing group is never recreated by mistake.
+ */
 @Tag("cluster")
 class MembershipTest {
   @TempDir Path dir;
@@ -31,7 +33,7 @@ class MembershipTest {
   }
 
   @Test
-  void aLostReplicaIsReplacedByANewOneAndTheOldOneIsWiped() throws Exception {
+  void lostReplicaIsReplacedAndWiped() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       for (int i = 0; i < 10; i++) {
@@ -44,7 +46,7 @@ class MembershipTest {
       assertThat(newHost.groups()).isEmpty();
       newHost.joinEmpty(group).join();
 
-      cluster.changing(
+      cluster.retryAtLeader(
           group, host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
       LogPosition added = cluster.write(group, "with four");
       cluster.awaitApplied(fresh, group, added.index());
@@ -53,7 +55,7 @@ class MembershipTest {
       List<Peer> four = new ArrayList<>();
       cluster.nodes().forEach(n -> four.add(cluster.peer(n)));
       List<Peer> three = four.stream().filter(p -> !p.node().equals(lost)).toList();
-      cluster.changing(
+      cluster.retryAtLeader(
           group,
           host ->
               host.changeMembers(
@@ -62,7 +64,7 @@ class MembershipTest {
                       new RaftHost.Members(three, List.of()))
                   .join());
       cluster.host(lost).removeGroup(group, true).join();
-      assertThat(cluster.folder(lost, group)).doesNotExist();
+      assertThat(cluster.groupDirectory(lost, group)).doesNotExist();
       assertThat(cluster.host(lost).groups()).doesNotContain(group);
 
       LogPosition end = cluster.write(group, "with three again");
@@ -79,13 +81,13 @@ class MembershipTest {
   }
 
   /**
-   * A leader that begins again with a member offers it the snapshot before the log; the member
-   * answers that it is beyond that. The leader then believed it to be at the log's beginning, and
-   * offered the snapshot again, for ever: a chaos run met it after a first attempt at taking the
-   * member in had been given up too early.
+   * When a leader re-adds a member, it sends the snapshot first, and the member responds that it is
+   * already past it. The leader then assumed that the member was at the start of the log and resent
+   * the snapshot forever. A chaos run hit this after a first attempt to add the member was
+   * abandoned too early.
    */
   @Test
-  void aMemberThatHasMoreThanTheSnapshotIsTakenInAgain() throws Exception {
+  void memberAheadOfSnapshotCanRejoin() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       String filler = "-".repeat(1000);
@@ -106,12 +108,12 @@ class MembershipTest {
       Peer listener = cluster.peer(fresh);
       RaftHost.Members without = new RaftHost.Members(three, List.of());
       RaftHost.Members with = new RaftHost.Members(three, List.of(listener));
-      cluster.changing(group, host -> host.changeMembers(group, without, with).join());
-      LogPosition heard = cluster.write(group, "heard");
-      cluster.awaitApplied(fresh, group, heard.index());
+      cluster.retryAtLeader(group, host -> host.changeMembers(group, without, with).join());
+      LogPosition replicated = cluster.write(group, "heard");
+      cluster.awaitApplied(fresh, group, replicated.index());
 
-      cluster.changing(group, host -> host.changeMembers(group, with, without).join());
-      cluster.changing(group, host -> host.changeMembers(group, without, with).join());
+      cluster.retryAtLeader(group, host -> host.changeMembers(group, with, without).join());
+      cluster.retryAtLeader(group, host -> host.changeMembers(group, without, with).join());
       LogPosition again = cluster.write(group, "again");
       cluster.awaitApplied(fresh, group, again.index());
       assertThat(cluster.host(fresh).counters().snapshotsInstalled.sum()).isEqualTo(1);
@@ -121,7 +123,7 @@ class MembershipTest {
   }
 
   @Test
-  void aListenerFollowsAndDoesNotVote() throws Exception {
+  void listenerReplicatesButDoesNotVote() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = newGroup();
       List<Peer> voters = cluster.nodes().subList(0, 2).stream().map(cluster::peer).toList();
@@ -140,17 +142,19 @@ class MembershipTest {
     }
   }
 
-  /** Ratis' own way to add members forgets the listeners that are there. */
+  /** Ratis's own ADD mode drops the existing listeners. */
   @Test
-  void whoIsAddedComesToThoseThatAreThere() throws Exception {
+  void addingMembersKeepsExistingListeners() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 2, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       Peer listener = cluster.peer(cluster.addNode());
       Peer voter = cluster.peer(cluster.addNode());
       cluster.start(listener.node()).joinEmpty(group).join();
       cluster.start(voter.node()).joinEmpty(group).join();
-      cluster.changing(group, host -> host.addMembers(group, List.of(), List.of(listener)).join());
-      cluster.changing(group, host -> host.addMembers(group, List.of(voter), List.of()).join());
+      cluster.retryAtLeader(
+          group, host -> host.addMembers(group, List.of(), List.of(listener)).join());
+      cluster.retryAtLeader(
+          group, host -> host.addMembers(group, List.of(voter), List.of()).join());
       GroupStatus now = Objects.requireNonNull(cluster.host(cluster.leader(group)).status(group));
       assertThat(now.listeners()).containsExactly(listener);
       assertThat(now.voters()).hasSize(3).contains(voter);
@@ -158,12 +162,12 @@ class MembershipTest {
   }
 
   /**
-   * Raft's server refuses to exchange one of two voters at once, and the only one never. The new
-   * one is added first, leads if it must, and the old one leaves then.
+   * The Raft server rejects replacing one of two voters, or the only voter, in one step. The new
+   * voter is added first and takes over leadership if needed, and then the old one leaves.
    */
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
-  void aReplicaThatLivesMovesInAGroupOfFew(int replicas) throws Exception {
+  void liveReplicaMovesInSmallGroup(int replicas) throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, replicas, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       cluster.write(group, "before");
@@ -187,10 +191,10 @@ class MembershipTest {
                       List.of())),
           MembershipException.Reason.NOT_ALLOWED);
 
-      cluster.changing(
+      cluster.retryAtLeader(
           group, host -> host.addMembers(group, List.of(cluster.peer(fresh)), List.of()).join());
       cluster.transferLeadership(group, fresh);
-      cluster.changing(
+      cluster.retryAtLeader(
           group,
           host ->
               host.changeMembers(
@@ -208,15 +212,14 @@ class MembershipTest {
   }
 
   /**
-   * Without the members written down at the making, all of them would come back waiting for a
-   * leader.
+   * Unless the members are persisted at creation, all of them would restart and wait for a leader.
    */
   @Test
-  void membersThatAllStopBeforeTheFirstEntryElectALeaderWhenTheyComeBack() throws Exception {
+  void membersStoppedBeforeFirstEntryElectLeaderAfterRestart() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = newGroup();
       List<Peer> voters = cluster.nodes().stream().map(cluster::peer).toList();
-      // Cut off from each other: no majority, no leader, no entry.
+      // Partitioned from each other: no quorum, no leader, no entry.
       cluster.nodes().forEach(n -> cluster.firewall().isolate(n, cluster.nodes()));
       for (NodeId node : cluster.nodes()) {
         cluster.host(node).createGroup(group, voters, List.of()).join();
@@ -233,7 +236,7 @@ class MembershipTest {
   }
 
   @Test
-  void whatCannotBeIsAnsweredWithItsReason() throws Exception {
+  void invalidRequestsFailWithReason() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
@@ -264,8 +267,8 @@ class MembershipTest {
   }
 
   private static void expect(
-      java.util.concurrent.CompletableFuture<?> answer, MembershipException.Reason reason) {
-    assertThatThrownBy(answer::join)
+      java.util.concurrent.CompletableFuture<?> result, MembershipException.Reason reason) {
+    assertThatThrownBy(result::join)
         .isInstanceOf(CompletionException.class)
         .cause()
         .isInstanceOfSatisfying(
@@ -273,7 +276,7 @@ class MembershipTest {
   }
 
   @Test
-  void anAddressInUseIsAnErrorThatNamesIt() throws Exception {
+  void addressInUseErrorNamesAddress() throws Exception {
     try (java.net.ServerSocket taken =
         new java.net.ServerSocket(0, 1, java.net.InetAddress.getLoopbackAddress())) {
       assertThatThrownBy(() ->
@@ -286,8 +289,8 @@ class MembershipTest {
                       RaftCluster.quick().withTransport(RaftSettings.Transport.GRPC),
                       null),
                   (group, log, loop) -> new JournalMachine(log, loop),
-                  (why, cause) -> {
-                    throw new AssertionError(why);
+                  (reason, cause) -> {
+                    throw new AssertionError(reason);
                   }))
           .isInstanceOf(java.io.IOException.class)
           .hasMessageContaining(String.valueOf(taken.getLocalPort()))
@@ -296,18 +299,18 @@ class MembershipTest {
   }
 
   @Test
-  void aRemovedGroupThatIsNotWipedIsSetAside() throws Exception {
+  void removedGroupIsArchivedUnlessWiped() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       cluster.write(group, "kept");
       cluster.host(node).removeGroup(group, false).join();
-      assertThat(cluster.folder(node, group)).doesNotExist();
+      assertThat(cluster.groupDirectory(node, group)).doesNotExist();
       assertThat(
               Files.isDirectory(
                   cluster
                       .dir(node)
-                      .resolve(RatisSettings.REMOVED_FOLDER)
+                      .resolve(RatisSettings.REMOVED_DIRECTORY)
                       .resolve(group.toString())))
           .isTrue();
       cluster.stop(node);
@@ -318,17 +321,17 @@ class MembershipTest {
   }
 
   /**
-   * Ratis took it for a follower: told by the next leader that it was filled, it stood at its first
-   * time-out, and was closed for having no vote.
+   * Ratis treated it as a follower: once the next leader cleared its initializing flag, it
+   * campaigned at its first timeout and was closed for not being a voter.
    */
   @Test
-  void aListenerThatJoinedLateOutlivesATimeWithoutALeader() throws Exception {
+  void lateListenerSurvivesLeaderlessPeriod() throws Exception {
     try (RaftCluster own = RaftCluster.ofJournals(dir.resolve("late"), 2, RaftCluster.quick())) {
       GroupId followed = own.createGroup();
       List<NodeId> voters = own.nodes().stream().toList();
       NodeId late = own.addNode();
       own.start(late).joinEmpty(followed).join();
-      own.changing(
+      own.retryAtLeader(
           followed,
           leader -> leader.addMembers(followed, List.of(), List.of(own.peer(late))).join());
       for (int round = 0; round < 2; round++) {

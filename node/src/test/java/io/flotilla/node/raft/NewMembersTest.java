@@ -18,39 +18,40 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: while a leader counts somebody as being filled, its group can neither change its members nor
- * hand its leadership over. Whoever has left must not count, for Ratis may go on sending to him.
+ * While a leader considers a member to be bootstrapping, its group can neither change membership
+ * nor transfer leadership. A member that has left must not count, because Ratis may keep its
+ * appender.
  */
 final class NewMembersTest {
   private static final RaftPeerId OTHER = RaftPeerId.valueOf("other");
-  private static final LeaderState LEADER = played(LeaderState.class);
+  private static final LeaderState LEADER = fake(LeaderState.class);
 
   private final NewMembers members = new NewMembers();
   private Set<RaftPeerId> group = Set.of();
 
   @Test
-  void whoIsSentToAndIsNoMemberYetIsFilled() {
+  void nonMemberWithAppenderIsBootstrapping() {
     members.add(LEADER, follower(), false);
-    assertThat(members.areFilled(division())).isTrue();
+    assertThat(members.hasBootstrapping(division())).isTrue();
     group = Set.of(OTHER);
-    assertThat(members.areFilled(division())).isFalse();
+    assertThat(members.hasBootstrapping(division())).isFalse();
   }
 
   @Test
-  void whoHasLeftIsNotFilledAndMayComeBack() {
+  void formerMemberIsNotBootstrappingAndMayRejoin() {
     group = Set.of(OTHER);
     members.add(LEADER, follower(), true);
     group = Set.of();
-    assertThat(members.areFilled(division())).isFalse();
+    assertThat(members.hasBootstrapping(division())).isFalse();
     members.add(LEADER, follower(), false);
-    assertThat(members.areFilled(division())).isTrue();
+    assertThat(members.hasBootstrapping(division())).isTrue();
   }
 
   private static FollowerInfo follower() {
-    return played(FollowerInfo.class);
+    return fake(FollowerInfo.class);
   }
 
-  /** A replica that leads and sends to the other. */
+  /** A leader with an appender for the other node. */
   private RaftServer.Division division() {
     return (RaftServer.Division)
         Proxy.newProxyInstance(
@@ -64,7 +65,7 @@ final class NewMembersTest {
                       group.contains((RaftPeerId) arguments[0])
                           ? RaftPeer.newBuilder().setId(OTHER).build()
                           : null;
-                  default -> throw new AssertionError("nobody should ask for " + method);
+                  default -> throw new AssertionError("unexpected call: " + method);
                 });
   }
 
@@ -78,7 +79,7 @@ final class NewMembersTest {
         .build();
   }
 
-  private static <T> T played(Class<T> type) {
+  private static <T> T fake(Class<T> type) {
     return type.cast(
         Proxy.newProxyInstance(
             NewMembersTest.class.getClassLoader(),
@@ -87,7 +88,7 @@ final class NewMembersTest {
               if (method.getName().equals("getId")) {
                 return OTHER;
               }
-              throw new AssertionError("nobody should ask for " + method);
+              throw new AssertionError("unexpected call: " + method);
             }));
   }
 }

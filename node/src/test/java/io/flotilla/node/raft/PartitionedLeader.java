@@ -3,26 +3,26 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The oldest trap of reading from a leader, as a scenario: the leader is cut off, the others elect
- * another, which acknowledges a write; then a client that knows of it asks the old leader. Whatever
- * it answers with the old value is stale.
+ * The classic stale read scenario: the leader is partitioned, the others elect a new leader that
+ * acknowledges a write, and then a client that knows of that write reads from the old leader.
+ * Returning the old value is a stale read.
  *
  * <pre>
- *   old leader   ──write a──read a──✂────────────────────────── read? ── a is stale; a refusal or silence is right
+ *   old leader   ──write a──read a──✂────────────────────────── read? ── a is stale; an error or no reply is correct
  *   the others                      ✂──elect──write b, acknowledged
  * </pre>
  *
- * <p>Each way of reading that claims to be linearizable is put to it through a {@link Register}.
- * The servers must run with {@link RaftCluster#stable}, so that the old leader cannot step down
- * before it is asked.
+ * <p>Each read path that claims to be linearizable is tested through a {@link Register}. The
+ * servers must run with {@link RaftCluster#stable}, so that the old leader cannot step down before
+ * the read.
  */
 public final class PartitionedLeader {
-  /** The second read would reveal a confirmation that is left over from the first. */
+  /** The second read would reveal a leadership confirmation left over from the first. */
   private static final int READS = 2;
 
   private static final String OLD_VALUE = "before";
@@ -37,7 +37,7 @@ public final class PartitionedLeader {
     /** Waits for a leader that is ready to serve and is not this node. */
     NodeId leaderOtherThan(@Nullable NodeId not);
 
-    /** Whether the node believes to be the leader. */
+    /** Whether the node considers itself the leader. */
     boolean leads(NodeId node);
 
     /** Writes at the node; whether the write was acknowledged. */
@@ -48,20 +48,20 @@ public final class PartitionedLeader {
   }
 
   /**
-   * What was answered by the old leader after another had acknowledged the new value.
+   * The old leader's read results after another leader acknowledged the new value.
    *
-   * @param stale answers with the old value
-   * @param current answers with the new value
-   * @param none failed reads
+   * @param stale reads that returned the old value
+   * @param current reads that returned the new value
+   * @param failed failed reads
    */
-  public record Answers(int stale, int current, int none) {}
+  public record ReadResults(int stale, int current, int failed) {}
 
-  /** Plays the scenario once. */
-  public static Answers play(Register register, Firewall firewall, List<NodeId> nodes) {
+  /** Runs the scenario once. */
+  public static ReadResults run(Register register, Firewall firewall, List<NodeId> nodes) {
     NodeId old = register.leaderOtherThan(null);
     assertThat(register.write(old, OLD_VALUE)).as("the first write at %s", old).isTrue();
     for (int i = 0; i < 3; i++) {
-      await("a read before the cut").until(() -> OLD_VALUE.equals(register.read(old)));
+      await("a read before the partition").until(() -> OLD_VALUE.equals(register.read(old)));
     }
     firewall.isolate(old, nodes);
     try {
@@ -71,19 +71,19 @@ public final class PartitionedLeader {
           .isTrue();
       int stale = 0;
       int current = 0;
-      int none = 0;
+      int failed = 0;
       for (int i = 0; i < READS; i++) {
         assertThat(register.leads(old)).as("the old leader still believes that it leads").isTrue();
-        String answer = register.read(old);
-        if (OLD_VALUE.equals(answer)) {
+        String result = register.read(old);
+        if (OLD_VALUE.equals(result)) {
           stale++;
-        } else if (NEW_VALUE.equals(answer)) {
+        } else if (NEW_VALUE.equals(result)) {
           current++;
         } else {
-          none++;
+          failed++;
         }
       }
-      return new Answers(stale, current, none);
+      return new ReadResults(stale, current, failed);
     } finally {
       firewall.heal();
     }

@@ -2,18 +2,20 @@ package io.flotilla.node.raft;
 
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.raft.RaftLinks.Subject;
+import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.command.Command.Body;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -41,11 +43,11 @@ import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Several {@link RaftHost}s in one JVM, each with a directory and a port of its own, and a {@link
+ * Several {@link RaftHost}s in one JVM, each with its own directory and port, and a {@link
  * Firewall} between them.
  *
- * <p>Every wait has a generous deadline ({@link TestTimeouts#WAIT}): the machines that run the
- * tests are small and shared.
+ * <p>Every wait has a generous timeout ({@link TestTimeouts#WAIT}), because test hosts are small
+ * and shared.
  */
 public final class RaftCluster implements AutoCloseable {
 
@@ -65,12 +67,12 @@ public final class RaftCluster implements AutoCloseable {
   private final Firewall firewall = new Firewall();
   private final EventLoops loops = new EventLoops(2);
   private final Map<NodeId, PeerMesh> meshes = new ConcurrentHashMap<>();
-  private volatile @Nullable Runnable gate;
-  private volatile boolean twice;
+  private volatile @Nullable Runnable responseHook;
+  private volatile boolean duplicateAppends;
   private volatile Map<GroupId, NodeId> firstLeaders = Map.of();
   private final @Nullable ElectionDriver elections;
   private final Map<NodeId, Set<NodeId>> linked = new ConcurrentHashMap<>();
-  private volatile Road road = (subject, question) -> question.get();
+  private volatile RpcInterceptor interceptor = (subject, request) -> request.get();
 
   /**
    * The default election timeouts, and small log files. A stall of one second can change the
@@ -83,7 +85,7 @@ public final class RaftCluster implements AutoCloseable {
   /**
    * Like {@link #quick}, but no stall changes a leader or a term. Heartbeats keep their default
    * interval, which follows from the minimum timeout. An {@link ElectionDriver} starts an election
-   * when a group has no leader, or its leader is cut off. A leader that is cut off does not step
+   * when a group has no leader or its leader is partitioned. A partitioned leader does not step
    * down until it learns of a higher term.
    */
   public static RaftSettings stable() {
@@ -95,13 +97,13 @@ public final class RaftCluster implements AutoCloseable {
         .build();
   }
 
-  /** A cluster of journals. */
+  /** A cluster of {@link JournalMachine}s. */
   public static RaftCluster ofJournals(Path dir, int nodes, RaftSettings settings)
       throws IOException {
     return new RaftCluster(dir, nodes, settings, null);
   }
 
-  /** A cluster of machines of the test's own. */
+  /** A cluster with the test's own state machines. */
   public static RaftCluster of(Path dir, int nodes, RaftSettings settings, MachineFactory machines)
       throws IOException {
     return new RaftCluster(dir, nodes, settings, machines);
@@ -138,14 +140,16 @@ public final class RaftCluster implements AutoCloseable {
         .toList();
   }
 
-  /** A new node's id and address; it is not started. */
+  /** Allocates a new node's id and address, without starting it. */
   public NodeId addNode() throws IOException {
     NodeId node = new NodeId(String.format("%040x", 0xA000 + peers.size()));
     peers.put(node, new Peer(node, "127.0.0.1", TestPorts.one()));
     return node;
   }
 
-  /** A new node's id at the address of another, as after a lost disk; it is not started. */
+  /**
+   * Allocates a new node id at another node's address, as after a disk loss, without starting it.
+   */
   public NodeId addNodeAt(NodeId lost) {
     NodeId node = new NodeId(String.format("%040x", 0xA000 + peers.size()));
     peers.put(node, new Peer(node, peer(lost).host(), peer(lost).port()));
@@ -166,8 +170,9 @@ public final class RaftCluster implements AutoCloseable {
               RaftHostOptions.of(node, peer.host(), peer.port(), dir(node), settings, links(peer))
                   .withFirstLeaders(firstLeaders),
               machines,
-              (why, cause) ->
-                  halts.add(node.brief() + ": " + why + (cause == null ? "" : " (" + cause + ")")));
+              (reason, cause) ->
+                  halts.add(
+                      node.brief() + ": " + reason + (cause == null ? "" : " (" + cause + ")")));
       hosts.put(node, host);
       return host;
     } catch (IOException | RuntimeException e) {
@@ -192,49 +197,49 @@ public final class RaftCluster implements AutoCloseable {
             PortTls.PLAIN,
             ClusterSecret.NONE);
     meshes.put(peer.node(), mesh);
-    return new GatedLinks(peer.node(), new RaftFrames(mesh));
+    return new InterceptedLinks(peer.node(), new RaftFrames(mesh));
   }
 
   /**
-   * Every answer to an append runs this before the leader gets it, on the thread that brings it;
-   * null: answers come as they are.
+   * Sets a hook that runs before the leader gets each append response, on the delivering thread;
+   * null removes it.
    */
-  public void gateAnswers(@Nullable Runnable passing) {
-    gate = passing;
+  public void onAppendResponse(@Nullable Runnable hook) {
+    responseHook = hook;
   }
 
-  /** The nodes to which this one keeps links. */
+  /** The nodes to which this one maintains links. */
   public Set<NodeId> linked(NodeId node) {
     return linked.getOrDefault(node, Set.of());
   }
 
-  /** What becomes of a question between two nodes. */
+  /** Intercepts RPCs between nodes. */
   @FunctionalInterface
-  public interface Road {
+  public interface RpcInterceptor {
     /**
-     * Brings the question over, or does not.
+     * Delivers, delays or drops an RPC.
      *
-     * @param question sends it, once at most, and gives its answer
+     * @param request sends it and returns its response; call at most once
      */
-    CompletableFuture<byte[]> travel(
-        RaftLinks.Subject subject, Supplier<CompletableFuture<byte[]>> question);
+    CompletableFuture<byte[]> intercept(
+        RaftLinks.Subject subject, Supplier<CompletableFuture<byte[]>> request);
   }
 
-  /** Sends all questions this way from now on, on the askers' threads. */
-  public void road(Road through) {
-    road = through;
+  /** Routes all further RPCs through the interceptor, on the callers' threads. */
+  public void interceptRpcs(RpcInterceptor newInterceptor) {
+    interceptor = newInterceptor;
   }
 
-  /** Whether each append reaches its follower on two threads at once. */
-  public void appendsArriveTwice(boolean doThey) {
-    twice = doThey;
+  /** Sets whether each append is delivered to its follower on two threads concurrently. */
+  public void setDuplicateAppends(boolean enabled) {
+    duplicateAppends = enabled;
   }
 
-  private final class GatedLinks implements RaftLinks {
+  private final class InterceptedLinks implements RaftLinks {
     private final NodeId self;
     private final RaftLinks links;
 
-    GatedLinks(NodeId self, RaftLinks links) {
+    InterceptedLinks(NodeId self, RaftLinks links) {
       this.self = self;
       this.links = links;
     }
@@ -245,13 +250,13 @@ public final class RaftCluster implements AutoCloseable {
     }
 
     @Override
-    public void serve(Answerer answerer) {
+    public void serve(RequestHandler handler) {
       links.serve((from, subject, body) -> {
-        if (twice && subject == Subject.APPEND) {
+        if (duplicateAppends && subject == Subject.APPEND) {
           ByteBuffer again = ByteBuffer.allocate(body.remaining()).put(body.duplicate()).flip();
-          Thread.ofPlatform().start(() -> answerer.answer(from, subject, again));
+          Thread.ofPlatform().start(() -> handler.handle(from, subject, again));
         }
-        return answerer.answer(from, subject, body);
+        return handler.handle(from, subject, body);
       });
     }
 
@@ -262,24 +267,24 @@ public final class RaftCluster implements AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<byte[]> ask(NodeId to, Subject subject, Body body, Duration patience) {
-      CompletableFuture<byte[]> answer =
-          road.travel(subject, () -> links.ask(to, subject, body, patience));
-      Runnable passing = gate;
-      return passing == null || subject != Subject.APPEND
-          ? answer
-          : answer.whenCompleteAsync(
-              (bytes, failure) -> passing.run(), task -> Thread.ofVirtual().start(task));
+    public CompletableFuture<byte[]> call(NodeId to, Subject subject, Body body, Duration timeout) {
+      CompletableFuture<byte[]> response =
+          interceptor.intercept(subject, () -> links.call(to, subject, body, timeout));
+      Runnable hook = responseHook;
+      return hook == null || subject != Subject.APPEND
+          ? response
+          : response.whenCompleteAsync(
+              (bytes, failure) -> hook.run(), task -> Thread.ofVirtual().start(task));
     }
 
-    /** A test's road refuses by an IllegalStateException. */
+    /** An interceptor rejects an RPC with an IllegalStateException. */
     @Override
-    public boolean isRefusal(Throwable failure) {
-      return failure instanceof IllegalStateException || links.isRefusal(failure);
+    public boolean isRejection(Throwable failure) {
+      return failure instanceof IllegalStateException || links.isRejection(failure);
     }
   }
 
-  /** Stops a node in order. */
+  /** Stops a node cleanly. */
   public void stop(NodeId node) {
     RaftHost host = hosts.remove(node);
     if (host != null) {
@@ -296,12 +301,12 @@ public final class RaftCluster implements AutoCloseable {
     return dir.resolve(node.brief() + node.hex().substring(36));
   }
 
-  /** The folder of a group's replica. */
-  public Path folder(NodeId node, GroupId group) {
-    return dir(node).resolve(RatisSettings.GROUPS_FOLDER).resolve(group.toString());
+  /** The directory of a group's replica. */
+  public Path groupDirectory(NodeId node, GroupId group) {
+    return dir(node).resolve(RatisSettings.GROUPS_DIRECTORY).resolve(group.toString());
   }
 
-  /** Makes a group on all nodes that run now, and waits for its leader. */
+  /** Creates a group on all running nodes, and waits for its leader. */
   public GroupId createGroup() {
     GroupId group = new GroupId(new UUID(0xF107111AL, serial.incrementAndGet()));
     List<Peer> voters = peers.values().stream().filter(p -> hosts.containsKey(p.node())).toList();
@@ -326,7 +331,7 @@ public final class RaftCluster implements AutoCloseable {
   }
 
   public RaftHost host(NodeId node) {
-    return Objects.requireNonNull(hosts.get(node), () -> node + " does not run");
+    return Objects.requireNonNull(hosts.get(node), () -> node + " is not running");
   }
 
   public ShardLog log(NodeId node, GroupId group) {
@@ -359,12 +364,12 @@ public final class RaftCluster implements AutoCloseable {
     return Objects.requireNonNull(Objects.requireNonNull(journals.get(node)).get(group));
   }
 
-  /** Why nodes would have halted. */
+  /** The reasons for which nodes would have halted. */
   public List<String> halts() {
     return List.copyOf(halts);
   }
 
-  /** Waits for a leader that is ready, of those that run. */
+  /** Waits for a ready leader among the running nodes. */
   public NodeId leader(GroupId group) {
     return leaderOtherThan(group, null);
   }
@@ -406,14 +411,15 @@ public final class RaftCluster implements AutoCloseable {
         });
   }
 
-  /** Followers of the running nodes. */
+  /** The running nodes other than this one. */
   public List<NodeId> others(NodeId not) {
     return peers.keySet().stream().filter(n -> !n.equals(not) && hosts.containsKey(n)).toList();
   }
 
   /**
-   * Proposes at the leader, again at the next one where it was certainly not done, until one is
-   * applied. If the leader steps down with the entry in its log, waits for the final outcome.
+   * Proposes at the leader until the entry is applied, retrying at the next leader if it was
+   * definitely not applied. If the leader steps down with the entry in its log, waits for the final
+   * outcome.
    */
   public LogPosition write(GroupId group, String text) {
     long deadline = System.nanoTime() + 2 * TestTimeouts.WAIT.toNanos();
@@ -436,7 +442,7 @@ public final class RaftCluster implements AutoCloseable {
     }
   }
 
-  /** Proposes at this node and returns at once. */
+  /** Proposes at this node and returns immediately. */
   public TestProposal propose(NodeId node, GroupId group, String text) {
     TestProposal p = new TestProposal(text);
     log(node, group).propose(p);
@@ -452,17 +458,17 @@ public final class RaftCluster implements AutoCloseable {
         .until(() -> log(node, group).lastApplied().index() >= index);
   }
 
-  /** Waits until a proposal was told this last. */
+  /** Waits until a proposal has received this event. */
   public static void awaitEvent(TestProposal p, String event) {
-    await("\"" + event + "\" for a proposal that was told " + p.events())
+    await("\"" + event + "\" for a proposal with events " + p.events())
         .atMost(TestTimeouts.WAIT)
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(1))
         .until(() -> p.events().contains(event));
   }
 
-  /** A proposal whose outcome nobody waits for. */
-  public static Proposal forget(String text) {
+  /** A proposal whose outcome is ignored. */
+  public static Proposal fireAndForget(String text) {
     return new TestProposal(text);
   }
 
@@ -476,14 +482,14 @@ public final class RaftCluster implements AutoCloseable {
     loops.close();
   }
 
-  /** Stops all nodes, at the same time: each waits for a second or two in Ratis. */
+  /** Stops all nodes in parallel, because each waits a second or two in Ratis. */
   public void stopAll() {
     List.copyOf(hosts.keySet()).parallelStream().forEach(this::stop);
   }
 
-  /** Tries at the leader of the moment: on a busy machine it may change under a request. */
-  void changing(GroupId group, Consumer<RaftHost> change) {
-    await("a change of members")
+  /** Retries a change at the current leader, which may change during a request on a busy host. */
+  void retryAtLeader(GroupId group, Consumer<RaftHost> change) {
+    await("a membership change")
         .atMost(TestTimeouts.WAIT)
         .ignoreException(CompletionException.class)
         .until(() -> {

@@ -3,7 +3,7 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -41,12 +41,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Why Flotilla does not read through Ratis: its {@code LINEARIZABLE} reads answer with old values
- * at a leader that was cut off, because one proof of leadership is used again until the next
- * commit.
+ * Shows why Flotilla does not read through Ratis: its {@code LINEARIZABLE} reads return old values
+ * on a partitioned leader, because one leadership confirmation is reused until the next commit.
  *
- * <p>If this test fails after an upgrade of Ratis, its read path may have been mended: look again,
- * and keep confirmation rounds until somebody has proved that they are no longer needed.
+ * <p>If this test fails after a Ratis upgrade, its read path may have been fixed. Review it, and
+ * keep our ReadIndex rounds until they are proven unnecessary.
  */
 @Tag("cluster")
 @Tag("soak")
@@ -55,16 +54,16 @@ class RatisOwnReadPathIsStaleTest {
   @TempDir Path dir;
 
   @Test
-  void aCutOffLeaderOfRatisAnswersLinearizableReadsWithOldValues() throws Exception {
+  void partitionedRatisLeaderServesStaleLinearizableReads() throws Exception {
     try (Firewall firewall = new Firewall();
         BareRatis ratis = new BareRatis(dir, firewall)) {
-      PartitionedLeader.Answers answers = PartitionedLeader.play(ratis, firewall, ratis.nodes());
+      PartitionedLeader.ReadResults results = PartitionedLeader.run(ratis, firewall, ratis.nodes());
 
-      assertThat(answers.stale()).as("stale answers: %s", answers).isPositive();
+      assertThat(results.stale()).as("stale reads: %s", results).isPositive();
     }
   }
 
-  /** Three Ratis servers with a register each, and nothing of Flotilla's. */
+  /** Three plain Ratis servers, each with a register and no Flotilla code. */
   private static final class BareRatis implements PartitionedLeader.Register, AutoCloseable {
 
     private final RaftGroup group;
@@ -93,7 +92,7 @@ class RatisOwnReadPathIsStaleTest {
         RaftServerConfigKeys.Read.setOption(
             properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
         java.nio.file.Files.createDirectories(
-            dir.resolve(peer.getId().toString()).resolve(RatisSettings.GROUPS_FOLDER));
+            dir.resolve(peer.getId().toString()).resolve(RatisSettings.GROUPS_DIRECTORY));
         RaftServer server =
             RaftServer.newBuilder()
                 .setServerId(peer.getId())
@@ -143,15 +142,15 @@ class RatisOwnReadPathIsStaleTest {
 
     @Override
     public boolean write(NodeId at, String value) {
-      return ask(at, value, RaftClientRequest.writeRequestType()) != null;
+      return submit(at, value, RaftClientRequest.writeRequestType()) != null;
     }
 
     @Override
     public @Nullable String read(NodeId at) {
-      return ask(at, "read", RaftClientRequest.readRequestType());
+      return submit(at, "read", RaftClientRequest.readRequestType());
     }
 
-    private @Nullable String ask(NodeId at, String text, RaftClientRequest.Type type) {
+    private @Nullable String submit(NodeId at, String text, RaftClientRequest.Type type) {
       RaftClientRequest request =
           RaftClientRequest.newBuilder()
               .setClientId(client)

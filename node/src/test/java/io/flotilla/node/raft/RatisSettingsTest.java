@@ -17,13 +17,12 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.junit.jupiter.api.Test;
 
 /**
- * Nothing of Ratis is left to its defaults, so that an upgrade with a new or another default is
- * seen here and not in the field.
+ * No Ratis property is left at its default, so that a new or changed default in an upgrade shows up
+ * here and not in production.
  */
 class RatisSettingsTest {
   /**
-   * Not read by a server as we use it: streams past the log, and what clients in other processes
-   * use.
+   * Not read by the server as we use it: DataStream, and settings for clients in other processes.
    */
   private static final List<String> NOT_OURS = List.of("raft.netty.dataStream.");
 
@@ -31,7 +30,7 @@ class RatisSettingsTest {
       RatisSettings.properties(RaftSettings.defaults(), "127.0.0.1", 7000, Path.of("/somewhere"));
 
   @Test
-  void everyKeyOfRatisIsSet() throws Exception {
+  void everyRatisKeyIsSet() throws Exception {
     List<String> keys = new ArrayList<>();
     for (Class<?> root :
         List.of(RaftServerConfigKeys.class, GrpcConfigKeys.class, RaftConfigKeys.class)) {
@@ -43,17 +42,14 @@ class RatisSettingsTest {
         .allSatisfy(k -> assertThat(properties.get(k)).as(k).isNotNull());
   }
 
-  /** By default 60 s: a laptop that slept, or a machine that was moved, then lost all its nodes. */
+  /** The default is 60 s, so suspending a laptop or migrating a VM took down all its nodes. */
   @Test
-  void noPauseOfTheProcessClosesTheServer() {
+  void processPauseDoesNotCloseServer() {
     assertThat(RaftServerConfigKeys.closeThreshold(properties).toIntExact(TimeUnit.DAYS))
         .isGreaterThan(365);
   }
 
-  /**
-   * Keys that name objects handed over in another way than by a property, and so have no value
-   * here.
-   */
+  /** Keys for objects that are not passed as properties, and so have no value here. */
   private static final Set<String> PARAMETERS =
       Set.of(
           "raft.server.data-stream.server-api-resolver",
@@ -80,7 +76,7 @@ class RatisSettingsTest {
   }
 
   @Test
-  void whatWouldLoseAcknowledgedWritesIsOff() {
+  void unsafeOptionsAreDisabled() {
     assertThat(RaftServerConfigKeys.Log.asyncFlushEnabled(properties)).isFalse();
     assertThat(RaftServerConfigKeys.Log.unsafeFlushEnabled(properties)).isFalse();
     assertThat(RaftServerConfigKeys.Log.useMemory(properties)).isFalse();
@@ -91,7 +87,7 @@ class RatisSettingsTest {
   }
 
   @Test
-  void nothingLivesInTheTemporaryFolder() {
+  void nothingIsStoredInTemporaryDirectory() {
     assertThat(RaftServerConfigKeys.storageDir(properties))
         .allSatisfy(d -> assertThat(d.getPath()).startsWith("/somewhere"));
     assertThat(RaftServerConfigKeys.removedGroupsDir(properties).getPath())
@@ -99,7 +95,7 @@ class RatisSettingsTest {
   }
 
   @Test
-  void theLargestEntryFitsTheBufferTheAppenderAndTheMessage() {
+  void largestEntryFitsBufferAppenderAndMessage() {
     int entry = RaftSettings.defaults().entryBytesMax();
     int appender = RaftServerConfigKeys.Log.Appender.bufferByteLimit(properties).getSizeInt();
     assertThat(appender).isGreaterThan(entry);
@@ -110,7 +106,7 @@ class RatisSettingsTest {
   }
 
   @Test
-  void contradictorySettingsAreRefused() {
+  void contradictorySettingsAreRejected() {
     RaftSettings s = RaftSettings.defaults();
     assertThatThrownBy(() -> s.withElectionTimeouts(Duration.ofMillis(500), Duration.ofMillis(500)))
         .isInstanceOf(IllegalArgumentException.class)

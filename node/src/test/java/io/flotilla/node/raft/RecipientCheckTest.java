@@ -3,9 +3,9 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,9 +17,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * A node that lost its disk and came back empty at the same address neither votes nor acknowledges
- * in the name of the one that it was. Ratis itself would let it: it knows members by their
- * addresses.
+ * A node that lost its disk and returned empty at the same address neither votes nor acknowledges
+ * on behalf of its old id. Ratis alone would allow that, because it identifies members by address.
  */
 @Tag("cluster")
 class RecipientCheckTest {
@@ -27,7 +26,7 @@ class RecipientCheckTest {
 
   @ParameterizedTest
   @EnumSource(RaftSettings.Transport.class)
-  void anEmptyReplicaAtALostOnesAddressDoesNotSpeakInItsName(RaftSettings.Transport transport)
+  void emptyReplicaAtReusedAddressDoesNotActForLostMember(RaftSettings.Transport transport)
       throws Exception {
     RaftSettings settings = RaftCluster.quick().withTransport(transport);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, settings)) {
@@ -38,14 +37,13 @@ class RecipientCheckTest {
       cluster.stop(lost);
       NodeId fresh = cluster.addNodeAt(lost);
       cluster.start(fresh).joinEmpty(group).join();
-      // Messages for the lost one arrive at its address from here on.
+      // From here on, messages for the lost node arrive at its address.
       for (int i = 0; i < 20; i++) {
         cluster.write(group, "while it is lost " + i);
       }
       assertThat(cluster.log(fresh, group).lastApplied()).isEqualTo(LogPosition.NONE);
 
-      // Of the three that the group counts, two are gone: with the voice of the empty one there
-      // would be a majority.
+      // Two of the three members are gone; counting the empty replica would make a quorum.
       NodeId leader = cluster.leader(group);
       NodeId other = stay.get(0).equals(leader) ? stay.get(1) : stay.get(0);
       cluster.stop(other);
@@ -57,7 +55,7 @@ class RecipientCheckTest {
       cluster.start(other);
       List<Peer> now = List.of(cluster.peer(leader), cluster.peer(other), cluster.peer(lost));
       List<Peer> wanted = List.of(cluster.peer(leader), cluster.peer(other), cluster.peer(fresh));
-      await("a change of members")
+      await("a membership change")
           .atMost(TestTimeouts.WAIT.multipliedBy(2))
           .pollInterval(Duration.ofMillis(200))
           .ignoreException(CompletionException.class)

@@ -3,8 +3,8 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
@@ -21,44 +21,44 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Entries that reach a follower more than once, as they do whenever an answer is late or a link
- * breaks: it acknowledges them when they are on its disk, not when it has heard of them before.
+ * A follower receives entries more than once whenever a response is late or a link breaks. It must
+ * acknowledge them only once they are on its disk, not because it has seen them before.
  *
- * <p>An acknowledged write was lost here: the follower's disk was slow, one heartbeat was lost, the
- * leader sent the entry again, Ratis found it in its log and said so, and the client was told OK.
+ * <p>This once lost an acknowledged write: the follower's disk was slow, a heartbeat was lost, the
+ * leader resent the entry, Ratis found it in its log and acknowledged it, and the client got OK.
  * Then that follower and the leader went down.
  */
 @Tag("cluster")
 class RepeatedAppendTest {
-  /** Runs at a follower before it looks at an append. */
+  /** Runs on a follower before it processes an append. */
   private static final String APPEND = "RaftServerImpl.appendEntries";
 
-  /** Runs there when the log has taken its entries in. */
-  private static final String TAKEN_IN = "RaftServerImpl.appendEntries.logComplete";
+  /** Runs on a follower once its log has accepted the entries. */
+  private static final String LOG_COMPLETE = "RaftServerImpl.appendEntries.logComplete";
 
   @TempDir Path dir;
 
   @Test
-  void aRepeatedEntryIsAcknowledgedFromTheDisk() throws Exception {
+  void resentEntryIsAcknowledgedAfterFsync() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       cluster.write(group, "before");
       NodeId leader = cluster.leader(group);
-      survives(
+      assertWriteSurvives(
           cluster,
           group,
           leader,
           cluster.others(leader).getFirst(),
-          RepeatedAppendTest::loseHeartbeatsBehindEntries);
+          RepeatedAppendTest::loseHeartbeatsAfterEntries);
     }
   }
 
   /**
-   * Where the entry takes the place of others, the log's flushed index is that of the others until
-   * they are cut off, and says nothing.
+   * When the entry replaces others, the log's flush index refers to those until they are truncated,
+   * so it proves nothing.
    */
   @Test
-  void soIsOneThatTakesThePlaceOfOthers() throws Exception {
+  void resentReplacementEntryIsAcknowledgedAfterFsync() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       long before = cluster.write(group, "before").index();
@@ -67,45 +67,45 @@ class RepeatedAppendTest {
       for (int i = 0; i < 10; i++) {
         cluster.propose(deposed, group, "never committed");
       }
-      await("entries that nobody else has")
+      await("entries that no other node has")
           .until(() -> status(cluster, deposed, group).flushed() >= before + 10);
-      survives(
+      assertWriteSurvives(
           cluster,
           group,
           cluster.leaderOtherThan(group, deposed),
           deposed,
-          RepeatedAppendTest::loseHeartbeatsBehindEntries);
+          RepeatedAppendTest::loseHeartbeatsAfterEntries);
     }
   }
 
-  /** Its heartbeats have a stream of their own: here that of the entries breaks. */
+  /** Heartbeats have their own gRPC stream, so this breaks the stream that carries entries. */
   @Test
-  void soIsOneOverRatisOwnTransport() throws Exception {
+  void resentEntryIsAcknowledgedAfterFsyncOverGrpc() throws Exception {
     try (RaftCluster cluster =
         RaftCluster.ofJournals(
             dir, 3, RaftCluster.stable().withTransport(RaftSettings.Transport.GRPC))) {
       GroupId group = cluster.createGroup();
       cluster.write(group, "before");
       NodeId leader = cluster.leader(group);
-      survives(
+      assertWriteSurvives(
           cluster,
           group,
           leader,
           cluster.others(leader).getFirst(),
-          RepeatedAppendTest::breakTheStreamBehindTheEntry);
+          RepeatedAppendTest::breakStreamAfterEntry);
     }
   }
 
   /**
-   * A write that only the leader and a follower with a slow disk can take, while every other
-   * message behind it is lost; then both go down, and the follower comes back with the third.
+   * Makes a write that only the leader and a follower with a slow disk can store, while every other
+   * later message is lost. Then both stop, and the follower restarts with the third node.
    */
-  private static void survives(
+  private static void assertWriteSurvives(
       RaftCluster cluster,
       GroupId group,
       NodeId leader,
       NodeId follower,
-      Function<NodeId, CountDownLatch> trouble) {
+      Function<NodeId, CountDownLatch> fault) {
     NodeId third =
         cluster.nodes().stream()
             .filter(node -> !node.equals(leader) && !node.equals(follower))
@@ -114,25 +114,25 @@ class RepeatedAppendTest {
     cluster.awaitApplied(third, group, cluster.log(leader, group).lastApplied().index());
     cluster.stop(follower);
     cluster.firewall().heal();
-    try (StillDisk disk = new StillDisk(follower)) {
+    try (StalledDisk disk = new StalledDisk(follower)) {
       start(cluster, follower);
       cluster.awaitApplied(follower, group, 1);
       cluster.stop(third);
-      CountDownLatch sends = trouble.apply(follower);
+      CountDownLatch sends = fault.apply(follower);
 
       TestProposal write = cluster.propose(leader, group, "acknowledged");
-      await("the entry is sent again and again, or acknowledged")
+      await("the entry is resent repeatedly, or acknowledged")
           .pollInterval(Duration.ofMillis(5))
           .until(() -> !write.events().isEmpty() || sends.getCount() == 0);
-      await("no word while the follower's disk stands still")
+      await("no outcome while the follower's disk is stalled")
           .during(Duration.ofMillis(500))
           .failFast(() -> !write.events().isEmpty())
           .until(() -> write.events().isEmpty());
-      disk.goOn();
+      disk.resume();
       RaftCluster.awaitEvent(write, "applied");
     } finally {
       CodeInjectionForTesting.remove(APPEND);
-      CodeInjectionForTesting.remove(TAKEN_IN);
+      CodeInjectionForTesting.remove(LOG_COMPLETE);
     }
     cluster.stop(follower);
     cluster.stop(leader);
@@ -144,8 +144,8 @@ class RepeatedAppendTest {
         .containsExactly("before", "acknowledged", "after");
   }
 
-  /** Every other one: were it each, the leader would resign. */
-  private static CountDownLatch loseHeartbeatsBehindEntries(NodeId follower) {
+  /** Drops every other heartbeat; dropping all would make the leader step down. */
+  private static CountDownLatch loseHeartbeatsAfterEntries(NodeId follower) {
     CountDownLatch sends = new CountDownLatch(4);
     AtomicInteger heartbeats = new AtomicInteger();
     onAppend(
@@ -160,8 +160,8 @@ class RepeatedAppendTest {
     return sends;
   }
 
-  /** Once, when the log has taken the entry in. */
-  private static CountDownLatch breakTheStreamBehindTheEntry(NodeId follower) {
+  /** Breaks the stream once, after the log has accepted the entry. */
+  private static CountDownLatch breakStreamAfterEntry(NodeId follower) {
     CountDownLatch sends = new CountDownLatch(2);
     AtomicReference<@Nullable Thread> first = new AtomicReference<>();
     onAppend(
@@ -175,7 +175,7 @@ class RepeatedAppendTest {
           }
         });
     CodeInjectionForTesting.put(
-        TAKEN_IN,
+        LOG_COMPLETE,
         (local, remote, args) -> {
           if (first.compareAndSet(Thread.currentThread(), null)) {
             throw new IllegalStateException("the stream breaks");
@@ -185,28 +185,28 @@ class RepeatedAppendTest {
     return sends;
   }
 
-  private static void onAppend(NodeId follower, Consumer<AppendEntriesRequestProto> look) {
+  private static void onAppend(NodeId follower, Consumer<AppendEntriesRequestProto> observer) {
     CodeInjectionForTesting.put(
         APPEND,
         (local, remote, args) -> {
           if (follower.hex().equals(String.valueOf(local))) {
-            look.accept((AppendEntriesRequestProto) args[1]);
+            observer.accept((AppendEntriesRequestProto) args[1]);
           }
           return false;
         });
   }
 
   /**
-   * A leader whose connection broke sends on the next what is still being read from the last. Ratis
-   * throws where two threads append, and then believes for ever that an append is under way: such a
-   * replica never stood for election again.
+   * A leader whose connection broke resends on the new one while the old one is still being read.
+   * If two threads append, Ratis throws and then considers an append in flight forever; such a
+   * replica never campaigned again.
    */
   @Test
-  void whoHearsAnAppendTwiceAtOnceStillStandsForElection() throws Exception {
+  void followerStillCampaignsAfterConcurrentDuplicateAppends() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       GroupId group = cluster.createGroup();
       NodeId leader = cluster.leader(group);
-      cluster.appendsArriveTwice(true);
+      cluster.setDuplicateAppends(true);
       for (int i = 0; i < 500; i++) {
         cluster.propose(leader, group, "entry " + i);
         if (i % 10 == 0) {
@@ -214,7 +214,7 @@ class RepeatedAppendTest {
         }
       }
       long last = cluster.write(group, "last").index();
-      cluster.appendsArriveTwice(false);
+      cluster.setDuplicateAppends(false);
       for (NodeId node : cluster.nodes()) {
         cluster.awaitApplied(node, group, last);
       }

@@ -3,8 +3,8 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.protocol.ClientInvocationId;
@@ -13,14 +13,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The memory and the time that replaying a log takes must not depend on what its entries are. */
+/** The memory and time needed to replay a log must stay bounded, whatever its entries are. */
 @Tag("cluster")
 final class ReplayBoundsTest {
   @TempDir Path dir;
 
   /** Replay applies up to a million entries within seconds. */
   @Test
-  void appliedEntriesLeaveNothingInTheRetryCache() throws Exception {
+  void appliedEntriesLeaveRetryCacheEmpty() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       long index = cluster.write(group, "entry").index();
@@ -36,12 +36,13 @@ final class ReplayBoundsTest {
   }
 
   @Test
-  void aMinuteOfApplyingTriggersASnapshot() throws Exception {
+  void oneMinuteOfApplyTimeTriggersSnapshot() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       long index = cluster.write(group, "a short script that runs for long").index();
-      Replica replica = ((RatisMachine) cluster.division(node, group).getStateMachine()).replica();
+      Replica replica =
+          ((RatisStateMachine) cluster.division(node, group).getStateMachine()).replica();
 
       replica.post(() -> {
         replica.snapshots().applied(1, TimeUnit.SECONDS.toNanos(30));

@@ -4,10 +4,13 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.VoteFileBackup;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The road of an entry over Ratis: appended once, applied everywhere in order, still there after
+ * Entries replicated through Ratis are appended once, applied everywhere in order, and survive
  * restarts.
  */
 @Tag("cluster")
@@ -47,7 +50,7 @@ class ReplicationTest {
   }
 
   @Test
-  void entriesAreAppliedOnAllReplicasInTheOrderOfTheirProposals() throws Exception {
+  void entriesAreAppliedOnAllReplicasInProposalOrder() throws Exception {
     GroupId group = cluster.createGroup();
     NodeId leader = cluster.leader(group);
     List<TestProposal> proposals = new ArrayList<>();
@@ -69,7 +72,7 @@ class ReplicationTest {
   }
 
   @Test
-  void aFollowerRefusesAndNamesTheLeader() throws Exception {
+  void followerRejectsProposalAndNamesLeader() throws Exception {
     GroupId group = cluster.createGroup();
     NodeId leader = cluster.leader(group);
     NodeId follower = cluster.others(leader).getFirst();
@@ -84,7 +87,7 @@ class ReplicationTest {
   }
 
   @Test
-  void aRestartedNodeHasAllEntriesAgainAndGoesOn() throws Exception {
+  void restartedNodeRecoversAndCatchesUp() throws Exception {
     GroupId group = cluster.createGroup();
     for (int i = 0; i < 20; i++) {
       cluster.write(group, "entry " + i);
@@ -100,24 +103,26 @@ class ReplicationTest {
     assertThat(cluster.journal(leader, group).faults()).isEmpty();
   }
 
-  /** On a full disk Ratis leaves an empty file where a term and a vote stood. */
+  /** On a full disk Ratis replaces the term and vote file with an empty one. */
   @Test
-  void aNodeWhoseVotesWereEmptiedStartsWithWhatItHadToldOfThem() throws Exception {
+  void nodeRestoresEmptiedVoteFileFromBackup() throws Exception {
     GroupId group = cluster.createGroup();
     cluster.write(group, "before");
     for (NodeId node : cluster.nodes()) {
-      GroupFolder folder = new GroupFolder(group, Disk.parent(cluster.folder(node, group)));
-      await("the vote of " + node.brief() + " is kept")
+      GroupDirectory directory =
+          new GroupDirectory(group, DurableFiles.parent(cluster.groupDirectory(node, group)));
+      await("the vote of " + node.brief() + " is backed up")
           .untilAsserted(() ->
-              assertThat(folder.root().resolve("flotilla/vote"))
-                  .hasSameTextualContentAs(folder.votes()));
-      String told = Files.readString(folder.votes());
+              assertThat(directory.root().resolve("flotilla/vote"))
+                  .hasSameTextualContentAs(directory.voteFile()));
+      String announced = Files.readString(directory.voteFile());
       cluster.stop(node);
-      Files.delete(folder.votes());
-      Files.createFile(folder.votes());
+      Files.delete(directory.voteFile());
+      Files.createFile(directory.voteFile());
       cluster.start(node);
       long term = cluster.log(node, group).currentTerm();
-      assertThat(term).isGreaterThanOrEqualTo(KeptVote.Vote.parse(told.getBytes(US_ASCII)).term());
+      assertThat(term)
+          .isGreaterThanOrEqualTo(VoteFileBackup.Vote.parse(announced.getBytes(US_ASCII)).term());
       LogPosition after = cluster.write(group, "after");
       cluster.awaitApplied(node, group, after.index());
     }
@@ -125,7 +130,7 @@ class ReplicationTest {
 
   /** With the default timeouts: after the restart, Ratis's own timers must elect a leader. */
   @Test
-  void allNodesRestartedHaveAllEntries(@TempDir Path dir) throws Exception {
+  void entriesSurviveFullRestart(@TempDir Path dir) throws Exception {
     try (RaftCluster own = RaftCluster.ofJournals(dir, 3, RaftCluster.quick())) {
       assertEntriesSurviveFullRestart(own);
     }
@@ -152,7 +157,7 @@ class ReplicationTest {
   }
 
   @Test
-  void manyGroupsLiveOnOneServer() throws Exception {
+  void oneServerHostsManyGroups() throws Exception {
     List<GroupId> groups = IntStream.range(0, 6).mapToObj(i -> cluster.createGroup()).toList();
     for (GroupId group : groups) {
       LogPosition at = cluster.write(group, "of " + group);
@@ -165,8 +170,8 @@ class ReplicationTest {
   }
 
   @Test
-  void ratisOwnTransportCarriesEntriesToo(@TempDir Path other) throws Exception {
-    // Takes the shared cluster's firewall away when it ends; no test here needs that one.
+  void grpcTransportReplicatesEntries(@TempDir Path other) throws Exception {
+    // Closing this cluster removes the shared cluster's firewall hooks; no test here needs them.
     RaftSettings grpc = RaftCluster.quick().withTransport(RaftSettings.Transport.GRPC);
     try (RaftCluster plain = RaftCluster.ofJournals(other, 3, grpc)) {
       GroupId group = plain.createGroup();

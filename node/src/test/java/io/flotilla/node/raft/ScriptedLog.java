@@ -3,8 +3,8 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,7 +54,7 @@ final class ScriptedLog {
     this.leader = leader;
   }
 
-  /** The log of the next term's leader, who has this log up to {@code last}. */
+  /** The log of the next term's leader, which has this log up to {@code last}. */
   ScriptedLog successor(long last) {
     ScriptedLog next = new ScriptedLog(cluster, leader);
     next.entries.addAll(entries.subList(0, (int) last + 1));
@@ -109,7 +109,10 @@ final class ScriptedLog {
         .until(() -> cluster.status(to, GROUP).flushed() >= last);
   }
 
-  /** Delivers the entries up to {@code last} to a replica that is not yet told to be a member. */
+  /**
+   * Delivers the entries up to {@code last} with the initializing flag set, as to a replica that is
+   * not a member yet.
+   */
   void deliverToJoining(NodeId to, long last) {
     requireSuccess(send(to, request(to, 0, last).setInitializing(true)));
   }

@@ -3,28 +3,28 @@ package io.flotilla.node.raft;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.commands.NodeCommands;
-import io.flotilla.node.proposal.Clocks;
-import io.flotilla.node.proposal.Confirm;
-import io.flotilla.node.proposal.ConfirmationPeers;
-import io.flotilla.node.proposal.Confirmed;
-import io.flotilla.node.proposal.ConnectionListener;
-import io.flotilla.node.proposal.ConnectionLoop;
-import io.flotilla.node.proposal.Failure;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LocalShards;
-import io.flotilla.node.proposal.ProposalSettings;
-import io.flotilla.node.proposal.ReadIndexRequest;
-import io.flotilla.node.proposal.Request;
-import io.flotilla.node.proposal.ShardLog;
-import io.flotilla.node.proposal.ShardReplica;
-import io.flotilla.node.proposal.Strand;
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.shard.ProposalSettings;
+import io.flotilla.node.shard.Request;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.shard.Strand;
+import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.readindex.ReadIndexRequest;
+import io.flotilla.node.shard.readindex.ReadIndexTransport;
+import io.flotilla.node.shard.readindex.TermCheckRequest;
+import io.flotilla.node.shard.readindex.TermCheckResponse;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -44,15 +44,15 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link RaftCluster} of one shard, with all that stands between a connection and Ratis in a
- * node: strands, group commit, confirmation rounds, the shard's reader and machine. Only the
- * sockets are missing: commands are submitted from here, and the rounds' frames pass in this JVM
- * through the same {@link Firewall} as Ratis' messages.
+ * A {@link RaftCluster} with one shard and everything between a connection and Ratis: strands,
+ * group commit, ReadIndex rounds, and the shard's reader and state machine. Only the sockets are
+ * missing: commands are submitted directly, and ReadIndex frames pass in-process through the same
+ * {@link Firewall} as Ratis's messages.
  */
 final class ShardCluster implements AutoCloseable {
   private static final int LAST_SLOT = 16383;
 
-  private final CommandTable table = NodeCommands.table(Families.ALL);
+  private final CommandTable table = NodeCommands.table(CommandGroups.ALL);
   private final Map<NodeId, Loop> loops = new ConcurrentHashMap<>();
   private final Map<NodeId, LocalShards> shards = new ConcurrentHashMap<>();
   private final RaftCluster raft;
@@ -71,10 +71,11 @@ final class ShardCluster implements AutoCloseable {
         .until(() -> {
           ShardReplica leader = replica(raft.leader(group));
           leader
-              .propose(stamp -> new Entry.Genesis(stamp, new SipHash(1, 2)))
+              .propose(timestamp -> new LogEntry.Genesis(timestamp, new SipHash(1, 2)))
               .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
           leader
-              .propose(stamp -> new Entry.Own(stamp, List.of(new Entry.SlotRange(0, LAST_SLOT, 1))))
+              .propose(timestamp ->
+                  new LogEntry.Own(timestamp, List.of(new LogEntry.SlotRange(0, LAST_SLOT, 1))))
               .get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
           return true;
         });
@@ -86,7 +87,7 @@ final class ShardCluster implements AutoCloseable {
         self -> {
           Loop home = new Loop("home-" + self.brief());
           loops.put(self, home);
-          LocalShards made =
+          LocalShards created =
               new LocalShards(
                   self,
                   self.hashCode(),
@@ -94,8 +95,8 @@ final class ShardCluster implements AutoCloseable {
                   new Frames(self),
                   ProposalSettings.defaults(),
                   Clocks.SYSTEM);
-          made.start();
-          return made;
+          created.start();
+          return created;
         });
   }
 
@@ -127,9 +128,9 @@ final class ShardCluster implements AutoCloseable {
     return Objects.requireNonNull(shardsOf(node).shard(group));
   }
 
-  /** What became of a command: the machine's reply, or why there is none. */
+  /** A command's outcome: the state machine's reply, or the failure. */
   record Outcome(@Nullable Reply reply, @Nullable Failure failure) {
-    /** The text of a bulk string; null for all else. */
+    /** The text of a bulk string; null for any other outcome. */
     @Nullable String text() {
       return reply instanceof Reply.Bulk bulk ? Ascii.text(bulk.bytes()) : null;
     }
@@ -149,37 +150,37 @@ final class ShardCluster implements AutoCloseable {
       strand = replica(at).strand(loop, this);
     }
 
-    CompletableFuture<Outcome> call(String... words) {
-      byte[][] argv = new byte[words.length][];
-      for (int i = 0; i < words.length; i++) {
-        argv[i] = Ascii.bytes(words[i]);
+    CompletableFuture<Outcome> call(String... args) {
+      byte[][] argv = new byte[args.length][];
+      for (int i = 0; i < args.length; i++) {
+        argv[i] = Ascii.bytes(args[i]);
       }
-      Command command = Objects.requireNonNull(table.find(argv), words[0]);
+      Command command = Objects.requireNonNull(table.find(argv), args[0]);
       Request.Kind kind = command.writes() ? Request.Kind.WRITE : Request.Kind.READ;
       CompletableFuture<Outcome> outcome = new CompletableFuture<>();
       loop.execute(() -> {
-        boolean unused = strand.submit(new Asked(kind, command, argv, outcome));
+        boolean unused = strand.submit(new TestRequest(kind, command, argv, outcome));
       });
       return outcome;
     }
 
     @Override
-    public void settled() {}
+    public void onRequestsCompleted() {}
 
     @Override
-    public void relieved() {}
+    public void onBackpressureReleased() {}
   }
 
-  private static final class Asked extends Request {
+  private static final class TestRequest extends Request {
     private final CompletableFuture<Outcome> outcome;
 
-    Asked(Kind kind, Command command, byte[][] argv, CompletableFuture<Outcome> outcome) {
+    TestRequest(Kind kind, Command command, byte[][] argv, CompletableFuture<Outcome> outcome) {
       super(kind, command, argv);
       this.outcome = outcome;
     }
 
     @Override
-    protected void answered(Reply reply) {
+    protected void onReply(Reply reply) {
       outcome.complete(new Outcome(reply, null));
     }
 
@@ -193,7 +194,7 @@ final class ShardCluster implements AutoCloseable {
     return new Client(at);
   }
 
-  /** The outcome, or null if it does not come in this time. */
+  /** The outcome, or null on timeout. */
   static @Nullable Outcome within(CompletableFuture<Outcome> outcome, long millis) {
     try {
       return outcome.get(millis, TimeUnit.MILLISECONDS);
@@ -205,10 +206,10 @@ final class ShardCluster implements AutoCloseable {
   }
 
   /**
-   * What a node that trusts its own belief would answer: the value as it stands here while the log
-   * says that this node leads; null otherwise.
+   * What a node would return without a ReadIndex round: the local value if its log considers it the
+   * leader, otherwise null.
    */
-  @Nullable String believed(NodeId at, String key) {
+  @Nullable String localRead(NodeId at, String key) {
     if (!log(at).isLeaderReady()) {
       return null;
     }
@@ -216,13 +217,13 @@ final class ShardCluster implements AutoCloseable {
     Command command = Objects.requireNonNull(table.find(get));
     return replica(at)
         .onLoop(machine ->
-            new Outcome(machine.read(command, get, machine.machineTimeMillis(), 1), null))
+            new Outcome(machine.read(command, get, machine.replicatedTimeMillis(), 1), null))
         .join()
         .text();
   }
 
-  /** Frames between the nodes of this JVM, each on the receiver's thread. */
-  private final class Frames implements ConfirmationPeers {
+  /** Delivers frames between the nodes of this JVM, on the receiver's thread. */
+  private final class Frames implements ReadIndexTransport {
     private final NodeId self;
     private final List<Runnable> queued = new ArrayList<>();
 
@@ -231,28 +232,29 @@ final class ShardCluster implements AutoCloseable {
     }
 
     @Override
-    public void confirm(NodeId to, Confirm question) {
+    public void sendTermCheck(NodeId to, TermCheckRequest request) {
       queued.add(() ->
           pass(
               self,
               to,
               () -> {
-                Confirmed answer = shardsOf(to).onConfirm(question);
-                pass(to, self, () -> shardsOf(self).onConfirmed(to, answer));
+                TermCheckResponse response = shardsOf(to).onTermCheck(request);
+                pass(to, self, () -> shardsOf(self).onTermCheckResponse(to, response));
               }));
     }
 
     @Override
-    public void askIndex(NodeId to, ReadIndexRequest question) {
+    public void requestReadIndex(NodeId to, ReadIndexRequest request) {
       queued.add(() ->
           pass(
               self,
               to,
               () ->
                   shardsOf(to)
-                      .onIndexAsked(
-                          question,
-                          answer -> pass(to, self, () -> shardsOf(self).onIndexAnswered(answer)))));
+                      .onReadIndexRequest(
+                          request,
+                          response ->
+                              pass(to, self, () -> shardsOf(self).onReadIndexResponse(response)))));
     }
 
     @Override
@@ -270,7 +272,7 @@ final class ShardCluster implements AutoCloseable {
     }
   }
 
-  /** A loop with a thread of its own. */
+  /** A loop with its own thread. */
   private static final class Loop implements ConnectionLoop {
     private final ScheduledExecutorService executor;
     private volatile @Nullable Thread thread;
@@ -278,10 +280,10 @@ final class ShardCluster implements AutoCloseable {
     Loop(String name) {
       executor =
           Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread made = new Thread(task, name);
-            made.setDaemon(true);
-            thread = made;
-            return made;
+            Thread created = new Thread(task, name);
+            created.setDaemon(true);
+            thread = created;
+            return created;
           });
     }
 

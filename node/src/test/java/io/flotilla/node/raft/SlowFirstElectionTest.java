@@ -2,8 +2,8 @@ package io.flotilla.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,8 +32,8 @@ final class SlowFirstElectionTest {
       List<NodeId> nodes = List.of(cluster.addNode(), cluster.addNode(), cluster.addNode());
       NodeId preferred = nodes.getLast();
       cluster.firstLeaders(Map.of(GROUP, preferred));
-      cluster.road((subject, question) ->
-          question
+      cluster.interceptRpcs((subject, request) ->
+          request
               .get()
               .whenCompleteAsync(
                   (reply, failure) -> {},

@@ -4,9 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.PinnedSnapshot;
+import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.storage.UntrustedDataException;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A replica's snapshot stands for the log before it: on restart, after a purge, and on a follower
- * that lags behind the purge.
+ * A replica's snapshot replaces the log before it: on restart, after a purge, and on a follower
+ * that needs purged entries.
  */
 @Tag("cluster")
 class SnapshotTest {
@@ -36,11 +40,11 @@ class SnapshotTest {
   @TempDir Path dir;
 
   @Test
-  void aSnapshotDoesNotHoldUpApply() throws Exception {
+  void snapshotDoesNotBlockApply() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
-      LogPosition cut = cluster.write(group, "before");
+      LogPosition position = cluster.write(group, "before");
       CountDownLatch gate = new CountDownLatch(1);
       cluster.journal(node, group).holdSnapshotsUntil(gate);
       CompletableFuture<LogPosition> taken = cluster.host(node).takeSnapshot(group);
@@ -48,7 +52,7 @@ class SnapshotTest {
       assertThat(taken).isNotDone();
       assertThat(Objects.requireNonNull(cluster.host(node).status(group)).snapshot()).isEqualTo(-1);
       gate.countDown();
-      assertThat(taken.join()).isEqualTo(cut);
+      assertThat(taken.join()).isEqualTo(position);
 
       cluster.stop(node);
       cluster.start(node);
@@ -62,18 +66,18 @@ class SnapshotTest {
   }
 
   @Test
-  void noSnapshotIsTakenWhileTheMachineForbidsIt() throws Exception {
+  void noSnapshotIsTakenWhileStateMachineForbidsIt() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       RaftHost host = cluster.host(cluster.nodes().getFirst());
       cluster.write(group, "before");
-      SnapshotAppointment appointment = host.appointSnapshot(group, () -> true, TestTimeouts.WAIT);
-      appointment.made().join();
+      ScheduledSnapshot scheduled = host.scheduleSnapshot(group, () -> true, TestTimeouts.WAIT);
+      scheduled.scheduled().join();
 
       cluster.write(group, JournalMachine.NO_SNAPSHOT_HERE);
 
-      for (CompletableFuture<?> refused : List.of(appointment.kept(), host.takeSnapshot(group))) {
-        assertThat(refused)
+      for (CompletableFuture<?> rejected : List.of(scheduled.pinned(), host.takeSnapshot(group))) {
+        assertThat(rejected)
             .failsWithin(TestTimeouts.WAIT)
             .withThrowableOfType(ExecutionException.class)
             .withMessageContaining("try again");
@@ -83,52 +87,56 @@ class SnapshotTest {
     }
   }
 
-  /** A backup needs the state as of one entry, and reads it for longer than snapshots are kept. */
+  /**
+   * A backup needs the state as of one entry, and reads it for longer than snapshots are retained.
+   */
   @Test
-  void aSnapshotBeginsAtTheEntryThatWasAppointedAndIsKeptUntilItIsGivenBack() throws Exception {
+  void scheduledSnapshotStartsAtItsEntryAndStaysPinnedUntilClosed() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       cluster.write(group, "before");
       AtomicLong due = new AtomicLong(Long.MAX_VALUE);
-      SnapshotAppointment appointment =
+      ScheduledSnapshot scheduled =
           cluster
               .host(node)
-              .appointSnapshot(
+              .scheduleSnapshot(
                   group,
                   () -> cluster.journal(node, group).entries().size() >= due.get(),
                   TestTimeouts.WAIT);
-      appointment.made().join();
-      SnapshotAppointment second =
-          cluster.host(node).appointSnapshot(group, () -> true, RaftCluster.NEVER);
-      assertThat(second.made())
+      scheduled.scheduled().join();
+      ScheduledSnapshot second =
+          cluster.host(node).scheduleSnapshot(group, () -> true, RaftCluster.NEVER);
+      assertThat(second.scheduled())
           .as("one at a time")
           .failsWithin(TestTimeouts.WAIT)
           .withThrowableOfType(ExecutionException.class);
       cluster.write(group, "not yet");
-      assertThat(appointment.begun()).isNotDone();
+      assertThat(scheduled.started()).isNotDone();
       due.set(3);
-      LogPosition cut = cluster.write(group, "now");
+      LogPosition position = cluster.write(group, "now");
       cluster.write(group, "after");
-      KeptSnapshot kept = appointment.kept().join();
-      assertThat(kept.position()).isEqualTo(cut);
+      PinnedSnapshot pinned = scheduled.pinned().join();
+      assertThat(pinned.position()).isEqualTo(position);
       for (int i = 0; i < 3; i++) {
         cluster.write(group, "more");
         cluster.host(node).takeSnapshot(group).join();
       }
-      try (InputStream content = kept.open()) {
-        assertThat(content.readAllBytes()).hasSize((int) kept.bytes());
+      try (InputStream content = pinned.open()) {
+        assertThat(content.readAllBytes()).hasSize((int) pinned.bytes());
       }
-      Path ours = cluster.folder(node, group).resolve("flotilla");
-      assertThat(Disk.list(ours)).anyMatch(f -> f.getFileName().toString().startsWith("kept."));
-      kept.close();
-      assertThat(Disk.list(ours)).noneMatch(f -> f.getFileName().toString().startsWith("kept."));
+      Path ours = cluster.groupDirectory(node, group).resolve("flotilla");
+      assertThat(DurableFiles.list(ours))
+          .anyMatch(f -> f.getFileName().toString().startsWith("kept."));
+      pinned.close();
+      assertThat(DurableFiles.list(ours))
+          .noneMatch(f -> f.getFileName().toString().startsWith("kept."));
       assertThat(cluster.halts()).isEmpty();
     }
   }
 
   @Test
-  void aFollowerBehindThePurgedLogInstallsTheSnapshotAndGoesOn() throws Exception {
+  void followerBehindPurgedLogInstallsSnapshot() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 3, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId leader = cluster.leader(group);
@@ -159,7 +167,7 @@ class SnapshotTest {
       assertThat(cluster.journal(lagging, group).faults()).isEmpty();
       assertThat(cluster.halts()).isEmpty();
 
-      // What was installed is a snapshot like any other: the node starts on it again.
+      // An installed snapshot is like any other: the node restarts from it.
       cluster.stop(lagging);
       cluster.start(lagging);
       LogPosition end = cluster.write(group, "end");
@@ -169,7 +177,7 @@ class SnapshotTest {
   }
 
   @Test
-  void snapshotsComeByThemselvesAsTheLogGrowsAndOldOnesGo() throws Exception {
+  void logGrowthTriggersSnapshotsAndDeletesOldOnes() throws Exception {
     RaftSettings often =
         RaftCluster.stable().withLog(64 * 1024, 256 * 1024, 64 * 1024, 1_000_000, 0);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, often)) {
@@ -183,19 +191,20 @@ class SnapshotTest {
             .isLessThan(20_000);
       }
       await("two snapshots")
-          .until(() -> snapshots(cluster.folder(node, group)).size() == SnapshotFiles.RETAINED);
-      Path spent = cluster.folder(node, group).resolve("flotilla").resolve("spent");
-      assertThat(spent).as("where segments have their second names").isDirectory();
-      await("a purged log, and no spent segment under either name")
+          .until(() ->
+              snapshots(cluster.groupDirectory(node, group)).size() == SnapshotFiles.RETAINED);
+      Path links = cluster.groupDirectory(node, group).resolve("flotilla").resolve("spent");
+      assertThat(links).as("the directory of the segments' hard links").isDirectory();
+      await("a purged log, with no obsolete segment or hard link left")
           .until(() ->
               Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 2
-                  && Disk.list(spent).isEmpty());
+                  && DurableFiles.list(links).isEmpty());
       assertThat(cluster.journal(node, group).entries()).hasSize(written);
     }
   }
 
   @Test
-  void aSnapshotWithAFlippedBitIsRefusedWhenTheLogNoLongerReachesBack() throws Exception {
+  void corruptSnapshotIsRejectedWhenLogIsPurged() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
@@ -207,7 +216,7 @@ class SnapshotTest {
       await("a purged log")
           .until(() -> Objects.requireNonNull(cluster.host(node).status(group)).logFirst() > 1);
       cluster.stop(node);
-      Path snapshot = snapshots(cluster.folder(node, group)).getFirst();
+      Path snapshot = snapshots(cluster.groupDirectory(node, group)).getFirst();
       flipBit(snapshot, Files.size(snapshot) / 2);
       assertThatThrownBy(() -> cluster.start(node))
           .isInstanceOf(UntrustedDataException.class)
@@ -215,7 +224,7 @@ class SnapshotTest {
           .hasMessageContaining(snapshot.getFileName().toString())
           .hasMessageContaining("checksum")
           .hasMessageContaining("flotilla node replace");
-      // Nothing was changed: with the bit back the node starts.
+      // Nothing was changed: with the bit restored, the node starts.
       flipBit(snapshot, Files.size(snapshot) / 2);
       cluster.start(node);
       cluster.write(group, "again");
@@ -224,7 +233,7 @@ class SnapshotTest {
   }
 
   @Test
-  void aSnapshotWithAFlippedBitIsSetAsideWhenTheOneBeforeAndTheLogAreWhole() throws Exception {
+  void corruptSnapshotFallsBackToPreviousSnapshotAndLog() throws Exception {
     RaftSettings preserving =
         RaftCluster.stable().withLog(64 * 1024, 256 * 1024, 64L << 20, 1_000_000, 10_000);
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, preserving)) {
@@ -235,7 +244,7 @@ class SnapshotTest {
       cluster.write(group, "b");
       LogPosition second = cluster.host(node).takeSnapshot(group).join();
       cluster.stop(node);
-      List<Path> files = snapshots(cluster.folder(node, group));
+      List<Path> files = snapshots(cluster.groupDirectory(node, group));
       assertThat(files).hasSize(2);
       Path newest =
           files.stream()
@@ -251,17 +260,17 @@ class SnapshotTest {
   }
 
   @Test
-  void aTruncatedSnapshotIsRefused() throws Exception {
+  void truncatedSnapshotIsRejected() throws Exception {
     SnapshotFiles files =
         new SnapshotFiles(dir.resolve("sm"), dir.resolve("tmp"), dir.resolve("new"));
-    JournalCut.write(files, new LogPosition(3, 7), "one\ntwo\n");
+    JournalSnapshot.write(files, new LogPosition(3, 7), "one\ntwo\n");
     SnapshotFiles.Named named = files.named().getFirst();
     assertThat(SnapshotFiles.check(named).getIndex()).isEqualTo(7);
     byte[] whole = Files.readAllBytes(named.file());
     for (int length = 0; length < whole.length; length++) {
       Files.write(named.file(), java.util.Arrays.copyOf(whole, length));
       assertThatThrownBy(() -> SnapshotFiles.check(named))
-          .as("cut to %d bytes", length)
+          .as("truncated to %d bytes", length)
           .isInstanceOf(IOException.class);
     }
     for (int bit = 0; bit < whole.length * 8; bit++) {
@@ -274,8 +283,8 @@ class SnapshotTest {
     }
   }
 
-  private static List<Path> snapshots(Path folder) throws IOException {
-    try (Stream<Path> all = Files.list(folder.resolve("sm"))) {
+  private static List<Path> snapshots(Path directory) throws IOException {
+    try (Stream<Path> all = Files.list(directory.resolve("sm"))) {
       return all.filter(p -> p.getFileName().toString().matches("snapshot\\.\\d+_\\d+"))
           .sorted()
           .toList();

@@ -3,10 +3,11 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.raft.RaftLinks.Subject;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.transport.RaftLinks.Subject;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -21,10 +22,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A snapshot of several pieces, over a link that does not hold. */
+/** Transfers a snapshot of several chunks over an unreliable link. */
 @Tag("cluster")
 class SnapshotTransferTest {
-  /** With so many entries a snapshot has six pieces. */
+  /** With this many entries a snapshot has six chunks. */
   private static final int ENTRIES = 370;
 
   private static final String TEXT = "x".repeat(60_000);
@@ -33,7 +34,7 @@ class SnapshotTransferTest {
   private GroupId group;
   private NodeId lagging;
   private LogPosition last;
-  private Path arriving;
+  private Path stagingDir;
   private final AtomicInteger sent = new AtomicInteger();
 
   @BeforeEach
@@ -42,7 +43,7 @@ class SnapshotTransferTest {
     group = cluster.createGroup();
     lagging = cluster.others(cluster.leader(group)).getFirst();
     last = LaggingReplica.leaveBehind(cluster, group, lagging, ENTRIES, TEXT);
-    arriving = cluster.folder(lagging, group).resolve("tmp");
+    stagingDir = cluster.groupDirectory(lagging, group).resolve("tmp");
   }
 
   @AfterEach
@@ -50,50 +51,52 @@ class SnapshotTransferTest {
     cluster.close();
   }
 
-  /** Each break once began the transfer again, and one that broke often enough never ended. */
+  /**
+   * Each link failure used to restart the transfer, so with frequent failures it never finished.
+   */
   @Test
-  void aBrokenLinkCostsOnePieceAndNotTheTransfer() throws Exception {
-    long pieces =
+  void brokenLinkResendsOnlyOneChunk() throws Exception {
+    long chunks =
         Math.ceilDiv(
             cluster.snapshots(cluster.leader(group), group).latestBytes(),
             (long) RatisSettings.SNAPSHOT_CHUNK_BYTES);
-    Set<Integer> unheard = Set.of(3, 6);
-    int unanswered = 5;
-    cluster.road((subject, question) -> {
+    Set<Integer> lostRequests = Set.of(3, 6);
+    int lostResponse = 5;
+    cluster.interceptRpcs((subject, request) -> {
       if (subject == Subject.SNAPSHOT && sent.get() == 0) {
-        // Until the node that starts can be reached, it is asked again and again.
-        return question.get().whenComplete((answer, failure) -> sent.set(failure == null ? 1 : 0));
+        // The first chunk is retried until the starting node is reachable.
+        return request.get().whenComplete((response, failure) -> sent.set(failure == null ? 1 : 0));
       }
       int number = subject == Subject.SNAPSHOT ? sent.incrementAndGet() : 0;
-      return unheard.contains(number)
+      return lostRequests.contains(number)
           ? CompletableFuture.failedFuture(new IOException("the link broke"))
-          : number == unanswered
-              ? question
+          : number == lostResponse
+              ? request
                   .get()
                   .thenCompose(
-                      answer -> CompletableFuture.failedFuture(new IOException("the link broke")))
-              : question.get();
+                      response -> CompletableFuture.failedFuture(new IOException("the link broke")))
+              : request.get();
     });
     cluster.start(lagging);
     cluster.awaitApplied(lagging, group, last.index());
-    assertThat(sent).hasValue((int) pieces + 3);
+    assertThat(sent).hasValue((int) chunks + 3);
     assertThat(cluster.journal(lagging, group).entries()).hasSize(ENTRIES + 1);
-    await("nothing left of it").until(() -> Disk.list(arriving).isEmpty());
+    await("an empty staging directory").until(() -> DurableFiles.list(stagingDir).isEmpty());
   }
 
-  /** They filled the disk of a node that was filled for long. */
+  /** Abandoned transfers once filled the disk of a node that took long to catch up. */
   @Test
-  void theNextTransferRemovesWhatIsLeftOfTheLast() throws Exception {
+  void newTransferDeletesRemainsOfPreviousOne() throws Exception {
     Queue<Integer> transfers = new ConcurrentLinkedQueue<>();
-    cluster.road((subject, question) -> {
+    cluster.interceptRpcs((subject, request) -> {
       if (subject != Subject.SNAPSHOT) {
-        return question.get();
+        return request.get();
       }
       int number = sent.incrementAndGet();
       transfers.add(transfersOnDisk());
       return number == 3 || number == 6
-          ? CompletableFuture.failedFuture(new IllegalStateException("begin anew"))
-          : question.get();
+          ? CompletableFuture.failedFuture(new IllegalStateException("restart the transfer"))
+          : request.get();
     });
     cluster.start(lagging);
     cluster.awaitApplied(lagging, group, last.index());
@@ -103,7 +106,7 @@ class SnapshotTransferTest {
 
   private int transfersOnDisk() {
     try {
-      return Disk.list(arriving).size();
+      return DurableFiles.list(stagingDir).size();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

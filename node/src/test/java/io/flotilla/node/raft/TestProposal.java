@@ -1,14 +1,14 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.proposal.LogPosition;
-import io.flotilla.node.proposal.Proposal;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/** A proposal that writes down all that it is told, in order. */
+/** A proposal that records its callbacks, in order. */
 public class TestProposal implements Proposal {
   private final String text;
   private final List<String> events = new CopyOnWriteArrayList<>();
@@ -24,38 +24,38 @@ public class TestProposal implements Proposal {
   }
 
   @Override
-  public void refused(Refusal why) {
-    events.add("refused " + why);
+  public void rejected(Rejection reason) {
+    events.add("refused " + reason);
   }
 
   @Override
-  public void appended(LogPosition place) {
-    position = place;
+  public void appended(LogPosition logPosition) {
+    position = logPosition;
   }
 
   @Override
-  public void unknown(String why) {
+  public void unknown(String reason) {
     events.add("unknown");
   }
 
   @Override
-  public void overtaken() {
+  public void overwritten() {
     events.add("overtaken");
   }
 
-  void applied(LogPosition place, String applied) {
+  void applied(LogPosition logPosition, String applied) {
     events.add(
-        place.equals(position) && applied.equals(text)
+        logPosition.equals(position) && applied.equals(text)
             ? "applied"
-            : "applied elsewhere: " + place + " not " + position);
+            : "applied elsewhere: " + logPosition + " not " + position);
   }
 
-  /** What it was told, in order. */
+  /** The recorded callbacks, in order. */
   public List<String> events() {
     return List.copyOf(events);
   }
 
-  /** Where the log put it, or null. */
+  /** Its log position, or null. */
   public @Nullable LogPosition position() {
     return position;
   }

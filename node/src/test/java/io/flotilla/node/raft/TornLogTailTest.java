@@ -3,7 +3,10 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.storage.GroupDirectory;
+import io.flotilla.node.raft.storage.LogPreflight;
+import io.flotilla.node.raft.storage.UntrustedDataException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,14 +27,14 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A power loss may persist any subset of the sectors of the last unsynced write. The preflight
- * truncates such a tail, and refuses damage that a power loss cannot explain.
+ * truncates such a tail, and rejects damage that a power loss cannot explain.
  */
 final class TornLogTailTest {
   private static final int SECTOR = 512;
   private static final int PAGE = 4096;
 
   @TempDir Path dir;
-  private GroupFolder folder;
+  private GroupDirectory directory;
   private Path segment;
   private final ByteArrayOutputStream written = new ByteArrayOutputStream();
 
@@ -40,16 +43,16 @@ final class TornLogTailTest {
 
   @BeforeEach
   void createReplica() throws IOException {
-    folder = new GroupFolder(new GroupId(new UUID(1, 1)), dir);
-    Files.createDirectories(folder.log());
-    folder.create();
-    Files.writeString(folder.votes(), "term=1\nvotedFor=\n");
-    segment = folder.log().resolve("log_inprogress_0");
+    directory = new GroupDirectory(new GroupId(new UUID(1, 1)), dir);
+    Files.createDirectories(directory.log());
+    directory.create();
+    Files.writeString(directory.voteFile(), "term=1\nvotedFor=\n");
+    segment = directory.log().resolve("log_inprogress_0");
     written.writeBytes("RaftLog1".getBytes(StandardCharsets.US_ASCII));
   }
 
   @Test
-  void everySubsetOfLostSectorsKeepsExactlyTheIntactPrefix() throws IOException {
+  void anySubsetOfLostSectorsKeepsIntactPrefix() throws IOException {
     append(3, 300);
     append(2, 100);
     append(1, 1200);
@@ -78,7 +81,7 @@ final class TornLogTailTest {
 
   /** The sector boundary falls before, within and after the record's length. */
   @Test
-  void aTearIsRecognizedAtEveryAlignment() throws IOException {
+  void tornWriteIsRecognizedAtEveryAlignment() throws IOException {
     for (int padding = SECTOR - 40; padding < SECTOR; padding++) {
       written.reset();
       starts.clear();
@@ -95,7 +98,7 @@ final class TornLogTailTest {
   }
 
   @Test
-  void aLostPageIsTruncatedEvenIfTheMarkerLags() throws IOException {
+  void lostPageIsTruncatedEvenIfMarkerLags() throws IOException {
     append(200, 100);
     append(128, 100);
     markDurable(10);
@@ -105,60 +108,61 @@ final class TornLogTailTest {
   }
 
   @Test
-  void zerosAtOrBeforeTheMarkerAreRefused() throws IOException {
+  void zerosAtOrBeforeMarkerAreRejected() throws IOException {
     append(20, 1000);
     markDurable(4);
 
-    refuses(zero(preallocated(), starts.get(4), 2 * PAGE), "entry 4", "was durable");
+    assertRejected(zero(preallocated(), starts.get(4), 2 * PAGE), "entry 4", "was durable");
   }
 
   /** The log is fsynced at least every 128 entries, so a later entry proves an fsync. */
   @Test
-  void zerosFollowedByMoreEntriesThanOneFsyncCoversAreRefused() throws IOException {
+  void zerosFollowedByMoreEntriesThanOneFsyncCoversAreRejected() throws IOException {
     append(200, 100);
     append(129, 100);
     markDurable(10);
     int start = starts.get(200);
 
-    refuses(zero(preallocated(), start, (start / PAGE + 1) * PAGE), "entry 200", "was durable");
+    assertRejected(
+        zero(preallocated(), start, (start / PAGE + 1) * PAGE), "entry 200", "was durable");
   }
 
   @Test
-  void zerosThatFillNoSectorAreRefused() throws IOException {
+  void zerosThatFillNoSectorAreRejected() throws IOException {
     append(5, 2000);
     markDurable(0);
 
-    refuses(zero(preallocated(), PAGE + 1, PAGE + 2 * SECTOR - 1), "is damaged");
+    assertRejected(zero(preallocated(), PAGE + 1, PAGE + 2 * SECTOR - 1), "is damaged");
   }
 
   @Test
-  void aFlippedBitIsRefusedEvenIfALaterEntryIsTorn() throws IOException {
+  void flippedBitIsRejectedEvenIfLaterEntryIsTorn() throws IOException {
     append(10, 1000);
     markDurable(0);
     byte[] disk = zero(preallocated(), PAGE, 2 * PAGE);
     disk[starts.get(1) + 50] ^= 1;
 
-    refuses(disk, "entry 1", "is damaged");
+    assertRejected(disk, "entry 1", "is damaged");
   }
 
   /** The record then seems to extend over its successors into the preallocated zeros. */
   @Test
-  void aFlippedBitInALengthIsRefused() throws IOException {
+  void flippedBitInLengthIsRejected() throws IOException {
     append(4, 200);
     markDurable(0);
     byte[] disk = preallocated();
     disk[starts.get(1) + 1] ^= 16;
 
-    refuses(disk, "entry 1", "is damaged");
+    assertRejected(disk, "entry 1", "is damaged");
   }
 
   @Test
-  void aLostPageInAClosedSegmentIsRefused() throws IOException {
+  void lostPageInClosedSegmentIsRejected() throws IOException {
     append(20, 1000);
     markDurable(0);
-    segment = folder.log().resolve("log_0-19");
+    segment = directory.log().resolve("log_0-19");
 
-    refuses(zero(written.toByteArray(), PAGE, 2 * PAGE), "is damaged");
+    assertRejected(zero(written.toByteArray(), PAGE, 2 * PAGE), "is damaged");
   }
 
   private void append(int entries, int dataBytes) throws IOException {
@@ -181,7 +185,7 @@ final class TornLogTailTest {
   }
 
   private void markDurable(long index) throws IOException {
-    folder.marker().raiseTo(() -> index, 1);
+    directory.marker().raiseTo(() -> index, 1);
   }
 
   private byte[] preallocated() {
@@ -195,13 +199,13 @@ final class TornLogTailTest {
 
   private long inspect(byte[] disk) throws IOException {
     Files.write(segment, disk);
-    return LogPreflight.inspect(folder, 64 * 1024);
+    return LogPreflight.inspect(directory, 64 * 1024);
   }
 
-  private void refuses(byte[] disk, String... words) {
+  private void assertRejected(byte[] disk, String... fragments) {
     assertThatThrownBy(() -> inspect(disk))
         .isInstanceOf(UntrustedDataException.class)
-        .hasMessageContainingAll(words);
+        .hasMessageContainingAll(fragments);
     assertThat(segment).hasBinaryContent(disk);
   }
 }

@@ -2,7 +2,7 @@ package io.flotilla.node.replicas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
+import io.flotilla.node.consensus.GroupId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,7 +10,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Opening the marker again stands for a restart: a process that dies closes nothing either. */
+/** Reopening the marker simulates a restart: a process that dies closes nothing either. */
 final class ApplyMarkerTest {
   private static final GroupId GROUP = new GroupId(new UUID(1, 2));
 
@@ -30,7 +30,7 @@ final class ApplyMarkerTest {
   }
 
   @Test
-  void onlyASecondDeathAtTheSameEntrySuggestsPassingIt() throws IOException {
+  void onlySecondCrashAtSameEntrySuggestsSkipping() throws IOException {
     start().beginApply(7, 99);
     start().beginApply(7, 100);
     ApplyMarker marker = start();
@@ -47,7 +47,7 @@ final class ApplyMarkerTest {
   }
 
   @Test
-  void snapshotIsNeverOfferedForPassing() throws IOException {
+  void skippingIsNeverSuggestedForSnapshot() throws IOException {
     start().beginSnapshotLoad(7, 100);
     start().beginSnapshotLoad(7, 100);
     assertThat(start().previousExit()).contains("snapshot", "-Xmx").doesNotContain("pass-entries");

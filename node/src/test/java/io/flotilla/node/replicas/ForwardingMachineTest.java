@@ -2,8 +2,8 @@ package io.flotilla.node.replicas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ReplicatedMachine;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ReplicatedMachine;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -13,29 +13,29 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /**
- * A machine around another must pass on all that it is told. One that did not know {@code
- * leaderReady} left parked commands waiting on every node that passes an entry.
+ * A decorator must forward every call. One that did not forward {@code leaderReady} left parked
+ * commands waiting on every node that skips an entry.
  */
 final class ForwardingMachineTest {
   @Test
-  void aNodeThatPassesAnEntryHearsThatItsReplicaServes() {
-    List<String> told = new ArrayList<>();
+  void entrySkippingMachineForwardsLeaderReady() {
+    List<String> calls = new ArrayList<>();
     ReplicatedMachine machine =
         (ReplicatedMachine)
             Proxy.newProxyInstance(
                 getClass().getClassLoader(),
                 new Class<?>[] {ReplicatedMachine.class},
                 (proxy, method, arguments) -> {
-                  told.add(method.getName());
+                  calls.add(method.getName());
                   return null;
                 });
     new EntrySkippingMachine(new GroupId(new UUID(0, 1)), machine, Set.of()).leaderReady();
-    assertThat(told).containsExactly("leaderReady");
+    assertThat(calls).containsExactly("leaderReady");
   }
 
-  /** A default method of the interface would be forgotten in silence. */
+  /** A missing override of a default method would go unnoticed. */
   @Test
-  void allThatAMachineCanBeToldIsPassedOn() {
+  void everyInterfaceMethodIsForwarded() {
     assertThat(ReplicatedMachine.class.getMethods())
         .isNotEmpty()
         .allSatisfy(method ->

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** People type inline commands into telnet, and expect the quoting that redis-cli has. */
 class InlineArgumentsTest {
   @Test
-  void wordsStandBetweenWhiteSpace() {
+  void whitespaceSeparatesArguments() {
     assertThat(split("  set\tk \u000b v\f")).containsExactly("set", "k", "v");
   }
 
@@ -31,12 +31,12 @@ class InlineArgumentsTest {
   }
 
   @Test
-  void anIncompleteHexEscapeIsLiteral() {
+  void incompleteHexEscapeIsLiteral() {
     assertThat(split("\"\\x4g\" \"\\x\"")).containsExactly("x4g", "x");
   }
 
   @Test
-  void quotesMayBeginInsideAWord() {
+  void quotesMayStartInsideToken() {
     assertThat(split("foo\"bar baz\"")).containsExactly("foobar baz");
   }
 
@@ -46,19 +46,19 @@ class InlineArgumentsTest {
   }
 
   @Test
-  void aNulEndsTheLine() {
+  void nulEndsLine() {
     assertThat(split("get k\0 more \"")).containsExactly("get", "k");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"\"", "'", "\"a", "'a", "\"a\"b", "'a'b", "\"a\\\"", "\"a\\", "'a\\'"})
-  void unbalancedQuotesRefuseTheLine(String line) {
+  void unbalancedQuotesRejectLine(String line) {
     byte[] bytes = latin1(line);
     assertThat(InlineArguments.split(bytes, 0, bytes.length)).isNull();
   }
 
   @Property
-  void whatIsQuotedWithHexEscapesComesBack(
+  void hexEscapedArgumentsRoundTrip(
       @ForAll @Size(max = 5) List<byte @Size(max = 20) []> arguments) {
     StringBuilder line = new StringBuilder();
     for (byte[] argument : arguments) {

@@ -11,7 +11,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** The bytes are the product: each kind of reply, in both protocols, as Redis sends it. */
+/** Checks that each reply type is encoded byte for byte as Redis sends it, in both protocols. */
 class ReplyEncoderTest {
   private static final Reply A = Reply.bulk("a");
   private static final Reply B = Reply.bulk("b");
@@ -68,7 +68,7 @@ class ReplyEncoderTest {
 
   @Test
   void largeAndSmallPartsKeepTheirOrder() {
-    byte[] large = latin1("x".repeat(ReplyEncoder.WHOLE_BYTES));
+    byte[] large = latin1("x".repeat(ReplyEncoder.BYPASS_BYTES));
     Reply many = Reply.array(java.util.Collections.nCopies(20_000, A));
     Reply mixed = Reply.array(A, Reply.bulk(large), B, many, Reply.bulk(large));
     String small = "$1/a/".repeat(20_000);
@@ -83,7 +83,7 @@ class ReplyEncoderTest {
   }
 
   @Test
-  void integersAtTheEdgesAreDecimal() {
+  void boundaryIntegersAreDecimal() {
     long power = 1;
     for (int i = 0; i <= 18; i++, power *= 10) {
       for (long value : new long[] {power - 1, power, power + 1, -power, 1 - power, -power - 1}) {
@@ -103,15 +103,15 @@ class ReplyEncoderTest {
     return text.replace("/", "\r\n");
   }
 
-  private static byte[] encodeInPieces(Reply reply, Protocol protocol, int pieceBytes) {
+  private static byte[] encodeInChunks(Reply reply, Protocol protocol, int chunkBytes) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ReplyEncoder encoder = new ReplyEncoder(new BufferPool(), out::write);
     ReplyCursor cursor = new ReplyCursor(reply, protocol);
     for (boolean complete = false; !complete; ) {
       int before = out.size();
-      complete = cursor.advance(encoder, pieceBytes);
+      complete = cursor.advance(encoder, chunkBytes);
       encoder.finish();
-      assertThat(out.size() - before).isLessThan(pieceBytes + 40);
+      assertThat(out.size() - before).isLessThan(chunkBytes + 40);
     }
     return out.toByteArray();
   }
@@ -121,8 +121,8 @@ class ReplyEncoderTest {
     ReplyEncoder encoder = new ReplyEncoder(new BufferPool(), out::write);
     encoder.write(reply, protocol);
     encoder.finish();
-    for (int pieceBytes : new int[] {1, 7, 20_000}) {
-      assertThat(encodeInPieces(reply, protocol, pieceBytes)).isEqualTo(out.toByteArray());
+    for (int chunkBytes : new int[] {1, 7, 20_000}) {
+      assertThat(encodeInChunks(reply, protocol, chunkBytes)).isEqualTo(out.toByteArray());
     }
     return out.toString(StandardCharsets.ISO_8859_1);
   }

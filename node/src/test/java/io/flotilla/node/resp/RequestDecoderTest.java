@@ -16,9 +16,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Every client speaks to this decoder first, and so does everyone who wishes the node ill: the same
- * bytes must mean the same requests however they arrive, and no bytes may cost more than the limits
- * say.
+ * The decoder is the first code that any client reaches, including a hostile one. The same bytes
+ * must decode to the same requests however they are split, and no input may cost more than the
+ * limits allow.
  */
 class RequestDecoderTest {
   private static final RequestLimits SMALL = new RequestLimits(1000, 2000);
@@ -30,56 +30,56 @@ class RequestDecoderTest {
   }
 
   @Test
-  void anArgumentMayHoldAnyBytes() throws ProtocolException {
+  void argumentsAreBinarySafe() throws ProtocolException {
     assertThat(decodeAll("*2\r\n$4\r\nECHO\r\n$6\r\n\r\n\0\u00ff$1\r\n"))
         .containsExactly(List.of("ECHO", "\r\n\0\u00ff$1"));
   }
 
   @Test
-  void emptyRequestsAskNothing() throws ProtocolException {
+  void emptyRequestsAreIgnored() throws ProtocolException {
     assertThat(decodeAll("\r\n*0\r\n*-1\r\n*-10\r\n   \r\n\nPING\r\n"))
         .containsExactly(List.of("PING"));
   }
 
   @Test
-  void anEmptyArgumentIsAnArgument() throws ProtocolException {
+  void emptyArgumentIsPreserved() throws ProtocolException {
     assertThat(decodeAll("*2\r\n$0\r\n\r\n$0\r\n\r\n")).containsExactly(List.of("", ""));
   }
 
   @Test
-  void whatIsNoRequestIsRefusedInRedissWords() {
+  void malformedRequestGetsRedisError() {
     for (String count :
         List.of("3000000000", "2147483648", "+1", "01", "-0", "", "9".repeat(20), "x")) {
-      refused("*" + count + "\r\n", "invalid multibulk length");
+      assertRejected("*" + count + "\r\n", "invalid multibulk length");
     }
     for (String length : List.of("-10", "x", "2000000000", "536870913", "", "+1")) {
-      refused("*1\r\n$" + length + "\r\n", "invalid bulk length");
+      assertRejected("*1\r\n$" + length + "\r\n", "invalid bulk length");
     }
-    refused("*1\r\n:5\r\n", "expected '$', got ':'");
-    refused("*1\r\nPING\r\n", "expected '$', got 'P'");
-    refused("*3\r\n$3\r\nSET\r\n$1\r\nx\r\nfooz\r\n", "expected '$', got 'f'");
-    refused("set \"\"\"x\"\"\"\r\n", "unbalanced quotes in request");
-    refused("get 'a'b\r\n", "unbalanced quotes in request");
+    assertRejected("*1\r\n:5\r\n", "expected '$', got ':'");
+    assertRejected("*1\r\nPING\r\n", "expected '$', got 'P'");
+    assertRejected("*3\r\n$3\r\nSET\r\n$1\r\nx\r\nfooz\r\n", "expected '$', got 'f'");
+    assertRejected("set \"\"\"x\"\"\"\r\n", "unbalanced quotes in request");
+    assertRejected("get 'a'b\r\n", "unbalanced quotes in request");
   }
 
   @Test
-  void aLineThatNeverEndsIsRefused() {
+  void unterminatedLineIsRejected() {
     String endless = "\0".repeat(RequestLimits.MAX_LINE_BYTES + 1);
-    refused("*" + endless, "too big mbulk count string");
-    refused("*1\r\n$" + endless, "too big bulk count string");
-    refused("x" + endless, "too big inline request");
+    assertRejected("*" + endless, "too big mbulk count string");
+    assertRejected("*1\r\n$" + endless, "too big bulk count string");
+    assertRejected("x" + endless, "too big inline request");
   }
 
-  private static void refused(String bytes, String words) {
+  private static void assertRejected(String bytes, String message) {
     assertThatThrownBy(() -> decodeAll(bytes))
         .isInstanceOf(ProtocolException.class)
-        .hasMessage(words);
+        .hasMessage(message);
   }
 
   @Test
-  void aClientThatHasNotSaidWhoItIsSendsShortRequestsOnly() throws ProtocolException {
-    RequestDecoder stranger = new RequestDecoder(RequestLimits.DEFAULTS, false);
-    assertThatThrownBy(() -> decode(stranger, latin1("*11\r\n"), List.of()))
+  void unauthenticatedClientIsLimitedToShortRequests() throws ProtocolException {
+    RequestDecoder unauthenticated = new RequestDecoder(RequestLimits.DEFAULTS, false);
+    assertThatThrownBy(() -> decode(unauthenticated, latin1("*11\r\n"), List.of()))
         .hasMessage("unauthenticated multibulk length");
     RequestDecoder another = new RequestDecoder(RequestLimits.DEFAULTS, false);
     assertThatThrownBy(() -> decode(another, latin1("*1\r\n$16385\r\n"), List.of()))
@@ -90,7 +90,7 @@ class RequestDecoderTest {
   }
 
   @Test
-  void aRequestThatIsTooLargeIsReadToItsEndAndTheNextOneIsSound() throws ProtocolException {
+  void oversizedRequestIsSkippedAndNextOneDecodes() throws ProtocolException {
     RequestDecoder decoder = new RequestDecoder(SMALL, true);
     String value = "v".repeat(999);
     List<byte[]> tooMuch = List.of(latin1("MSET"), latin1(value), latin1(value), latin1(value));
@@ -101,20 +101,20 @@ class RequestDecoderTest {
     decoder.append(bytes, 0, bytes.length);
     assertThat(decoder.next()).isSameAs(RequestDecoder.DROPPED);
     assertThat(decoder.dropReason()).isEqualTo(ConnectionHandler.Drop.TOO_LARGE);
-    assertThat(decoder.gathered()).isZero();
+    assertThat(decoder.bufferedBytes()).isZero();
     assertThat(Requests.text(decoder.next())).containsExactly("PING");
     assertThat(decoder.next()).isNull();
   }
 
   @Test
-  void aRequestThatWasGivenUpHalfWayIsReportedWhenItsEndArrives() throws ProtocolException {
+  void requestDroppedMidwayIsReportedAtItsEnd() throws ProtocolException {
     RequestDecoder decoder = new RequestDecoder(RequestLimits.DEFAULTS, true);
     byte[] start = latin1("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10\r\nabc");
     decoder.append(start, 0, start.length);
     assertThat(decoder.next()).isNull();
     decoder.drop(ConnectionHandler.Drop.OVERLOADED);
-    decoder.settle();
-    assertThat(decoder.gathered()).isZero();
+    decoder.releaseInput();
+    assertThat(decoder.bufferedBytes()).isZero();
     byte[] rest = latin1("defghij\r\nPING\r\n");
     decoder.append(rest, 0, rest.length);
     assertThat(decoder.next()).isSameAs(RequestDecoder.DROPPED);
@@ -123,17 +123,17 @@ class RequestDecoderTest {
   }
 
   @Test
-  void announcingMuchCostsNothing() throws ProtocolException {
+  void largeDeclaredLengthAllocatesLittle() throws ProtocolException {
     RequestDecoder decoder = new RequestDecoder(new RequestLimits(1L << 29, 1L << 30), true);
     byte[] bytes = latin1("*2147483647\r\n$536870912\r\nabc");
     decoder.append(bytes, 0, bytes.length);
     assertThat(decoder.next()).isNull();
-    decoder.settle();
-    assertThat(decoder.gathered() + decoder.unread()).isLessThan(128 << 10);
+    decoder.releaseInput();
+    assertThat(decoder.bufferedBytes() + decoder.unread()).isLessThan(128 << 10);
   }
 
   @Test
-  void aMillionArgumentsAreOneRequest() throws ProtocolException {
+  void millionArgumentsDecodeAsOneRequest() throws ProtocolException {
     int count = 1_100_000;
     byte[] bytes = latin1("*" + count + "\r\n" + "$1\r\nx\r\n".repeat(count));
     RequestDecoder decoder = new RequestDecoder(RequestLimits.DEFAULTS, true);
@@ -145,18 +145,18 @@ class RequestDecoderTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 7, 100, 65536, 100_000})
-  void aLongArgumentArrivesInPieces(int piece) throws ProtocolException {
+  void longArgumentDecodesFromChunks(int chunk) throws ProtocolException {
     String value = "0123456789".repeat(30_000);
     byte[] bytes = Requests.multibulk(List.of(latin1("SET"), latin1("k"), latin1(value)));
-    List<Integer> pieces = java.util.Collections.nCopies(bytes.length / piece + 1, piece);
-    assertThat(decode(new RequestDecoder(RequestLimits.DEFAULTS, true), bytes, pieces))
+    List<Integer> chunks = java.util.Collections.nCopies(bytes.length / chunk + 1, chunk);
+    assertThat(decode(new RequestDecoder(RequestLimits.DEFAULTS, true), bytes, chunks))
         .containsExactly(List.of("SET", "k", value));
   }
 
   @Property
   void anySplitOfTheBytesGivesTheSameRequests(
       @ForAll("requests") List<List<byte[]>> requests,
-      @ForAll List<@net.jqwik.api.constraints.IntRange(min = 1, max = 40) Integer> pieces)
+      @ForAll List<@net.jqwik.api.constraints.IntRange(min = 1, max = 40) Integer> chunks)
       throws ProtocolException {
     var bytes = new java.io.ByteArrayOutputStream();
     for (List<byte[]> request : requests) {
@@ -165,34 +165,34 @@ class RequestDecoderTest {
     List<List<String>> expected =
         requests.stream().map(r -> Requests.text(r.toArray(new byte[0][]))).toList();
     assertThat(
-            decode(new RequestDecoder(RequestLimits.DEFAULTS, true), bytes.toByteArray(), pieces))
+            decode(new RequestDecoder(RequestLimits.DEFAULTS, true), bytes.toByteArray(), chunks))
         .isEqualTo(expected);
   }
 
   @Property(tries = 5000)
-  void garbageIsRequestsOrAProtocolErrorAndNothingElse(
+  void garbageYieldsOnlyRequestsOrProtocolError(
       @ForAll("garbage") String garbage,
-      @ForAll List<@net.jqwik.api.constraints.IntRange(min = 1, max = 9) Integer> pieces) {
+      @ForAll List<@net.jqwik.api.constraints.IntRange(min = 1, max = 9) Integer> chunks) {
     byte[] bytes = latin1(garbage);
     String whole = outcome(bytes, List.of());
-    assertThat(outcome(bytes, pieces)).isEqualTo(whole);
+    assertThat(outcome(bytes, chunks)).isEqualTo(whole);
   }
 
-  /** Requests up to the first protocol error, and its words. */
-  private static String outcome(byte[] bytes, List<Integer> pieces) {
+  /** The requests up to the first protocol error, followed by its message. */
+  private static String outcome(byte[] bytes, List<Integer> chunks) {
     StringBuilder outcome = new StringBuilder();
     RequestDecoder decoder = new RequestDecoder(SMALL, true);
     int at = 0;
     try {
       for (int i = 0; at < bytes.length; i++) {
-        int piece =
-            i < pieces.size() ? Math.min(pieces.get(i), bytes.length - at) : bytes.length - at;
-        decoder.append(bytes, at, piece);
+        int chunk =
+            i < chunks.size() ? Math.min(chunks.get(i), bytes.length - at) : bytes.length - at;
+        decoder.append(bytes, at, chunk);
         for (byte[][] request = decoder.next(); request != null; request = decoder.next()) {
           outcome.append(Requests.text(request)).append('\n');
         }
-        decoder.settle();
-        at += piece;
+        decoder.releaseInput();
+        at += chunk;
       }
     } catch (ProtocolException e) {
       outcome.append(e.getMessage());
@@ -212,7 +212,7 @@ class RequestDecoderTest {
         .ofMaxSize(8);
   }
 
-  /** Bytes that often look like the protocol for a while. */
+  /** Generates bytes that often start out as valid protocol. */
   @Provide
   static Arbitrary<String> garbage() {
     return Arbitraries.frequencyOf(

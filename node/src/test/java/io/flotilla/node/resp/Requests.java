@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Requests as bytes, and bytes as requests, for tests. */
+/** Test helpers that encode and decode requests. */
 final class Requests {
   private Requests() {}
 
@@ -28,25 +28,24 @@ final class Requests {
   }
 
   /**
-   * Everything that a decoder makes of bytes that arrive in pieces of these sizes, the last one
-   * taking the rest.
+   * Decodes bytes that arrive in chunks of these sizes, followed by a final chunk with the rest.
    */
-  static List<List<String>> decode(RequestDecoder decoder, byte[] bytes, List<Integer> pieces)
+  static List<List<String>> decode(RequestDecoder decoder, byte[] bytes, List<Integer> chunks)
       throws ProtocolException {
     List<List<String>> requests = new ArrayList<>();
     byte[] scratch = new byte[Math.max(1, bytes.length)];
     int at = 0;
     for (int i = 0; at < bytes.length; i++) {
-      int piece =
-          i < pieces.size() ? Math.min(pieces.get(i), bytes.length - at) : bytes.length - at;
-      System.arraycopy(bytes, at, scratch, 0, piece);
-      decoder.append(scratch, 0, piece);
+      int chunk =
+          i < chunks.size() ? Math.min(chunks.get(i), bytes.length - at) : bytes.length - at;
+      System.arraycopy(bytes, at, scratch, 0, chunk);
+      decoder.append(scratch, 0, chunk);
       for (byte[][] request = decoder.next(); request != null; request = decoder.next()) {
         requests.add(text(request));
       }
-      decoder.settle();
-      Arrays.fill(scratch, 0, piece, (byte) 'X'); // whoever still reads the scratch is found out
-      at += piece;
+      decoder.releaseInput();
+      Arrays.fill(scratch, 0, chunk, (byte) 'X'); // exposes any later read of the scratch buffer
+      at += chunk;
     }
     return requests;
   }

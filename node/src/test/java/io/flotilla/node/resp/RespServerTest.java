@@ -35,8 +35,8 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Real sockets: what the decoder and the encoder cannot show, the taps and the ways in which a
- * connection ends.
+ * Uses real sockets to test what the decoder and encoder tests cannot: backpressure and the ways a
+ * connection closes.
  */
 @ParameterizedClass
 @MethodSource("io.flotilla.node.resp.SocketTransport#available")
@@ -52,7 +52,7 @@ class RespServerTest {
     this.transport = transport;
   }
 
-  /** Echoes what it is sent; holds back what begins with HOLD until told; leaves at QUIT. */
+  /** Echoes requests, holds HOLD requests until released, and closes on QUIT. */
   private static final class Echo implements ConnectionHandler {
     final Connection connection;
     final AtomicInteger seen = new AtomicInteger();
@@ -67,20 +67,20 @@ class RespServerTest {
     @Override
     public void request(byte[][] argv, long cost) {
       seen.incrementAndGet();
-      if (Ascii.spells(argv[0], "HOLD")) {
+      if (Ascii.equalsIgnoreCase(argv[0], "HOLD")) {
         held.add(cost);
         return;
       }
-      if (Ascii.spells(argv[0], "STALL")) {
+      if (Ascii.equalsIgnoreCase(argv[0], "STALL")) {
         connection.stall();
       }
-      if (Ascii.spells(argv[0], "BLOCK")) {
+      if (Ascii.equalsIgnoreCase(argv[0], "BLOCK")) {
         connection.stall();
         connection.blocked(true);
       }
       connection.reply(Reply.bulk(argv[argv.length - 1]), Protocol.RESP2);
-      connection.settled(cost);
-      if (Ascii.spells(argv[0], "QUIT")) {
+      connection.releaseRequest(cost);
+      if (Ascii.equalsIgnoreCase(argv[0], "QUIT")) {
         connection.closeAfterReplies();
       }
     }
@@ -91,15 +91,15 @@ class RespServerTest {
           .execute(() -> {
             while (!held.isEmpty()) {
               connection.reply(Reply.OK, Protocol.RESP2);
-              connection.settled(held.remove());
+              connection.releaseRequest(held.remove());
             }
             connection.flush();
           });
     }
 
     @Override
-    public void dropped(Drop why) {
-      connection.reply(Reply.error("ERR " + why), Protocol.RESP2);
+    public void dropped(Drop reason) {
+      connection.reply(Reply.error("ERR " + reason), Protocol.RESP2);
     }
 
     @Override
@@ -133,8 +133,8 @@ class RespServerTest {
   }
 
   @Test
-  void pipelinedRequestsAreAnsweredInOrder() throws IOException {
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+  void pipelinedRepliesAreInOrder() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       send(client, "*2\r\n$4\r\nECHO\r\n$1\r\na\r\nECHO b\r\nECHO \"c d\"\r\n");
       expect(client, "$1\r\na\r\n$1\r\nb\r\n$3\r\nc d\r\n");
     }
@@ -143,7 +143,7 @@ class RespServerTest {
   @Test
   void largeValuesGoBothWays() throws IOException {
     String value = "0123456789abcdef".repeat(200_000);
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       Thread writer =
           Thread.ofVirtual()
               .start(() -> {
@@ -161,8 +161,8 @@ class RespServerTest {
   }
 
   @Test
-  void aProtocolErrorIsToldBehindTheRepliesBeforeItAndEndsTheConnection() throws IOException {
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+  void protocolErrorFollowsEarlierRepliesAndClosesConnection() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       send(client, "ECHO a\r\n*1\r\n:9\r\nECHO never\r\n");
       expect(client, "$1\r\na\r\n-ERR Protocol error: expected '$', got ':'\r\n");
       assertThat(client.getInputStream().read()).isEqualTo(-1);
@@ -172,8 +172,8 @@ class RespServerTest {
   }
 
   @Test
-  void theLastReplyIsReadThoughTheClientGoesOnSending() throws IOException {
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+  void lastReplyArrivesWhileClientKeepsSending() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       send(client, "QUIT bye\r\n" + "ECHO x\r\n".repeat(20_000));
       expect(client, "$3\r\nbye\r\n");
       assertThat(client.getInputStream().read()).isEqualTo(-1);
@@ -182,8 +182,8 @@ class RespServerTest {
   }
 
   @Test
-  void aStalledConnectionIsNotDecodedUntilItResumes() throws IOException {
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+  void stalledConnectionIsNotDecodedUntilResumed() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       send(client, "STALL a\r\nECHO b\r\n");
       expect(client, "$1\r\na\r\n");
       send(client, "ECHO c\r\n");
@@ -196,9 +196,9 @@ class RespServerTest {
 
   @Test
   void requestsInFlightOfOneConnectionAreBounded() throws Exception {
-    try (Socket client = connect(new Intake(10_000, 1L << 30))) {
+    try (Socket client = connect(new RequestMemoryLimit(10_000, 1L << 30))) {
       String request =
-          "HOLD " + "x".repeat(816) + "\r\n"; // 4 + 816 + 2 × 24 + 160, so ten reach the bound
+          "HOLD " + "x".repeat(816) + "\r\n"; // 4 + 816 + 2 × 24 + 160, so ten reach the limit
       Thread writer = Thread.ofVirtual().start(() -> send(client, request.repeat(100)));
       await().until(() -> sessions.size() == 1 && only().seen.get() == 10);
       await().during(java.time.Duration.ofMillis(200)).until(() -> only().seen.get() == 10);
@@ -213,13 +213,13 @@ class RespServerTest {
   }
 
   @Test
-  void aFullNodeTakesOneRequestAConnectionAndDropsLongOnes() throws IOException {
-    Intake intake = new Intake(1 << 20, 50_000);
-    try (Socket hog = connect(intake);
+  void fullNodeAcceptsOneRequestPerConnectionAndDropsLongOnes() throws IOException {
+    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 20, 50_000);
+    try (Socket hog = connect(requestMemory);
         Socket other = new Socket(InetAddress.getLoopbackAddress(), port())) {
       other.setSoTimeout(TIMEOUT_MILLIS);
       send(hog, ("HOLD " + "x".repeat(9000) + "\r\n").repeat(20));
-      await().until(() -> intake.heldBytes() > 50_000 && sessions.size() == 2);
+      await().until(() -> requestMemory.heldBytes() > 50_000 && sessions.size() == 2);
       int taken = sessions.get(0).seen.get();
       assertThat(taken).isLessThan(20);
 
@@ -239,14 +239,14 @@ class RespServerTest {
           });
       sessions.get(0).release();
       expect(hog, "+OK\r\n".repeat(20));
-      await().until(() -> intake.heldBytes() == 0);
+      await().until(() -> requestMemory.heldBytes() == 0);
     }
   }
 
   @Test
-  void aClientThatDoesNotReadIsNotReadEither() throws Exception {
+  void clientThatStopsReadingGetsBackpressure() throws Exception {
     String value = "v".repeat(1 << 20);
-    try (Socket client = connect(Intake.forHeap(4L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(4L << 30))) {
       Thread writer =
           Thread.ofVirtual()
               .start(() -> {
@@ -265,13 +265,15 @@ class RespServerTest {
 
   @Test
   void blockedConnectionBuffersLittleWhenRequestMemoryIsShort() throws Exception {
-    Intake intake = new Intake(1 << 20, 100_000);
+    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 20, 100_000);
     String value = "v".repeat(1000);
-    try (Socket client = connect(intake)) {
+    try (Socket client = connect(requestMemory)) {
       String requests = "BLOCK a\r\n" + ("ECHO " + value + "\r\n").repeat(1000);
       Thread writer = Thread.ofVirtual().start(() -> send(client, requests));
-      await().until(() -> intake.heldBytes() >= Intake.ALWAYS_WELCOME_BYTES);
-      await().during(java.time.Duration.ofMillis(200)).until(() -> intake.heldBytes() < 200_000);
+      await().until(() -> requestMemory.heldBytes() >= RequestMemoryLimit.ALWAYS_ACCEPTED_BYTES);
+      await()
+          .during(java.time.Duration.ofMillis(200))
+          .until(() -> requestMemory.heldBytes() < 200_000);
       only().connection.loop().execute(only().connection::resume);
       expect(client, "$1\r\na\r\n" + ("$1000\r\n" + value + "\r\n").repeat(1000));
       writer.join();
@@ -293,7 +295,7 @@ class RespServerTest {
                 authority.file("ca.crt"));
     tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml)).clients();
     SSLSocketFactory sockets = authority.client("node", authority).getSocketFactory();
-    try (Socket plain = connect(Intake.forHeap(1L << 30));
+    try (Socket plain = connect(RequestMemoryLimit.forHeap(1L << 30));
         Socket client = sockets.createSocket(plain, "localhost", port(), true)) {
       send(client, "BLOCK a\r\n");
       expect(client, "$1\r\na\r\n");
@@ -306,7 +308,7 @@ class RespServerTest {
   /** Keepalive is how the node notices a blocked client whose host has died. */
   @Test
   void keepaliveStartsAfterTheConfiguredIdleTime() throws IOException {
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       send(client, "ECHO a\r\n");
       expect(client, "$1\r\na\r\n");
       ChannelOption<Integer> idleSeconds =
@@ -319,12 +321,13 @@ class RespServerTest {
   }
 
   @Test
-  void aPortInUseIsSaid() throws IOException {
-    try (Socket client = connect(Intake.forHeap(1L << 30))) {
+  void portInUseIsReported() throws IOException {
+    try (Socket client = connect(RequestMemoryLimit.forHeap(1L << 30))) {
       assertThat(client.isConnected()).isTrue();
       InetSocketAddress taken = new InetSocketAddress(InetAddress.getLoopbackAddress(), port());
-      assertThatThrownBy(
-              () -> RespServer.start(options(taken, Intake.forHeap(1 << 20)), transport, Echo::new))
+      assertThatThrownBy(() ->
+              RespServer.start(
+                  options(taken, RequestMemoryLimit.forHeap(1 << 20)), transport, Echo::new))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("cannot listen for clients on")
           .hasMessageContaining(String.valueOf(port()));
@@ -339,10 +342,10 @@ class RespServerTest {
     return java.util.Objects.requireNonNull(server).address().getPort();
   }
 
-  private Socket connect(Intake intake) throws IOException {
+  private Socket connect(RequestMemoryLimit requestMemory) throws IOException {
     server =
         RespServer.start(
-            options(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), intake),
+            options(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), requestMemory),
             transport,
             connection -> {
               Echo session = new Echo(connection);
@@ -354,9 +357,16 @@ class RespServerTest {
     return client;
   }
 
-  private RespServer.Options options(InetSocketAddress address, Intake intake) {
+  private RespServer.Options options(InetSocketAddress address, RequestMemoryLimit requestMemory) {
     return new RespServer.Options(
-        address, 1, RequestLimits.DEFAULTS, intake, new ReplyMemory(1L << 30), true, 300, tls);
+        address,
+        1,
+        RequestLimits.DEFAULTS,
+        requestMemory,
+        new ReplyMemory(1L << 30),
+        true,
+        300,
+        tls);
   }
 
   private static void send(Socket client, String bytes) {

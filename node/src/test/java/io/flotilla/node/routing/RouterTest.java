@@ -2,6 +2,8 @@ package io.flotilla.node.routing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
@@ -9,23 +11,21 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.metadata.ClusterView.SlotRange;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.ShardId;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /**
- * A client that is sent in circles never gets an answer, so who is named, and who never is, is said
- * here case by case.
+ * A client caught in a redirect loop never gets a reply, so these tests cover case by case which
+ * node is, and is never, a redirect target.
  */
 class RouterTest {
   private static final NodeId SELF = new NodeId("a".repeat(40));
   private static final NodeId OTHER = new NodeId("b".repeat(40));
-  private static final NodeId STRANGER = new NodeId("c".repeat(40));
+  private static final NodeId UNKNOWN_NODE = new NodeId("c".repeat(40));
   private static final GroupId HERE = new GroupId(new UUID(1, 1));
   private static final GroupId THERE = new GroupId(new UUID(1, 2));
 
@@ -34,7 +34,8 @@ class RouterTest {
   private final Router router = new Router(views, hints, SELF);
 
   /**
-   * Slots 0 to 99 are a shard with a replica here, 100 to 199 one without; the rest is nobody's.
+   * Slots 0 to 99 belong to a shard with a local replica, 100 to 199 to one without; the rest are
+   * unassigned.
    */
   private static ClusterView view(long version) {
     return new ClusterView.Builder()
@@ -78,13 +79,13 @@ class RouterTest {
   }
 
   @Test
-  void nothingIsKnownBeforeTheFirstView() {
+  void routeIsDownBeforeFirstView() {
     assertThat(route(5)).isEqualTo(down(Route.Reason.NO_VIEW));
   }
 
-  /** Routes are kept for runs of slots: none may reach too far, or not far enough. */
+  /** Routes are stored per slot range, so every range boundary must be exact. */
   @Test
-  void eachSlotHasItsOwnersRouteAtAllEdgesOfRuns() {
+  void everySlotRoutesToOwnerAtRangeBoundaries() {
     views.publish(
         new ClusterView.Builder()
             .version(1)
@@ -116,19 +117,19 @@ class RouterTest {
   }
 
   @Test
-  void aSlotWithoutAnOwnerIsNotServed() {
+  void unassignedSlotIsNotServed() {
     views.publish(view(1));
     assertThat(route(200)).isEqualTo(down(Route.Reason.NOT_SERVED));
   }
 
   @Test
-  void aShardWithoutAKnownLeaderIsDownEvenWhereThisNodeHasAReplica() {
+  void leaderlessShardIsDownDespiteLocalReplica() {
     views.publish(view(1));
     assertThat(route(5)).isEqualTo(down(Route.Reason.NO_LEADER));
   }
 
   @Test
-  void aReplicaReadNeedsNoLeaderButAReplica() {
+  void replicaReadNeedsLocalReplicaButNoLeader() {
     views.publish(view(1));
     assertThat(router.table().route(5, true))
         .isInstanceOfSatisfying(Route.Local.class, local -> assertThat(local.leader()).isFalse());
@@ -136,7 +137,7 @@ class RouterTest {
   }
 
   @Test
-  void theLeaderServesHereOrIsNamed() {
+  void leaderServesLocallyOrIsRedirectTarget() {
     views.publish(view(1));
     hints.offer(HERE, new LeaderHint(3, SELF));
     hints.offer(THERE, new LeaderHint(1, OTHER));
@@ -147,7 +148,7 @@ class RouterTest {
   }
 
   @Test
-  void theHighestTermWins() {
+  void highestTermWins() {
     views.publish(view(1));
     hints.offer(HERE, new LeaderHint(3, SELF));
     hints.offer(HERE, new LeaderHint(2, OTHER));
@@ -157,10 +158,10 @@ class RouterTest {
   }
 
   @Test
-  void whoHasRefusedIsNotNamedAgainAtThatTerm() {
+  void rejectingNodeIsNotTargetAgainInSameTerm() {
     views.publish(view(1));
     hints.offer(THERE, new LeaderHint(2, OTHER));
-    hints.refused(THERE, new LeaderHint(2, OTHER));
+    hints.rejected(THERE, new LeaderHint(2, OTHER));
     router.refresh();
     hints.offer(THERE, new LeaderHint(2, OTHER));
     assertThat(route(150)).isEqualTo(down(Route.Reason.NO_LEADER));
@@ -169,14 +170,14 @@ class RouterTest {
   }
 
   @Test
-  void aLeaderThatIsNotInTheViewIsNotNamed() {
+  void leaderOutsideViewIsNotRedirectTarget() {
     views.publish(view(1));
-    hints.offer(HERE, new LeaderHint(3, STRANGER));
+    hints.offer(HERE, new LeaderHint(3, UNKNOWN_NODE));
     assertThat(route(5)).isEqualTo(down(Route.Reason.NO_LEADER));
   }
 
   @Test
-  void whoWaitsIsWokenOnceByTheNextChangeAndAtOnceIfItHasHappened() {
+  void waiterRunsOnceOnNextChangeOrImmediatelyIfOutdated() {
     views.publish(view(1));
     AtomicInteger woken = new AtomicInteger();
     RouteTable seen = router.table();

@@ -14,7 +14,7 @@ import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
-/** Why: several nodes change one set of libraries, and OK is a promise about every shard. */
+/** Several nodes change one set of libraries, and an OK reply must hold for every shard. */
 final class ClusterLibrariesTest {
   @AutoClose private final TestNode host = TestNode.leading(1);
   private final MachineCluster cluster = host.cluster;
@@ -22,7 +22,7 @@ final class ClusterLibrariesTest {
   private final ClusterLibraries other = new ClusterLibraries(cluster, Duration.ofMinutes(1));
 
   private static byte[] text(String name, String function) {
-    return Ascii.bytes(LibraryCommandsTest.library(name, function, ""));
+    return Ascii.bytes(FunctionCommandsTest.library(name, function, ""));
   }
 
   private static void load(ClusterLibraries node, String name, String function) {
@@ -37,7 +37,7 @@ final class ClusterLibrariesTest {
   }
 
   @Test
-  void eachNodeAgreesOnceToWhatAClientTellsThemAll() {
+  void eachNodeAcceptsBroadcastCommandOnce() {
     load(one, "lib", "f");
     assertThatThrownBy(() -> load(other, "lib", "g")).hasMessage("ERR exists");
     load(other, "lib", "f");
@@ -51,17 +51,17 @@ final class ClusterLibrariesTest {
   }
 
   @Test
-  void aChangeThatComesBetweenIsKeptAndCheckedAgainst() {
-    cluster.overtaker = () -> load(other, "a", "f");
+  void concurrentChangeIsKeptAndCheckedForConflicts() {
+    cluster.concurrentChange = () -> load(other, "a", "f");
     load(one, "b", "g");
-    cluster.overtaker = () -> load(other, "c", "h");
+    cluster.concurrentChange = () -> load(other, "c", "h");
 
     assertThatThrownBy(() -> load(one, "d", "h")).hasMessage("ERR Function h already exists");
     assertThat(functions()).containsExactly("f", "g", "h");
   }
 
   @Test
-  void aShardThatDoesNotConfirmLeavesTheOutcomeUnknown() {
+  void unconfirmedShardMakesOutcomeUnknown() {
     cluster.down = TestNode.group(0);
 
     assertThatThrownBy(() -> load(new ClusterLibraries(cluster, Duration.ZERO), "lib", "f"))
@@ -82,25 +82,25 @@ final class ClusterLibrariesTest {
   }
 
   @Test
-  void anImportDealsWithATakenNameAsWithAKey() {
-    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).take(text("lib", "f"))).isNull();
-    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).take(text("lib", "f"))).isNull();
-    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).take(text("lib", "g")))
-        .contains("another 'lib'");
-    assertThat(importing(ImportExisting.IMPORT_EXISTING_SKIP).take(text("lib", "g"))).isNull();
+  void importAppliesKeyPolicyToExistingLibrary() {
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).load(text("lib", "f"))).isNull();
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).load(text("lib", "f"))).isNull();
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_FAIL).load(text("lib", "g")))
+        .contains("different library named 'lib'");
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_SKIP).load(text("lib", "g"))).isNull();
     assertThat(functions()).containsExactly("f");
 
-    assertThat(importing(ImportExisting.IMPORT_EXISTING_REPLACE).take(text("lib", "g"))).isNull();
+    assertThat(importing(ImportExisting.IMPORT_EXISTING_REPLACE).load(text("lib", "g"))).isNull();
     assertThat(functions()).containsExactly("g");
   }
 
   @Test
-  void aCheckJudgesLibrariesAndLoadsNone() {
+  void checkValidatesLibrariesWithoutLoading() {
     LibraryImport check =
         new LibraryImport(cluster, ImportBegin.newBuilder().setCheckOnly(true).build());
 
-    assertThat(check.take(text("lib", "f"))).isNull();
-    assertThat(check.take(Ascii.bytes("return 1"))).isEqualTo("Missing library metadata");
+    assertThat(check.load(text("lib", "f"))).isNull();
+    assertThat(check.load(Ascii.bytes("return 1"))).isEqualTo("Missing library metadata");
     assertThat(functions()).isEmpty();
   }
 

@@ -1,10 +1,10 @@
 package io.flotilla.node.scripts;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.node.errands.ClusterReach;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.MachineShard;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -14,10 +14,10 @@ import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataMachine;
-import io.flotilla.statemachine.metadata.Verdict;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
@@ -26,26 +26,26 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster without logs: the real metadata machine, and shards that are fed when they are asked
- * how far they are.
+ * A test cluster without Raft logs: the real metadata state machine, and shards that are synced
+ * when their version is queried.
  */
-public final class MachineCluster implements ClusterReach {
-  /** The shard that does not answer, if any. */
+public final class MachineCluster implements ClusterAccess {
+  /** The shard that does not respond, if any. */
   volatile @Nullable GroupId down;
 
-  /** The shard that answers every command with an error, if any. */
+  /** The shard that replies to every command with an error, if any. */
   volatile @Nullable GroupId failing;
 
   /** Runs once, just before the next change of the libraries is applied. */
-  volatile Runnable overtaker = () -> {};
+  volatile Runnable concurrentChange = () -> {};
 
-  /** Has its one node follow the metadata's users; how far it obeys them then. */
+  /** Syncs the single node's users with the metadata and returns the version that it enforces. */
   public volatile LongSupplier users = () -> 0;
 
   /** Carries the node's proposals to {@link #commit}; tests replace it to inject faults. */
-  public volatile Function<MetadataEntry, Verdict> proposer = this::commit;
+  public volatile Function<MetadataEntry, ApplyResult> proposer = this::commit;
 
-  private final List<MachineShard> shards;
+  private final List<InMemoryShard> shards;
   private final MetadataMachine machine =
       MetadataMachine.of(
           MetadataState.newBuilder()
@@ -55,8 +55,8 @@ public final class MachineCluster implements ClusterReach {
               .build());
   private long index = 1;
 
-  /** Of the shards that this list has, now or later. */
-  public MachineCluster(List<MachineShard> shards) {
+  /** Creates a cluster over a live list of shards, which may grow later. */
+  public MachineCluster(List<InMemoryShard> shards) {
     this.shards = shards;
   }
 
@@ -70,15 +70,15 @@ public final class MachineCluster implements ClusterReach {
   }
 
   @Override
-  public Verdict change(MetadataEntry entry, Duration timeout) {
+  public ApplyResult change(MetadataEntry entry, Duration timeout) {
     return proposer.apply(entry);
   }
 
   /** Applies an entry to the metadata, bypassing {@link #proposer}. */
-  public synchronized Verdict commit(MetadataEntry entry) {
+  public synchronized ApplyResult commit(MetadataEntry entry) {
     if (entry.hasReplaceLibraries()) {
-      Runnable first = overtaker;
-      overtaker = () -> {};
+      Runnable first = concurrentChange;
+      concurrentChange = () -> {};
       first.run();
     }
     return machine.apply(++index, entry);
@@ -91,7 +91,7 @@ public final class MachineCluster implements ClusterReach {
     }
     MetadataState state = metadata();
     List<ByteString> texts = state.getLibrariesList().stream().map(Library::getCode).toList();
-    apply(shard, new Entry.Libraries(0, state.getLibrariesVersion(), texts));
+    apply(shard, new LogEntry.Libraries(0, state.getLibrariesVersion(), texts));
     return state.getLibrariesVersion();
   }
 
@@ -110,15 +110,15 @@ public final class MachineCluster implements ClusterReach {
             ? Reply.error("OOM no room")
             : apply(
                 shard,
-                new Entry.Batch(
-                    new BatchId(TestNode.A, 1, 0), 0, List.of(new Item.Single(command))))[0];
+                new LogEntry.Batch(
+                    new BatchId(TestNode.A, 1, 0), 0, List.of(new BatchItem.Single(command))))[0];
     return LoadOutcome.newBuilder()
         .setVerdict(LoadVerdict.LOAD_VERDICT_DONE)
         .setError(reply instanceof Reply.Error error ? error.text() : "")
         .build();
   }
 
-  private Reply[] apply(GroupId group, Entry entry) {
+  private Reply[] apply(GroupId group, LogEntry entry) {
     return shards.stream()
         .filter(shard -> shard.group().equals(group))
         .findAny()

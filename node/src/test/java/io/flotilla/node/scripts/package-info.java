@@ -1,4 +1,4 @@
-/** Tests of how libraries and texts reach every shard. */
+/** Tests of the distribution of libraries and scripts to every shard. */
 @NullMarked
 package io.flotilla.node.scripts;
 

@@ -8,21 +8,24 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** maxmemory-clients closes those who hold most, whatever they hold it by, and nobody else. */
+/**
+ * maxmemory-clients disconnects the clients that hold the most memory, of whatever kind, and no
+ * others.
+ */
 final class ClientMemoryTest {
   /** Leaves a request unfinished, and waits until the node holds it. */
   private static void hold(TestNode node, RespClient client, int bytes) {
     client.raw("*2\r\n$6\r\nEXISTS\r\n$" + bytes + "\r\n" + "x".repeat(bytes));
     await()
         .until(() ->
-            node.front.clients().all().stream()
+            node.context.clients().all().stream()
                 .anyMatch(each ->
                     each.connection().remote().endsWith(":" + client.localPort())
                         && each.heldBytes() >= bytes));
   }
 
   @Test
-  void theLargestGoFirstAndOnlyAsManyAsMust() {
+  void evictsLargestClientsUntilWithinLimit() {
     try (TestNode node = TestNode.leading(1);
         RespClient admin = node.connect();
         RespClient small = node.connect();
@@ -43,8 +46,8 @@ final class ClientMemoryTest {
   }
 
   @Test
-  void namesThatAreRememberedCount() {
-    for (List<String> words :
+  void watchedSubscribedAndTrackedNamesCount() {
+    for (List<String> args :
         List.of(
             List.of("WATCH", " {a}"),
             List.of("SUBSCRIBE", " "),
@@ -53,12 +56,12 @@ final class ClientMemoryTest {
           RespClient client = node.connect()) {
         client.expect("CONFIG SET maxmemory-clients 1", "OK");
         client.pipeline(
-            words.get(0)
+            args.get(0)
                 + IntStream.range(1000, 1500)
-                    .mapToObj(i -> words.get(1) + i)
+                    .mapToObj(i -> args.get(1) + i)
                     .collect(Collectors.joining()));
         assertThat(client.readToEnd()).as("the request itself was within the limit").isNotEmpty();
-        assertThat(node.front.counters().evictedClients.sum()).isOne();
+        assertThat(node.context.counters().evictedClients.sum()).isOne();
       }
     }
   }

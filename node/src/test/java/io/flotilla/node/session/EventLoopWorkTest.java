@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.management.ThreadMXBean;
-import io.flotilla.node.pubsub.OtherNodes;
+import io.flotilla.node.pubsub.PubSubPeers;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ final class EventLoopWorkTest {
 
   private final TestNode node = TestNode.leading(1).freezeClock();
   private final RespClient client = node.connect().expect("PING", "PONG");
-  private final Session session = node.front.clients().all().iterator().next();
+  private final Session session = node.context.clients().all().iterator().next();
   private final List<String> published = new CopyOnWriteArrayList<>();
 
   @AfterEach
@@ -57,7 +57,7 @@ final class EventLoopWorkTest {
 
   private void onPublish(Consumer<String> action) {
     node.others =
-        new OtherNodes() {
+        new PubSubPeers() {
           @Override
           public void publish(byte[] channel, byte[] text) {
             published.add(Ascii.text(text));
@@ -65,7 +65,7 @@ final class EventLoopWorkTest {
           }
 
           @Override
-          public void whenRelieved(Runnable task) {
+          public void whenBelowLimit(Runnable task) {
             task.run();
           }
         };
@@ -111,7 +111,7 @@ final class EventLoopWorkTest {
   }
 
   @Test
-  void execDoesNotRepeatAclChecksUnderUnchangedRights() {
+  void execDoesNotRepeatAclChecksUnderUnchangedPermissions() {
     logInWith("+multi +exec" + numbered(500, " (+get ~#)"));
     queue(List.of("GET 499"));
     client.expect("EXEC", "[nil]"); // loads the classes
@@ -171,18 +171,18 @@ final class EventLoopWorkTest {
     commands.addAll(List.of("SUBSCRIBE c", "PUBLISH c last"));
     queue(commands);
     client.pipeline("EXEC");
-    await().until(() -> published.contains("last") && node.front.clients().count() == 0);
+    await().until(() -> published.contains("last") && node.context.clients().count() == 0);
     try (RespClient other = node.connect()) {
       other.expect("PUBSUB CHANNELS", "[]");
     }
   }
 
   @Test
-  void transactionThatYieldsLosesRightsThatAreRevokedMeanwhile() {
+  void yieldingTransactionLosesRevokedPermissions() {
     logInWith("+@all ~* &*");
     client.expect("ACL SETUSER bob on >secret +@all ~* resetchannels &c", "OK");
     CompletableFuture<Integer> unused = slowPublishesInFirstPass();
-    // AUTH changes the connection's rights at a known point; each PUBLISH ends a pass.
+    // AUTH changes the connection's permissions at a known point; each PUBLISH ends a pass.
     queue(List.of("AUTH bob secret", "PUBLISH c 1", "PUBLISH secret 2", "PUBLISH c 3"));
     assertThat(client.call("EXEC")).contains("NOPERM");
     assertThat(published).containsExactly("1", "3");
@@ -193,12 +193,12 @@ final class EventLoopWorkTest {
     List<Long> heldBytes = new CopyOnWriteArrayList<>();
     onPublish(text -> {
       node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
-      heldBytes.add(node.front.intake().heldBytes());
+      heldBytes.add(node.context.requestMemory().heldBytes());
       session.connection().abort();
     });
     queue(Collections.nCopies(10, "PUBLISH c " + "m".repeat(100_000)));
     client.pipeline("EXEC");
-    await().until(() -> heldBytes.size() == 10 && node.front.intake().heldBytes() == 0);
+    await().until(() -> heldBytes.size() == 10 && node.context.requestMemory().heldBytes() == 0);
     assertThat(heldBytes.getLast()).isGreaterThan(1_000_000);
   }
 
@@ -217,7 +217,7 @@ final class EventLoopWorkTest {
         session
             .connection()
             .loop()
-            .execute(() -> doneInOnePass.complete(session.line().isEmpty())));
+            .execute(() -> doneInOnePass.complete(session.replyQueue().isEmpty())));
     queue(List.of("INFO cluster", "INFO cluster", "INFO cluster", "PUBLISH c m"));
     assertThat(client.call("EXEC").split("cluster_enabled:1", -1)).hasSize(4);
     assertThat(doneInOnePass.join()).isFalse();

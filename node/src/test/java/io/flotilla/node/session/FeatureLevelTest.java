@@ -1,33 +1,33 @@
 package io.flotilla.node.session;
 
 import io.flotilla.statemachine.command.AclCategory;
-import io.flotilla.statemachine.command.Family;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: during an upgrade some replicas run the old program. What they do not know must not reach
- * the log, and a client is told what the old program would tell it.
+ * During an upgrade some replicas run the old version. Commands that they do not know must not
+ * reach the log, and a client gets the same error as from the old version.
  */
 class FeatureLevelTest {
-  private static final List<Family> ROWS =
+  private static final List<CommandGroup> COMMANDS =
       List.of(
-          Family.of(
+          CommandGroup.of(
               "test",
               AclCategory.STRING,
               List.of(
                   List.of(
-                      Row.write("NEWER key", (context, arguments) -> Reply.OK)
+                      CommandSpec.write("NEWER key", (context, arguments) -> Reply.OK)
                           .summary("Writes from level 2 on.")
                           .level(2)))));
 
   @Test
-  void aNewCommandIsUnknownUntilTheLevelIsRaised() {
-    try (TestNode node = new TestNode(1, 1, SessionSettings.DEFAULTS, ROWS, List.of());
+  void newCommandIsUnknownUntilLevelIsRaised() {
+    try (TestNode node = new TestNode(1, 1, SessionSettings.DEFAULTS, COMMANDS, List.of());
         RespClient client = node.connect()) {
-      client.expect("NEWER k", "OK"); // remembered, as by a node that does not know its level yet
+      client.expect("NEWER k", "OK"); // cached, as on a node that does not know its level yet
       node.featureLevel = 1;
       node.publish(1);
       client

@@ -3,12 +3,12 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.session.CommandBook.Bindings;
-import io.flotilla.node.session.NodeCommand.Later;
+import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
-import io.flotilla.statemachine.command.Family;
-import io.flotilla.statemachine.command.Row;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestTimeouts;
 import java.util.List;
@@ -22,29 +22,33 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: features are built beside the session, by what it offers them. A small one that uses all of
- * it shows that each promise holds without a line of the session being changed.
+ * Features are built outside the session, on its extension points. A small feature that uses all of
+ * them shows that each guarantee holds without changing the session.
  */
 class FeatureTest {
-  private static final List<Family> ROWS =
+  private static final List<CommandGroup> COMMANDS =
       List.of(
-          Family.of(
+          CommandGroup.of(
               "test",
               AclCategory.CONNECTION,
               List.of(
                   List.of(
-                      Row.node("HEAR channel [channel ...]").summary("Answers once a channel."),
-                      Row.node("LINGER").summary("Waits until the test answers.")))));
+                      CommandSpec.node("HEAR channel [channel ...]")
+                          .summary("Answers once a channel."),
+                      CommandSpec.node("LINGER").summary("Waits until the test answers.")))));
 
-  /** Hears channels, lingers, and forbids what the test forbids. */
-  private static final class Radio implements NodeFeature {
+  /**
+   * A test feature that subscribes to channels, blocks clients, and denies a command chosen by the
+   * test.
+   */
+  private static final class SampleFeature implements NodeFeature {
     final BlockingQueue<Session> sessions = new LinkedBlockingQueue<>();
-    final BlockingQueue<Later> lingering = new LinkedBlockingQueue<>();
+    final BlockingQueue<ReplyCallback> blocked = new LinkedBlockingQueue<>();
     final AtomicBoolean closed = new AtomicBoolean();
     volatile String forbidden = "";
 
-    /** What the radio remembers of a session. */
-    private final class Heard implements SessionFeature {
+    /** The feature's per-session state. */
+    private final class Subscriptions implements SessionFeature {
       private final AtomicInteger channels = new AtomicInteger();
 
       @Override
@@ -69,24 +73,25 @@ class FeatureTest {
     @Override
     public void bind(Bindings bindings) {
       bindings
-          .run("hear", new Hear())
-          .run("linger", new Linger())
-          .run("lpop", new PatientPop())
-          .gate(new Forbidden())
-          .clientFilter("HEARS", value -> each -> each.featureIfUsed(Heard.class) != null);
+          .run("hear", new SubscribeRunner())
+          .run("linger", new BlockingRunner())
+          .run("lpop", new BlockingPop())
+          .gate(new DenyGate())
+          .clientFilter("HEARS", value -> each -> each.featureIfUsed(Subscriptions.class) != null);
     }
 
-    private final class Hear implements CommandRunner {
+    private final class SubscribeRunner implements CommandRunner {
       @Override
       public void run(Session session, ClientRequest request) {
         sessions.add(session);
-        Heard heard = session.feature(Heard.class, any -> new Heard());
+        Subscriptions subscriptions =
+            session.feature(Subscriptions.class, any -> new Subscriptions());
         byte[][] argv = request.arguments();
         for (int i = 1; i < argv.length; i++) {
-          heard.channels.incrementAndGet();
+          subscriptions.channels.incrementAndGet();
           session.push(new Reply.Simple("hears " + Ascii.text(argv[i])));
         }
-        request.answerNothing();
+        request.completeWithoutReply();
       }
 
       @Override
@@ -95,25 +100,25 @@ class FeatureTest {
       }
 
       @Override
-      public Turn turn() {
-        return Turn.IN_TURN;
+      public Ordering ordering() {
+        return Ordering.IN_ORDER;
       }
     }
 
-    private final class Linger implements CommandRunner {
+    private final class BlockingRunner implements CommandRunner {
       @Override
       public void run(Session session, ClientRequest request) {
         session.block(true);
-        lingering.add(reply -> {
+        blocked.add(reply -> {
           session.block(false);
-          request.answer(reply);
+          request.complete(reply);
         });
       }
 
       @Override
-      public void runInExec(Session session, ClientRequest queued, Later later) {
+      public void runInExec(Session session, ClientRequest queued, ReplyCallback callback) {
         sessions.add(session);
-        lingering.add(later);
+        blocked.add(callback);
       }
 
       @Override
@@ -122,17 +127,17 @@ class FeatureTest {
       }
 
       @Override
-      public Turn turn() {
-        return Turn.AT_ONCE;
+      public Ordering ordering() {
+        return Ordering.IMMEDIATE;
       }
     }
 
-    /** As BLPOP: a shard's command whose client waits until the shard has answered. */
-    private static final class PatientPop implements CommandRunner {
+    /** Like BLPOP: a shard command whose client blocks until the shard replies. */
+    private static final class BlockingPop implements CommandRunner {
       @Override
       public void run(Session session, ClientRequest request) {
         session.block(true);
-        session.ask(
+        session.submitToShard(
             request,
             reply -> {
               session.block(false);
@@ -146,27 +151,27 @@ class FeatureTest {
       }
 
       @Override
-      public Turn turn() {
-        return Turn.AT_ONCE;
+      public Ordering ordering() {
+        return Ordering.IMMEDIATE;
       }
     }
 
-    private final class Forbidden implements Gate {
+    private final class DenyGate implements RequestGate {
       @Override
-      public Station station() {
-        return Station.RIGHTS;
+      public Stage stage() {
+        return Stage.PERMISSIONS;
       }
 
       @Override
-      public @Nullable Reply refusal(Session session, ClientRequest request) {
+      public @Nullable Reply rejection(Session session, ClientRequest request) {
         return request.entry().command().fullName().equals(forbidden)
             ? Reply.error("NOPERM not " + forbidden)
             : null;
       }
 
       @Override
-      public @Nullable Reply refusalInExec(Session session, ClientRequest queued) {
-        return refusal(session, queued);
+      public @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
+        return rejection(session, queued);
       }
     }
 
@@ -176,17 +181,18 @@ class FeatureTest {
       return session;
     }
 
-    void endLingering(String reply) throws InterruptedException {
-      Later later = lingering.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
-      assertThat(later).isNotNull();
+    void unblock(String reply) throws InterruptedException {
+      ReplyCallback callback = blocked.poll(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
+      assertThat(callback).isNotNull();
       Session session = sessions.peek();
       assertThat(session).isNotNull();
-      session.connection().loop().execute(() -> later.answer(new Reply.Simple(reply)));
+      session.connection().loop().execute(() -> callback.complete(new Reply.Simple(reply)));
     }
   }
 
-  private final Radio radio = new Radio();
-  private final TestNode node = new TestNode(1, 1, SessionSettings.DEFAULTS, ROWS, List.of(radio));
+  private final SampleFeature feature = new SampleFeature();
+  private final TestNode node =
+      new TestNode(1, 1, SessionSettings.DEFAULTS, COMMANDS, List.of(feature));
 
   @AfterEach
   void stop() {
@@ -198,7 +204,7 @@ class FeatureTest {
   }
 
   @Test
-  void aCommandMayAnswerSeveralTimes() {
+  void commandMayReplySeveralTimes() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "HEAR x y", "PING");
@@ -209,10 +215,10 @@ class FeatureTest {
   }
 
   @Test
-  void whatNobodyAskedForPassesRequestsThatWaitButNoOlderReply() throws Exception {
+  void pushOvertakesPendingRequestsButNotOlderReplies() throws Exception {
     try (RespClient client = node.connect()) {
       client.expect("HEAR x", "hears x");
-      Session session = radio.session();
+      Session session = feature.session();
       node.shards.get(0).hold();
       client.pipeline("SET a 1");
       await().until(() -> node.shards.get(0).held() == 1);
@@ -234,34 +240,34 @@ class FeatureTest {
 
   /** EXEC has read its keys, and waits for the node's part of the reply. */
   @Test
-  void whatNobodyAskedForDoesNotPassHalfOfAReply() throws Exception {
+  void pushDoesNotOvertakePartialReply() throws Exception {
     try (RespClient client = node.connect()) {
       client.expect("MULTI", "OK").expect("GET a", "QUEUED").expect("LINGER", "QUEUED");
       client.pipeline("EXEC");
-      await().until(() -> !radio.lingering.isEmpty());
-      push(radio.sessions.element(), "a has changed");
-      radio.endLingering("over");
+      await().until(() -> !feature.blocked.isEmpty());
+      push(feature.sessions.element(), "a has changed");
+      feature.unblock("over");
       client.expectNext("[nil, over]").expectNext("a has changed");
     }
   }
 
   @Test
-  void nothingBehindABlockedCommandIsTakenAndWhatIsBeforeItLeaves() throws Exception {
+  void blockedCommandHoldsLaterRequestsButNotEarlierReplies() throws Exception {
     try (RespClient client = node.connect()) {
       client.expect("HEAR x", "hears x");
       client.pipeline("PING", "LINGER", "SET a 1");
       client.expectNext("PONG");
-      await().until(() -> !radio.lingering.isEmpty());
+      await().until(() -> !feature.blocked.isEmpty());
       try (RespClient other = node.connect()) {
         other.expect("EXISTS a", "0");
       }
-      radio.endLingering("over");
+      feature.unblock("over");
       client.expectNext("over").expectNext("OK");
     }
   }
 
   @Test
-  void aCommandOfAShardMayKeepItsClientWaiting() {
+  void shardCommandMayBlockItsClient() {
     try (RespClient client = node.connect()) {
       client.expect("RPUSH l 1", "1");
       node.shards.get(0).hold();
@@ -273,10 +279,10 @@ class FeatureTest {
   }
 
   @Test
-  void aGateIsAskedWhenACommandComesAndAgainAtExec() {
+  void gateIsCheckedOnArrivalAndAtExec() {
     try (RespClient client = node.connect()) {
       client.expect("MULTI", "OK").expect("SET a 1", "QUEUED").expect("GET a", "QUEUED");
-      radio.forbidden = "set";
+      feature.forbidden = "set";
       client
           .expect("EXEC", "[(error) NOPERM not set, nil]")
           .expect("SET a 1", "(error) NOPERM not set")
@@ -287,7 +293,7 @@ class FeatureTest {
   }
 
   @Test
-  void whatIsRememberedOfASessionIsShownResetAndEndsWithIt() {
+  void featureStateIsListedResetAndClosedWithSession() {
     try (RespClient other = node.connect()) {
       try (RespClient client = node.connect()) {
         assertThat(client.call("CLIENT INFO")).contains(" flags=N ").contains(" sub=0 ");
@@ -298,8 +304,8 @@ class FeatureTest {
         other.expect("CLIENT KILL HEARS anything", "1");
         assertThat(client.isClosedByServer()).isTrue();
       }
-      await().until(radio.closed::get);
-      await().until(() -> node.front.clients().count() == 1);
+      await().until(feature.closed::get);
+      await().until(() -> node.context.clients().count() == 1);
       other.expect("CLIENT KILL HEARS anything", "0");
     }
   }

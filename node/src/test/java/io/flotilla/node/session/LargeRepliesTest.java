@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.ReplyRoom;
 import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -16,15 +16,15 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What unread replies cost a node, and what waits for them. */
+/** Tests the memory that unread replies cost a node, and the work that waits for them. */
 final class LargeRepliesTest {
   private static final int MIB = 1 << 20;
 
-  /** More than a socket's buffers take. */
+  /** More than a socket's buffers hold. */
   private static final int LARGE_BYTES = 16 * MIB;
 
   private final TestNode node = TestNode.leading(2);
-  private final ReplyMemory memory = node.front.replyMemory();
+  private final ReplyMemory memory = node.context.replyMemory();
   private final List<RespClient> clients = new ArrayList<>();
 
   @AfterEach
@@ -40,7 +40,7 @@ final class LargeRepliesTest {
   }
 
   private Session sessionOf(RespClient client) {
-    return requireNonNull(node.front.clients().find(Long.parseLong(client.call("CLIENT ID"))));
+    return requireNonNull(node.context.clients().find(Long.parseLong(client.call("CLIENT ID"))));
   }
 
   private static <T> T onLoop(Session session, Supplier<T> task) {
@@ -61,16 +61,16 @@ final class LargeRepliesTest {
         });
   }
 
-  private static ClientRequest unansweredRequest(Session session) {
+  private static ClientRequest pendingRequest(Session session) {
     return new ClientRequest(session, null, ClientRequest.NO_ARGUMENTS, 0, false, 0);
   }
 
   private long disconnections() {
-    return node.front.counters().outputLimitDisconnections.sum();
+    return node.context.counters().outputLimitDisconnections.sum();
   }
 
   @Test
-  void aRepeatedValueIsHeldOnce() {
+  void repeatedValueIsCountedOnce() {
     RespClient client = connect();
     Session session = sessionOf(client);
     push(session, Reply.array(Collections.nCopies(1000, Reply.bulk(new byte[10 * MIB]))));
@@ -85,7 +85,7 @@ final class LargeRepliesTest {
     connect().expect("CONFIG SET maxmemory-clients 30mb", "OK");
     Session session = sessionOf(connect());
     push(session, Reply.array(Collections.nCopies(100, Reply.bulk(new byte[MIB]))));
-    await().until(() -> node.front.counters().evictedClients.sum() == 1);
+    await().until(() -> node.context.counters().evictedClients.sum() == 1);
   }
 
   @Test
@@ -96,7 +96,7 @@ final class LargeRepliesTest {
     admin.expectNext("OK");
     connect().pipeline("GET k");
     await().until(() -> disconnections() == 1);
-    assertThat(node.front.counters().evictedClients.sum()).isZero();
+    assertThat(node.context.counters().evictedClients.sum()).isZero();
   }
 
   @Test
@@ -110,7 +110,7 @@ final class LargeRepliesTest {
     assertThat(connect().call("PUBLISH c " + text)).isEqualTo("6");
     await()
         .until(() ->
-            node.front.clients().all().stream()
+            node.context.clients().all().stream()
                     .filter(each -> each.connection().outputBytes() > MIB)
                     .count()
                 == 6);
@@ -132,7 +132,7 @@ final class LargeRepliesTest {
   }
 
   @Test
-  void aTaskWaitsUntilTheClientHasRead() {
+  void taskWaitsUntilClientReads() {
     RespClient client = connect();
     Session session = sessionOf(client);
     assertThat(whenDrained(session)).isTrue();
@@ -148,7 +148,7 @@ final class LargeRepliesTest {
   }
 
   @Test
-  void aTaskRunsWhenTheConnectionCloses() {
+  void taskRunsWhenConnectionCloses() {
     RespClient client = connect();
     Session session = sessionOf(client);
     push(session, Reply.array(Collections.nCopies(100, Reply.bulk(new byte[MIB]))));
@@ -159,38 +159,38 @@ final class LargeRepliesTest {
   }
 
   @Test
-  void repliesInLineHoldBackAllButTheRequestThatTheyWaitFor() {
+  void queuedRepliesBlockAllButHeadOfQueue() {
     Session session = sessionOf(connect());
-    ClientRequest first = unansweredRequest(session);
+    ClientRequest first = pendingRequest(session);
     first.markFirst();
-    ClientRequest answered = unansweredRequest(session);
-    session.flow().made(answered, ReplyMemory.CONNECTION_BYTES);
-    assertThat(session.flow().room(unansweredRequest(session))).isEqualTo(ReplyRoom.NONE);
-    assertThat(session.flow().room(first)).isEqualTo(ReplyRoom.ANY);
+    ClientRequest completed = pendingRequest(session);
+    session.flow().onReplyBuilt(completed, ReplyMemory.CONNECTION_BYTES);
+    assertThat(session.flow().capacity(pendingRequest(session))).isEqualTo(ReplyCapacity.NONE);
+    assertThat(session.flow().capacity(first)).isEqualTo(ReplyCapacity.ANY);
     await().untilTrue(whenDrained(session));
-    session.flow().written(answered);
-    assertThat(session.flow().room(unansweredRequest(session))).isEqualTo(ReplyRoom.ANY);
+    session.flow().written(completed);
+    assertThat(session.flow().capacity(pendingRequest(session))).isEqualTo(ReplyCapacity.ANY);
   }
 
   @Test
-  void aClientThatFillsTheNodeAndDoesNotReadGivesWay() {
+  void stalledClientThatFillsNodeIsClosed() {
     memory.limit(MIB, Long.MAX_VALUE);
-    Session deaf = sessionOf(connect());
+    Session stalled = sessionOf(connect());
     Session other = sessionOf(connect());
-    push(deaf, Reply.bulk(new byte[LARGE_BYTES]));
-    await().until(() -> other.flow().room(unansweredRequest(other)) == ReplyRoom.SMALL);
+    push(stalled, Reply.bulk(new byte[LARGE_BYTES]));
+    await().until(() -> other.flow().capacity(pendingRequest(other)) == ReplyCapacity.SMALL);
     await().untilTrue(whenDrained(other));
     assertThat(disconnections()).isOne();
-    assertThat(onLoop(other, other::isGone)).isFalse();
+    assertThat(onLoop(other, other::isClosed)).isFalse();
   }
 
   @Test
-  void aboveTheHardLimitTheLargestHolderIsClosedAtOnce() {
+  void largestClientIsClosedImmediatelyAboveHardLimit() {
     memory.limit(MIB, 2 * MIB);
-    Session deaf = sessionOf(connect());
+    Session stalled = sessionOf(connect());
     RespClient other = connect().expect("PING", "PONG");
-    push(deaf, Reply.bulk(new byte[LARGE_BYTES]));
-    assertThat(onLoop(deaf, this::disconnections)).isOne();
+    push(stalled, Reply.bulk(new byte[LARGE_BYTES]));
+    assertThat(onLoop(stalled, this::disconnections)).isOne();
     other.expect("PING", "PONG");
   }
 }

@@ -12,7 +12,9 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The commands that a node answers itself cost a bounded multiple of their requests. */
+/**
+ * The cost of a command that the node executes itself is a bounded multiple of its request size.
+ */
 final class NodeCommandLimitsTest {
   private final TestNode node = TestNode.leading(1);
   private final RespClient client = node.connect();
@@ -42,57 +44,57 @@ final class NodeCommandLimitsTest {
     assertThat(client.call(watch)).isEqualTo("OK");
     client.expect("SET {a}199999 x", "OK");
     assertThat(client.call(watch)).isEqualTo("OK");
-    assertThat(node.front.intake().heldBytes()).isGreaterThan(200_000L * 100);
+    assertThat(node.context.requestMemory().heldBytes()).isGreaterThan(200_000L * 100);
     client.expect("MULTI", "OK").expect("GET {a}0", "QUEUED").expect("EXEC", "nil array");
-    await().until(() -> node.front.intake().heldBytes() == 0);
+    await().until(() -> node.context.requestMemory().heldBytes() == 0);
   }
 
   @Test
-  void moreWatchedKeysThanTheNodeHasRoomForAreRefused() {
+  void watchBeyondNodeMemoryLimitIsRejected() {
     assertThat(client.call("WATCH" + " a".repeat(1_000_000))).contains("TRYAGAIN");
   }
 
   @Test
-  void commandsThatSearchForEachArgumentTakeALimitedNumber() {
+  void perArgumentLookupCommandsLimitArgumentCount() {
     for (String command :
         new String[] {"COMMAND DOCS", "COMMAND INFO", "CONFIG GET", "LATENCY HISTOGRAM"}) {
       assertThat(client.call(command + " get".repeat(1024))).doesNotStartWith("(error)");
       assertThat(client.call(command + " get".repeat(1025)))
-          .isEqualTo("(error) ERR this command takes at most 1024 arguments of 65536 bytes in all");
+          .isEqualTo("(error) ERR this command takes at most 1024 arguments totaling 65536 bytes");
     }
     assertThat(client.call("CONFIG GET " + "*".repeat(70_000))).startsWith("(error) ERR this");
   }
 
   @Test
-  void theNodesRepliesInATransactionAreLimited() {
+  void nodeRepliesInTransactionAreLimited() {
     queue(300, "COMMAND");
     assertThat(client.call("EXEC").endsWith("may take 16777216 bytes]")).isTrue();
   }
 
   @Test
-  void aTransactionOfManyMessagesIsNot() {
+  void transactionOfManyPublishesIsNotLimited() {
     queue(5000, "PUBLISH c m");
     assertThat(client.call("EXEC")).doesNotContain("error");
   }
 
   @Test
-  void aQueuedCommandCountsWithItsObjects() {
+  void queuedCommandCountsObjectOverhead() {
     queue(1000, "PING");
-    await().until(() -> node.front.intake().heldBytes() > 1000 * 150);
+    await().until(() -> node.context.requestMemory().heldBytes() > 1000 * 150);
     client.expect("DISCARD", "OK");
-    await().until(() -> node.front.intake().heldBytes() == 0);
+    await().until(() -> node.context.requestMemory().heldBytes() == 0);
   }
 
   @Test
-  void largeRepliesDoNotPileUpBehindAnUnansweredRequest() {
+  void largeRepliesDoNotPileUpBehindPendingRequest() {
     node.shards.get(0).hold();
     client.raw("GET a\r\n" + "COMMAND\r\n".repeat(20));
-    await().until(() -> node.front.clients().count() == 1);
-    Session session = node.front.clients().all().iterator().next();
+    await().until(() -> node.context.clients().count() == 1);
+    Session session = node.context.clients().all().iterator().next();
     await()
         .until(() ->
             CompletableFuture.supplyAsync(
-                    session.path()::keepsRequest, session.connection().loop()::execute)
+                    session.dispatcher()::holdsRequest, session.connection().loop()::execute)
                 .join());
     assertThat(session.flow().pendingBytes()).isLessThan(3 << 20);
     node.shards.get(0).releaseAll();
@@ -103,7 +105,7 @@ final class NodeCommandLimitsTest {
   }
 
   @Test
-  void aMonitorLineIsNoLongerThanWhatIsSentOfIt() {
+  void monitorLineIsTruncatedWhenBuilt() {
     byte[][] argv = {Ascii.bytes("ECHO"), new byte[1 << 20]};
     assertThat(((Reply.Simple) Monitor.line(0, "here", argv)).text().length()).isLessThan(40_000);
   }

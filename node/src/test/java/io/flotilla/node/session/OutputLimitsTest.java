@@ -15,7 +15,7 @@ class OutputLimitsTest {
             + "\r\n");
   }
 
-  /** The socket's buffer would take it all, and no later look would find anything. */
+  /** The socket buffer would accept the whole reply, so no later check would find it. */
   @Test
   void noPartOfAReplyAboveTheHardLimitIsSent() {
     try (TestNode node = TestNode.leading(1);
@@ -28,7 +28,7 @@ class OutputLimitsTest {
   }
 
   @Test
-  void eachClassHasItsOwn() {
+  void eachClientClassHasItsOwnLimit() {
     String name = "\"client-output-buffer-limit\", ";
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {

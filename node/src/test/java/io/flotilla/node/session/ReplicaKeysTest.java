@@ -2,15 +2,15 @@ package io.flotilla.node.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a replica answered "no such key" while it started, and "no keys" to whoever scanned it. An
- * empty answer looks like an answer.
+ * Regression: a replica replied "no such key" while it was starting, and "no keys" to scans.
+ * Clients cannot distinguish such an empty reply from a correct one.
  */
 final class ReplicaKeysTest {
-  /** Has a key in each of two shards, and leads neither any more. */
+  /** A node with one key in each of two shards, neither of which it still leads. */
   private static TestNode replica() {
     TestNode node = TestNode.leading(2);
     try (RespClient client = node.connect()) {
@@ -21,7 +21,7 @@ final class ReplicaKeysTest {
   }
 
   @Test
-  void afterReadonlyAReplicaTellsOfItsKeys() {
+  void replicaReportsItsKeysAfterReadonly() {
     try (TestNode node = replica();
         RespClient client = node.connect()) {
       client
@@ -39,9 +39,9 @@ final class ReplicaKeysTest {
     }
   }
 
-  /** Clients say READONLY to masters too, and add up what those tell. */
+  /** Clients also send READONLY to masters, and add up their results. */
   @Test
-  void aMasterTellsOnlyOfWhatItLeads() {
+  void masterReportsOnlyShardsItLeads() {
     try (TestNode node = replica();
         RespClient client = node.connect()) {
       node.hints.offer(TestNode.group(0), new LeaderHint(3, TestNode.A));
@@ -50,7 +50,7 @@ final class ReplicaKeysTest {
   }
 
   @Test
-  void aReplicaThatStartsIsNotRead() {
+  void startingReplicaServesNoReads() {
     try (TestNode node = replica();
         RespClient client = node.connect()) {
       node.shards.get(1).starting(true);

@@ -2,11 +2,11 @@ package io.flotilla.node.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Why: whoever reads replicas reads there in transactions too, as in Redis. */
+/** As in Redis, a client that reads from replicas can also do so in transactions. */
 class ReplicaTransactionTest {
   private static final String MOVED = "(error) MOVED 15495 127.0.0.1:7001";
 
@@ -18,7 +18,7 @@ class ReplicaTransactionTest {
     node.close();
   }
 
-  /** Writes as the leader, and is a replica of B from then on. */
+  /** Writes as the leader, then becomes a follower of B. */
   private void write(String... commands) {
     node.hints.offer(TestNode.group(0), new LeaderHint(++term, TestNode.A));
     try (RespClient writer = node.connect()) {
@@ -30,7 +30,7 @@ class ReplicaTransactionTest {
   }
 
   @Test
-  void aTransactionThatOnlyReadsIsAnsweredByTheReplica() {
+  void replicaServesReadOnlyTransaction() {
     write("SET a 1", "SET {a}b x");
     try (RespClient client = node.connect()) {
       client.expect("MULTI", "OK").expect("GET a", MOVED);
@@ -50,7 +50,7 @@ class ReplicaTransactionTest {
   }
 
   @Test
-  void oneThatWritesIsSentToTheLeader() {
+  void writingTransactionIsRedirectedToLeader() {
     write("SET a 1");
     try (RespClient client = node.connect()) {
       client.expect("READONLY", "OK").expect("MULTI", "OK").expect("GET a", "QUEUED");
@@ -60,7 +60,7 @@ class ReplicaTransactionTest {
   }
 
   @Test
-  void aWatchedKeyThatHasChangedOnTheReplicaAbortsIt() {
+  void changedWatchedKeyAbortsReplicaTransaction() {
     write("SET a 1");
     try (RespClient client = node.connect()) {
       client.expect("WATCH a", MOVED).expect("READONLY", "OK");

@@ -17,9 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import javax.net.SocketFactory;
 
-/**
- * A plain client: sends requests, and shows replies as text with their types, for tests to compare.
- */
+/** A minimal client that sends requests and renders replies as typed text for tests to compare. */
 public final class RespClient implements AutoCloseable {
   private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
 
@@ -40,7 +38,7 @@ public final class RespClient implements AutoCloseable {
     }
   }
 
-  /** Sends bytes as they are. */
+  /** Sends raw bytes. */
   public void raw(String bytes) {
     try {
       socket.getOutputStream().write(bytes.getBytes(StandardCharsets.ISO_8859_1));
@@ -49,20 +47,20 @@ public final class RespClient implements AutoCloseable {
     }
   }
 
-  /** Sends one request for each line, words parted by spaces, all in one write. */
+  /** Sends one request per line, with arguments separated by spaces, in a single write. */
   public void pipeline(String... lines) {
     StringBuilder bytes = new StringBuilder();
     for (String line : lines) {
-      String[] words = line.split(" ", -1);
-      bytes.append('*').append(words.length).append("\r\n");
-      for (String word : words) {
-        bytes.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
+      String[] args = line.split(" ", -1);
+      bytes.append('*').append(args.length).append("\r\n");
+      for (String arg : args) {
+        bytes.append('$').append(arg.length()).append("\r\n").append(arg).append("\r\n");
       }
     }
     raw(bytes.toString());
   }
 
-  /** Sends one request and shows its reply. */
+  /** Sends one request and returns its rendered reply. */
   public String call(String line) {
     pipeline(line);
     return reply();
@@ -92,8 +90,8 @@ public final class RespClient implements AutoCloseable {
     }
   }
 
-  /** Tells the server that nothing more will come, and goes on listening. */
-  public void endSending() {
+  /** Closes the sending side, and keeps reading. */
+  public void shutdownOutput() {
     try {
       socket.shutdownOutput();
     } catch (IOException e) {
@@ -101,7 +99,7 @@ public final class RespClient implements AutoCloseable {
     }
   }
 
-  /** All bytes that still come until the server closes. */
+  /** Reads all remaining bytes until the server closes the connection. */
   public String readToEnd() {
     ByteArrayOutputStream rest = new ByteArrayOutputStream();
     try {
@@ -114,7 +112,7 @@ public final class RespClient implements AutoCloseable {
     return rest.toString(StandardCharsets.ISO_8859_1);
   }
 
-  /** Whether the server closes without another byte. */
+  /** Whether the server closes the connection without sending another byte. */
   public boolean isClosedByServer() {
     try {
       return in.read() == -1;
@@ -150,7 +148,7 @@ public final class RespClient implements AutoCloseable {
         }
         yield "{" + String.join(", ", pairs) + "}";
       }
-      default -> throw new IOException("no reply begins with " + (char) type);
+      default -> throw new IOException("invalid reply type: " + (char) type);
     };
   }
 
@@ -170,13 +168,13 @@ public final class RespClient implements AutoCloseable {
 
   private String line(int type) throws IOException {
     if (type < 0) {
-      throw new EOFException("the server has closed");
+      throw new EOFException("connection closed by the server");
     }
     ByteArrayOutputStream line = new ByteArrayOutputStream();
     int b = in.read();
     while (b != '\r') {
       if (b < 0) {
-        throw new EOFException("the server has closed");
+        throw new EOFException("connection closed by the server");
       }
       line.write(b);
       b = in.read();

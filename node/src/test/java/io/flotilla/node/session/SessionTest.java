@@ -3,10 +3,10 @@ package io.flotilla.node.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.Failure;
-import io.flotilla.node.proposal.MachineShard;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.resp.SocketTransport;
+import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The order of replies, MULTI's edges, and what a client is told when its command cannot run. */
+/** Tests reply order, MULTI edge cases, and the errors for commands that cannot run. */
 @ParameterizedClass
 @MethodSource("io.flotilla.node.resp.SocketTransport#available")
 class SessionTest {
@@ -40,7 +40,7 @@ class SessionTest {
   /**
    * Advances the clock far enough for one retry of the parked commands, but not to their timeout.
    */
-  private void passRetryTime() {
+  private void advancePastRetry() {
     node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
   }
 
@@ -52,7 +52,7 @@ class SessionTest {
   // ------------------------------------------------------------------ order
 
   @Test
-  void repliesLeaveInTheOrderOfTheRequestsWhateverCompletesFirst() {
+  void repliesFollowRequestOrderRegardlessOfCompletionOrder() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "GET a", "PING", "SET b 2", "PING two");
@@ -70,7 +70,7 @@ class SessionTest {
   }
 
   @Test
-  void whatObservesWaitsForTheRepliesBeforeIt() {
+  void observingCommandWaitsForEarlierReplies() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "CLIENT SETNAME x", "CLIENT GETNAME", "GET a");
@@ -81,8 +81,8 @@ class SessionTest {
   }
 
   @Test
-  void aPressedShardClosesTheTapUntilItIsRelieved() {
-    node.shards.get(0).press(true);
+  void backpressurePausesReadingUntilReleased() {
+    node.shards.get(0).setBackpressure(true);
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "SET b 2", "GET a");
       client.expectNext("OK").expectNext("OK").expectNext("\"1\"");
@@ -92,7 +92,7 @@ class SessionTest {
   // ------------------------------------------------------------------ errors before anything runs
 
   @Test
-  void errorsAreInRedissWords() {
+  void errorsMatchRedis() {
     try (RespClient client = node.connect()) {
       client
           .expect(
@@ -109,7 +109,7 @@ class SessionTest {
   }
 
   @Test
-  void anUnknownCommandsNameIsCutAsRedisCutsIt() {
+  void unknownCommandNameIsTruncatedLikeRedis() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("F".repeat(300) + " " + "b".repeat(300) + " c"))
           .isEqualTo(
@@ -122,12 +122,12 @@ class SessionTest {
   }
 
   @Test
-  void aCommandThatIsMissingSaysSoAndNamesTheFlotillaWay() {
+  void unsupportedCommandErrorNamesAlternative() {
     try (RespClient client = node.connect()) {
       assertThat(client.call("REPLICAOF no one"))
-          .startsWith("(error) ERR REPLICAOF makes no sense on Flotilla: ");
+          .startsWith("(error) ERR REPLICAOF is not supported on Flotilla: ");
       assertThat(client.call("CLUSTER MEET h 1"))
-          .contains("CLUSTER MEET makes no sense on Flotilla")
+          .contains("CLUSTER MEET is not supported on Flotilla")
           .contains("flotilla node");
     }
   }
@@ -138,16 +138,16 @@ class SessionTest {
       new Reply.Error("OOM command not allowed when used memory > 'maxmemory'.");
 
   @Test
-  void aFullNodeRefusesWhatAddsAndServesAllElse() {
+  void fullNodeRejectsOnlyCommandsThatAddData() {
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "OK");
       node.admission = command -> OUT_OF_MEMORY;
-      String refused = "(error) " + OUT_OF_MEMORY.text();
+      String rejected = "(error) " + OUT_OF_MEMORY.text();
       client
-          .expect("SET a 2", refused)
-          .expect("INCR a", refused)
-          .expect("LPUSH l x", refused)
-          .expect("MSET {t}a 1 {t}b 2", refused)
+          .expect("SET a 2", rejected)
+          .expect("INCR a", rejected)
+          .expect("LPUSH l x", rejected)
+          .expect("MSET {t}a 1 {t}b 2", rejected)
           .expect("GET a", "\"1\"")
           .expect("EXPIRE a 100", "1")
           .expect("PERSIST a", "1")
@@ -160,9 +160,12 @@ class SessionTest {
     }
   }
 
-  /** As in Redis: refused when it is queued, and what is queued already when it is to run. */
+  /**
+   * As in Redis: a command is rejected when it is queued, and already queued commands are rejected
+   * at EXEC.
+   */
   @Test
-  void aTransactionThatAddsIsRefusedByAFullNodeAndOneThatFreesIsNot() {
+  void fullNodeRejectsOnlyTransactionsThatAddData() {
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "OK");
       client.expect("MULTI", "OK").expect("SET a 2", "QUEUED").expect("GET a", "QUEUED");
@@ -184,7 +187,7 @@ class SessionTest {
   // ------------------------------------------------------------------ MULTI
 
   @Test
-  void aTransactionRunsAllOrNothing() {
+  void transactionRunsAllOrNothing() {
     try (RespClient client = node.connect()) {
       client
           .expect("MULTI", "OK")
@@ -204,7 +207,7 @@ class SessionTest {
   }
 
   @Test
-  void anErrorInsideARunningTransactionIsItsOwnReply() {
+  void runtimeErrorInTransactionIsOneElementOfReply() {
     try (RespClient client = node.connect()) {
       client.expect("MULTI", "OK").expect("SET a x", "QUEUED").expect("INCR a", "QUEUED");
       client.expect("EXEC", "[OK, (error) ERR value is not an integer or out of range]");
@@ -212,7 +215,7 @@ class SessionTest {
   }
 
   @Test
-  void anErrorWhileQueueingAbortsTheTransaction() {
+  void errorWhileQueuingAbortsTransaction() {
     try (RespClient client = node.connect()) {
       String aborted = "(error) EXECABORT Transaction discarded because of previous errors.";
       client
@@ -227,7 +230,7 @@ class SessionTest {
   }
 
   @Test
-  void multiDoesNotNestAndKnowsItsPlace() {
+  void misplacedTransactionCommandsAreRejected() {
     try (RespClient client = node.connect()) {
       client
           .expect("EXEC", "(error) ERR EXEC without MULTI")
@@ -245,7 +248,7 @@ class SessionTest {
   }
 
   @Test
-  void aTransactionIsOfOneSlot() {
+  void transactionIsLimitedToOneSlot() {
     try (RespClient client = node.connect()) {
       client.expect("MULTI", "OK").expect("SET a 1", "QUEUED").expect("SET b 1", "QUEUED");
       client.expect("EXEC", "(error) CROSSSLOT Keys in request don't hash to the same slot");
@@ -266,7 +269,7 @@ class SessionTest {
   }
 
   @Test
-  void aTransactionIsBoundedLikeARequest() {
+  void transactionSizeIsLimitedLikeRequest() {
     String value = "x".repeat(10 << 20);
     try (RespClient client = node.connect()) {
       client.expect("MULTI", "OK");
@@ -275,14 +278,14 @@ class SessionTest {
       }
       assertThat(client.call("SET a " + value)).startsWith("(error) ERR the request is larger");
       client.expect("EXEC", "(error) EXECABORT Transaction discarded because of previous errors.");
-      await().until(() -> node.front.intake().heldBytes() == 0);
+      await().until(() -> node.context.requestMemory().heldBytes() == 0);
     }
   }
 
   // ------------------------------------------------------------------ WATCH
 
   @Test
-  void aChangedKeyAbortsTheTransaction() {
+  void changedWatchedKeyAbortsTransaction() {
     try (RespClient client = node.connect();
         RespClient other = node.connect()) {
       client.expect("WATCH a", "OK");
@@ -297,7 +300,7 @@ class SessionTest {
   }
 
   @Test
-  void anUnchangedKeyDoesNot() {
+  void unchangedWatchedKeyDoesNotAbort() {
     try (RespClient client = node.connect()) {
       client
           .expect("WATCH {a}1 {a}2", "OK")
@@ -322,7 +325,7 @@ class SessionTest {
   }
 
   @Test
-  void unwatchAndDiscardForget() {
+  void unwatchAndDiscardClearWatchedKeys() {
     try (RespClient client = node.connect();
         RespClient other = node.connect()) {
       client.expect("WATCH a", "OK");
@@ -344,7 +347,7 @@ class SessionTest {
   }
 
   @Test
-  void aPipelinedExecWaitsForTheVersionsOfItsWatch() {
+  void pipelinedExecWaitsForWatchVersions() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("WATCH a", "MULTI", "SET a 1", "EXEC");
@@ -355,7 +358,7 @@ class SessionTest {
   }
 
   @Test
-  void watchedKeysMustBeOfTheTransactionsShard() {
+  void watchedKeysMustBelongToTransactionShard() {
     use(TestNode.leading(2));
     try (RespClient client = node.connect()) { // slots: a 15495, b 3300
       client.expect("WATCH a", "OK").expect("MULTI", "OK").expect("SET b 1", "QUEUED");
@@ -363,10 +366,10 @@ class SessionTest {
     }
   }
 
-  // ------------------------------------------------------------------ where commands go
+  // ------------------------------------------------------------------ routing
 
   @Test
-  void anotherNodesSlotIsMoved() {
+  void slotOfOtherNodeGetsMoved() {
     use(new TestNode(2, 1, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {
       client.expect("SET b 1", "OK").expect("SET a 1", "(error) MOVED 15495 127.0.0.1:7001");
@@ -376,7 +379,7 @@ class SessionTest {
   }
 
   @Test
-  void aReadOnlyConnectionReadsReplicasAndWritesNowhere() {
+  void readOnlyConnectionReadsReplicaAndRedirectsWrites() {
     use(new TestNode(1, 0, SessionSettings.DEFAULTS));
     try (RespClient client = node.connect()) {
       client
@@ -389,13 +392,13 @@ class SessionTest {
   }
 
   @Test
-  void aShardWithoutALeaderIsWaitedFor() {
+  void requestWaitsForLeader() {
     try (RespClient client = node.connect()) {
-      node.hints.refused(TestNode.group(0), new LeaderHint(1, TestNode.A));
+      node.hints.rejected(TestNode.group(0), new LeaderHint(1, TestNode.A));
       node.router.refresh();
       client.pipeline("SET a 1", "GET a");
       node.awaitReceived(client, "set");
-      assertThat(node.front.book().entries()).noneMatch(e -> e.calls() > 0);
+      assertThat(node.context.registry().entries()).noneMatch(e -> e.calls() > 0);
       node.hints.offer(TestNode.group(0), new LeaderHint(2, TestNode.A));
       client.expectNext("OK").expectNext("\"1\"");
       node.hints.offer(TestNode.group(0), new LeaderHint(3, TestNode.C));
@@ -404,19 +407,19 @@ class SessionTest {
   }
 
   @Test
-  void aShardThatStaysWithoutALeaderIsDown() {
+  void leaderlessShardTimesOutWithClusterDown() {
     try (RespClient client = node.connect()) {
-      node.hints.refused(TestNode.group(0), new LeaderHint(1, TestNode.A));
+      node.hints.rejected(TestNode.group(0), new LeaderHint(1, TestNode.A));
       node.router.refresh();
       client.pipeline("SET a 1", "PING");
       node.awaitReceived(client, "set");
-      node.passParkTime();
+      node.advancePastLeaderWait();
       client.expectNext("(error) CLUSTERDOWN The cluster is down").expectNext("PONG");
     }
   }
 
   @Test
-  void aRefusalNamesTheNewLeader() {
+  void rejectionWithHintRedirectsToNewLeader() {
     node.shards.get(0).failWith(new Failure.NotLeader(new LeaderHint(5, TestNode.C)));
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "(error) MOVED 15495 127.0.0.1:7002");
@@ -425,7 +428,7 @@ class SessionTest {
   }
 
   @Test
-  void aRefusalWithoutAHintIsAnsweredWhenThereIsNews() {
+  void rejectionWithoutHintRedirectsOnceLeaderIsKnown() {
     node.shards.get(0).failWith(new Failure.NotLeader(null));
     node.shards.get(0).leader(null);
     try (RespClient client = node.connect()) {
@@ -437,13 +440,12 @@ class SessionTest {
   }
 
   /**
-   * A request that a follower without a leader had refused came back when its node had just been
-   * elected, and took back that it leads: for the whole term it told its clients that the cluster
-   * is down.
+   * Regression: a leaderless follower's rejection arrived just after the node was elected and
+   * withdrew its leader hint, so the node replied CLUSTERDOWN for the whole term.
    */
   @Test
-  void aRefusalFromBeforeAnElectionTakesNothingBackOfWhatIsKnownSince() {
-    MachineShard shard = node.shards.get(0);
+  void staleRejectionDoesNotWithdrawNewerHint() {
+    InMemoryShard shard = node.shards.get(0);
     LeaderHint elected = new LeaderHint(2, TestNode.A);
     shard.hold();
     shard.failWith(new Failure.NotLeader(null));
@@ -454,15 +456,15 @@ class SessionTest {
       shard.leader(elected);
       node.hints.confirmed(TestNode.group(0), elected);
       shard.releaseAll();
-      await().until(() -> node.front.parkedNow() == 1);
-      passRetryTime();
+      await().until(() -> node.context.parkedNow() == 1);
+      advancePastRetry();
       client.expectNext("OK").expectNext("PONG");
       assertThat(node.hints.leader(TestNode.group(0))).isEqualTo(elected);
     }
   }
 
   @Test
-  void anUnknownOutcomeIsATimeoutAndNothingElse() {
+  void onlyUnknownOutcomeMapsToTimeout() {
     try (RespClient client = node.connect()) {
       node.shards.get(0).failWith(new Failure.Unknown("no answer in 5000 ms"));
       client.expect("SET a 1", "(error) TIMEOUT outcome unknown: no answer in 5000 ms");
@@ -476,23 +478,23 @@ class SessionTest {
     }
   }
 
-  // ------------------------------------------------------------------ what waits for a leader
+  // ------------------------------------------------------------------ waiting for a leader
 
   @Test
-  void whatALeaderRefusesBeforeItIsReadyIsDoneOnceItIs() {
-    MachineShard shard = node.shards.get(0);
+  void parkedCommandsRunOnceLeaderIsReady() {
+    InMemoryShard shard = node.shards.get(0);
     shard.failWith(new Failure.NotReady("just elected"));
     try (RespClient client = node.connect()) {
       client.pipeline("INCR a", "GET a", "INCR a", "PING", "MULTI", "INCR a", "GET a", "EXEC");
-      await().until(() -> node.front.parkedNow() == 4);
-      // A retry that is refused again must not count as another parked command.
+      await().until(() -> node.context.parkedNow() == 4);
+      // A retry that is rejected again must not count as another parked command.
       shard.hold();
-      passRetryTime();
+      advancePastRetry();
       await().until(() -> shard.held() == 4);
       shard.releaseAll();
-      await().until(() -> node.front.parkedNow() == 4);
+      await().until(() -> node.context.parkedNow() == 4);
       shard.failWith(null);
-      passRetryTime();
+      advancePastRetry();
       client
           .expectNext("1")
           .expectNext("\"1\"")
@@ -502,34 +504,34 @@ class SessionTest {
           .expectNext("QUEUED")
           .expectNext("QUEUED")
           .expectNext("[3, \"3\"]");
-      assertThat(node.front.parkedNow()).isZero();
-      assertThat(node.front.counters().parked.sum()).isEqualTo(4);
-      assertThat(node.front.counters().parkedInVain.sum()).isZero();
+      assertThat(node.context.parkedNow()).isZero();
+      assertThat(node.context.counters().parked.sum()).isEqualTo(4);
+      assertThat(node.context.counters().leaderWaitTimeouts.sum()).isZero();
     }
   }
 
   @Test
-  void whatComesBehindAParkedCommandIsNotTakenBeforeIt() {
-    MachineShard shard = node.shards.get(0);
+  void laterCommandsDoNotOvertakeParkedCommand() {
+    InMemoryShard shard = node.shards.get(0);
     shard.failWith(new Failure.NotReady("just elected"));
     try (RespClient client = node.connect()) {
       client.pipeline("APPEND a 1");
-      await().until(() -> node.front.parkedNow() == 1);
+      await().until(() -> node.context.parkedNow() == 1);
       client.pipeline("APPEND a 2", "DBSIZE", "APPEND a 3", "GET a");
       shard.failWith(null);
-      passRetryTime();
+      advancePastRetry();
       client.expectNext("1").expectNext("2").expectNext("1").expectNext("3").expectNext("\"123\"");
     }
   }
 
   @Test
-  void aParkedCommandIsToldOnceAnotherLeaderIsKnown() {
+  void parkedCommandIsRedirectedOnceNewLeaderIsKnown() {
     node.shards.get(0).failWith(new Failure.NotLeader(new LeaderHint(1, TestNode.A)));
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "GET a", "MULTI", "SET a 2", "EXEC");
-      await().until(() -> node.front.parkedNow() == 3);
+      await().until(() -> node.context.parkedNow() == 3);
       assertThat(node.hints.leader(TestNode.group(0)))
-          .as("a leader that hands over may keep its leadership: its word stands")
+          .as("a transferring leader may keep its leadership, so its hint remains")
           .isEqualTo(new LeaderHint(1, TestNode.A));
       node.hints.offer(TestNode.group(0), new LeaderHint(2, TestNode.B));
       String moved = "(error) MOVED 15495 127.0.0.1:7001";
@@ -539,41 +541,41 @@ class SessionTest {
   }
 
   @Test
-  void aTransferThatFailsLeavesTheLeaderServing() {
-    MachineShard shard = node.shards.get(0);
+  void failedTransferLeavesLeaderServing() {
+    InMemoryShard shard = node.shards.get(0);
     shard.failWith(new Failure.NotLeader(new LeaderHint(1, TestNode.A)));
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1");
-      await().until(() -> node.front.parkedNow() == 1);
+      await().until(() -> node.context.parkedNow() == 1);
       shard.failWith(null);
-      passRetryTime();
+      advancePastRetry();
       client.expectNext("OK").expect("GET a", "\"1\"");
     }
   }
 
   @Test
-  void aShardWhoseLeaderNeverServesIsDownAtTheParksDeadline() {
+  void parkedCommandTimesOutIfLeaderIsNeverReady() {
     node.shards.get(0).failWith(new Failure.NotReady("just elected"));
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "MULTI", "GET a", "EXEC", "DBSIZE", "PING");
-      await().until(() -> node.front.parkedNow() == 2);
-      node.passParkTime();
+      await().until(() -> node.context.parkedNow() == 2);
+      node.advancePastLeaderWait();
       String down = "(error) CLUSTERDOWN The shard's leader is not ready: just elected";
       client.expectNext(down).expectNext("OK").expectNext("QUEUED").expectNext(down);
-      await().until(() -> node.front.parkedNow() == 1);
-      node.passParkTime();
+      await().until(() -> node.context.parkedNow() == 1);
+      node.advancePastLeaderWait();
       client.expectNext(down).expectNext("PONG");
-      assertThat(node.front.counters().parkedInVain.sum()).isEqualTo(3);
+      assertThat(node.context.counters().leaderWaitTimeouts.sum()).isEqualTo(3);
     }
   }
 
   /**
-   * The later command may have gone to a leader that served in between; to do the earlier one now
-   * would turn the connection's order round.
+   * The later command may have reached a leader that was ready in between. Running the earlier one
+   * now would reverse the connection's order.
    */
   @Test
-  void aParkedCommandIsNotDoneBehindALaterOneOfItsConnection() {
-    MachineShard shard = node.shards.get(0);
+  void parkedCommandIsNotRetriedAfterLaterCommandRan() {
+    InMemoryShard shard = node.shards.get(0);
     shard.hold();
     try (RespClient client = node.connect()) {
       shard.failWith(new Failure.NotReady("just elected"));
@@ -592,7 +594,7 @@ class SessionTest {
   }
 
   @Test
-  void aClientIsNotSentBackToALeaderOfAnOlderTerm() {
+  void clientIsNotRedirectedToLeaderOfOlderTerm() {
     use(new TestNode(1, 0, SessionSettings.DEFAULTS)); // B leads, at term 1
     try (RespClient client = node.connect()) {
       client.expect("GET a", "(error) MOVED 15495 127.0.0.1:7001");
@@ -605,22 +607,22 @@ class SessionTest {
       node.shards.get(0).term(3);
       client.pipeline("GET a");
       node.awaitReceived(client, "get");
-      node.passParkTime();
+      node.advancePastLeaderWait();
       client.expectNext("(error) CLUSTERDOWN The cluster is down");
     }
   }
 
   @Test
-  void aClientThatLeavesWithParkedCommandsTakesThemAlong() {
-    MachineShard shard = node.shards.get(0);
+  void disconnectDiscardsParkedCommands() {
+    InMemoryShard shard = node.shards.get(0);
     shard.failWith(new Failure.NotReady("just elected"));
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "SET b 1");
-      await().until(() -> node.front.parkedNow() == 2);
+      await().until(() -> node.context.parkedNow() == 2);
     }
-    await().until(() -> node.front.clients().count() == 0);
-    assertThat(node.front.parkedNow()).isZero();
-    await().until(() -> node.front.intake().heldBytes() == 0);
+    await().until(() -> node.context.clients().count() == 0);
+    assertThat(node.context.parkedNow()).isZero();
+    await().until(() -> node.context.requestMemory().heldBytes() == 0);
     shard.failWith(null);
     try (RespClient next = node.connect()) {
       next.expect("EXISTS a", "0");
@@ -628,7 +630,7 @@ class SessionTest {
   }
 
   @Test
-  void aNodeMayBeToldNotToParkAtAll() {
+  void parkingCanBeDisabled() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withParkMillis(0)));
     node.shards.get(0).failWith(new Failure.NotReady("just elected"));
     try (RespClient client = node.connect()) {
@@ -636,10 +638,11 @@ class SessionTest {
     }
   }
 
-  // ------------------------------------------------------------------ who asks, and how many
+  // ------------------------------------------------------------------ authentication and client
+  // limits
 
   @Test
-  void aPasswordIsAskedFor() {
+  void passwordIsRequired() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withPassword("secret")));
     try (RespClient client = node.connect()) {
       client
@@ -658,15 +661,15 @@ class SessionTest {
           .expect("GET a", "nil");
       assertThat(client.call("HELLO 3 AUTH default secret")).startsWith("{\"server\": \"redis\"");
     }
-    try (RespClient stranger = node.connect()) {
-      stranger.raw("*11\r\n");
-      stranger.expectNext("(error) ERR Protocol error: unauthenticated multibulk length");
-      assertThat(stranger.isClosedByServer()).isTrue();
+    try (RespClient unauthenticated = node.connect()) {
+      unauthenticated.raw("*11\r\n");
+      unauthenticated.expectNext("(error) ERR Protocol error: unauthenticated multibulk length");
+      assertThat(unauthenticated.isClosedByServer()).isTrue();
     }
   }
 
   @Test
-  void moreClientsThanMaxclientsAreToldSo() {
+  void clientsBeyondMaxclientsAreRejected() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withMaxClients(1)));
     try (RespClient first = node.connect()) {
       first.expect("PING", "PONG");
@@ -676,14 +679,14 @@ class SessionTest {
       }
       first.expect("PING", "PONG");
     }
-    await().until(() -> node.front.clients().count() == 0);
+    await().until(() -> node.context.clients().count() == 0);
     try (RespClient third = node.connect()) {
       third.expect("PING", "PONG");
     }
   }
 
   @Test
-  void anIdleClientIsClosed() {
+  void idleClientIsClosed() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withTimeoutSeconds(60)));
     try (RespClient client = node.connect()) {
       client.expect("PING", "PONG");
@@ -692,15 +695,15 @@ class SessionTest {
     }
   }
 
-  /** More than sockets hold at both ends, so most of a reply of it waits in the node. */
+  /** More than the socket buffers at both ends hold, so most of such a reply stays in the node. */
   private static final int LARGE_BYTES = 32 << 20;
 
-  /** A client that has asked for a large reply and reads nothing of it. */
-  private Socket deaf() throws IOException {
+  /** A client that has requested a large reply and reads none of it. */
+  private Socket stalledClient() throws IOException {
     try (RespClient client = node.connect()) {
       client.expect("SETRANGE large " + (LARGE_BYTES - 1) + " x", Integer.toString(LARGE_BYTES));
     }
-    await().until(() -> node.front.clients().count() == 0);
+    await().until(() -> node.context.clients().count() == 0);
     Socket socket = new Socket();
     socket.setReceiveBufferSize(64 << 10);
     socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), node.port()));
@@ -708,8 +711,8 @@ class SessionTest {
     return socket;
   }
 
-  /** What still comes to a client until its connection ends, in whichever way. */
-  private static long rest(Socket socket) throws IOException {
+  /** Counts the bytes that a client still receives until its connection is closed or reset. */
+  private static long remainingBytes(Socket socket) throws IOException {
     socket.setSoTimeout(Math.toIntExact(TestTimeouts.WAIT.toMillis()));
     byte[] buffer = new byte[64 << 10];
     long bytes = 0;
@@ -719,19 +722,21 @@ class SessionTest {
         n = socket.getInputStream().read(buffer);
       }
     } catch (SocketException e) {
-      return bytes; // reset, which is how a connection ends whose replies are thrown away
+      return bytes; // a connection whose replies are discarded ends with a reset
     }
     return bytes;
   }
 
-  /** What is not read is the node's memory: one deaf client must not cost all others theirs. */
+  /**
+   * Unread replies use the node's memory, which one stalled client must not take from all others.
+   */
   @Test
-  void aClientThatDoesNotReadIsClosedBeyondTheHardLimitAndTheOthersGoOn() throws IOException {
-    try (Socket deaf = deaf();
+  void onlyStalledClientIsClosedAboveHardLimit() throws IOException {
+    try (Socket stalledClient = stalledClient();
         RespClient other = node.connect()) {
-      await().until(() -> node.front.replyMemory().bytes() > 8 << 20);
+      await().until(() -> node.context.replyMemory().bytes() > 8 << 20);
       other.expect("PING", "PONG");
-      assertThat(node.front.counters().outputLimitDisconnections.sum()).isZero();
+      assertThat(node.context.counters().outputLimitDisconnections.sum()).isZero();
 
       String limit = "normal 1mb 0 0";
       other.raw(
@@ -741,32 +746,36 @@ class SessionTest {
               + limit
               + "\r\n");
       other.expectNext("OK");
-      await().until(() -> node.front.counters().outputLimitDisconnections.sum() == 1);
-      await().until(() -> node.front.clients().count() == 1);
-      assertThat(rest(deaf)).as("of the reply").isLessThan(LARGE_BYTES);
+      await().until(() -> node.context.counters().outputLimitDisconnections.sum() == 1);
+      await().until(() -> node.context.clients().count() == 1);
+      assertThat(remainingBytes(stalledClient))
+          .as("bytes received of the reply")
+          .isLessThan(LARGE_BYTES);
       other.expect("PING", "PONG");
-      await("what it held is free").until(() -> node.front.replyMemory().bytes() == 0);
+      await("its reply memory is released").until(() -> node.context.replyMemory().bytes() == 0);
     }
   }
 
   @Test
-  void beyondTheSoftLimitAClientHasTheLimitsSeconds() throws IOException {
+  void softLimitClosesClientAfterGracePeriod() throws IOException {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withOutputLimit(0, 1 << 20, 60)));
-    try (Socket deaf = deaf();
+    try (Socket stalledClient = stalledClient();
         RespClient other = node.connect()) {
-      await().until(() -> node.front.replyMemory().bytes() > 8 << 20);
+      await().until(() -> node.context.replyMemory().bytes() > 8 << 20);
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(30));
       other.expect("PING", "PONG");
-      assertThat(node.front.counters().outputLimitDisconnections.sum()).isZero();
+      assertThat(node.context.counters().outputLimitDisconnections.sum()).isZero();
       node.nanos.addAndGet(TimeUnit.SECONDS.toNanos(31));
-      await().until(() -> node.front.counters().outputLimitDisconnections.sum() == 1);
-      await().until(() -> node.front.clients().count() == 1);
-      assertThat(rest(deaf)).as("of the reply").isLessThan(LARGE_BYTES);
+      await().until(() -> node.context.counters().outputLimitDisconnections.sum() == 1);
+      await().until(() -> node.context.clients().count() == 1);
+      assertThat(remainingBytes(stalledClient))
+          .as("bytes received of the reply")
+          .isLessThan(LARGE_BYTES);
     }
   }
 
   @Test
-  void aProtocolErrorIsToldBehindTheRepliesThatAreAwaited() {
+  void protocolErrorFollowsPendingReplies() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1");
@@ -779,7 +788,7 @@ class SessionTest {
   }
 
   @Test
-  void quitAnswersAndClosesBehindWhatIsAwaited() {
+  void quitClosesAfterPendingReplies() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "QUIT", "SET a 2");
@@ -794,15 +803,15 @@ class SessionTest {
   }
 
   @Test
-  void aClientThatLeavesWithRequestsUnderWayIsForgotten() {
+  void disconnectWithRequestsInFlightReleasesClient() {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.pipeline("SET a 1", "CLIENT LIST", "SET b 1");
       await().until(() -> node.shards.get(0).held() == 1);
     }
-    await().until(() -> node.front.clients().count() == 0);
+    await().until(() -> node.context.clients().count() == 0);
     node.shards.get(0).releaseAll();
-    await().until(() -> node.front.intake().heldBytes() == 0);
+    await().until(() -> node.context.requestMemory().heldBytes() == 0);
     try (RespClient next = node.connect()) {
       next.expect("GET a", "\"1\"");
     }

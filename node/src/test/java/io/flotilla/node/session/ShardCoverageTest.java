@@ -2,8 +2,8 @@ package io.flotilla.node.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.node.proposal.Failure;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import java.util.ArrayList;
@@ -14,9 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * To a client the shards that a node leads are one keyspace; each command without keys shows it.
- */
+/** Checks that each keyless command presents the shards that a node leads as one keyspace. */
 class ShardCoverageTest {
   private static void fill(RespClient client, int keys) {
     for (int i = 0; i < keys; i++) {
@@ -24,7 +22,7 @@ class ShardCoverageTest {
     }
   }
 
-  /** The keys in a reply of SCAN, as they are shown. */
+  /** The keys in a rendered SCAN reply. */
   private static List<String> keys(String reply) {
     String keys = reply.substring(reply.indexOf(", [") + 3, reply.length() - 2);
     return keys.isEmpty() ? List.of() : List.of(keys.split(", ", -1));
@@ -42,7 +40,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void countsAndListsAreOfAllShards() {
+  void countsAndListsCoverAllShards() {
     try (TestNode node = TestNode.leading(3);
         RespClient client = node.connect()) {
       client.expect("DBSIZE", "0").expect("RANDOMKEY", "nil");
@@ -58,7 +56,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void aScanReturnsEveryKeyOfEveryShardOnce() {
+  void scanReturnsEveryKeyOfEveryShardOnce() {
     try (TestNode node = TestNode.leading(3);
         RespClient client = node.connect()) {
       fill(client, 100);
@@ -69,7 +67,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void onlyTheShardsThatTheNodeLeadsAreAsked() {
+  void onlyLedShardsAreQueried() {
     try (TestNode node = new TestNode(2, 1, SessionSettings.DEFAULTS);
         RespClient client = node.connect()) {
       client.expect("SET b 1", "OK").expect("DBSIZE", "1");
@@ -87,11 +85,11 @@ class ShardCoverageTest {
   }
 
   /**
-   * Cursor 0 would be the end of the walk to a client whose node has just lost its leadership, and
-   * all keys to come would be missing; and clients do not expect MOVED, since SCAN has no key.
+   * If a node that just lost leadership returned cursor 0, the client would end the scan and miss
+   * all remaining keys. Clients also do not expect MOVED, since SCAN has no key.
    */
   @Test
-  void aScanGoesOnOnTheReplicaWhenTheNodeCeasesToLead() {
+  void scanContinuesOnReplicaAfterLeadershipLoss() {
     try (TestNode node = TestNode.leading(3);
         RespClient client = node.connect()) {
       fill(client, 100);
@@ -109,7 +107,7 @@ class ShardCoverageTest {
       assertThat(found).doesNotHaveDuplicates();
       int behind =
           (int) found.stream().map(ShardCoverageTest::slotOf).filter(s -> s >= 10922).count();
-      assertThat(behind).as("of a shard that the walk had not come to").isZero();
+      assertThat(behind).as("keys from a shard that the scan had not reached").isZero();
       assertThat(found.stream().filter(each -> slotOf(each) < 10922))
           .containsExactlyInAnyOrderElementsOf(
               IntStream.range(0, 100)
@@ -124,7 +122,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void whatASlotHoldsIsToldHereOrIsNothing() {
+  void slotCommandsAreEmptyForSlotsLedElsewhere() {
     try (TestNode node = new TestNode(2, 1, SessionSettings.DEFAULTS);
         RespClient client = node.connect()) {
       client.expect("SET b 1", "OK");
@@ -139,7 +137,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void aTransactionTakesThemWhereTheNodeLeadsOneShard() {
+  void transactionAllowsKeylessCommandsOnlyWithOneLedShard() {
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {
       client
@@ -160,10 +158,10 @@ class ShardCoverageTest {
 
   @ParameterizedTest
   @CsvSource({"FLUSHALL, 0", "FLUSHALL, 1", "FLUSHDB, 1"})
-  void flushThatOnlySomeShardsRefuseHasAnUnknownOutcome(String command, int refusing) {
+  void partiallyRejectedFlushHasUnknownOutcome(String command, int rejecting) {
     try (TestNode node = TestNode.leading(2);
         RespClient client = node.connect()) {
-      node.shards.get(refusing).failWith(new Failure.Overloaded("the log is full"));
+      node.shards.get(rejecting).failWith(new Failure.Overloaded("the log is full"));
       assertThat(client.call(command))
           .startsWith("(error) TIMEOUT outcome unknown: ")
           .contains("the log is full");
@@ -183,7 +181,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void flushIsRefusedOnlyIfEveryShardRefuses() {
+  void flushIsRejectedOnlyIfEveryShardRejects() {
     try (TestNode node = TestNode.leading(2);
         RespClient client = node.connect()) {
       node.shards.forEach(shard -> shard.failWith(new Failure.Overloaded("the log is full")));
@@ -205,7 +203,7 @@ class ShardCoverageTest {
   }
 
   @Test
-  void theyWaitForTheWritesBeforeThem() {
+  void keylessCommandsWaitForEarlierWrites() {
     try (TestNode node = TestNode.leading(2);
         RespClient client = node.connect()) {
       client.pipeline("SET a 1", "SET b 1", "DBSIZE", "FLUSHALL", "DBSIZE", "SET a 1", "DBSIZE");

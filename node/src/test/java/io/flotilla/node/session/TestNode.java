@@ -2,18 +2,20 @@ package io.flotilla.node.session;
 
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.acl.AccessRules;
+import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.NodeUsers;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.commands.ClientList;
+import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
-import io.flotilla.node.commands.NodeFacts;
-import io.flotilla.node.commands.NodeFacts.Follower;
-import io.flotilla.node.commands.Parameters;
+import io.flotilla.node.commands.NodeInfo;
+import io.flotilla.node.commands.NodeInfo.Follower;
 import io.flotilla.node.commands.SettingsFailure;
 import io.flotilla.node.commands.SlotMoveCommands;
-import io.flotilla.node.commands.Unsupported;
+import io.flotilla.node.commands.UnsupportedCommands;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterView.Node;
@@ -23,32 +25,30 @@ import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MovingCluster;
 import io.flotilla.node.migration.SlotOperations;
-import io.flotilla.node.proposal.GroupId;
-import io.flotilla.node.proposal.LocalShard;
-import io.flotilla.node.proposal.MachineShard;
-import io.flotilla.node.proposal.ShardLog.LeaderHint;
-import io.flotilla.node.pubsub.Exchange;
-import io.flotilla.node.pubsub.OtherNodes;
+import io.flotilla.node.pubsub.PubSubBroker;
 import io.flotilla.node.pubsub.PubSubCommands;
+import io.flotilla.node.pubsub.PubSubPeers;
 import io.flotilla.node.pubsub.ShardMessages;
-import io.flotilla.node.resp.Intake;
 import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.scripts.MachineCluster;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.shard.InMemoryShard;
+import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.apply.ScriptCounts;
+import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.metadata.NodeId;
-import io.flotilla.statemachine.metadata.ShardId;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -69,21 +69,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The front of a node on a real socket, with shards that have no log: {@link MachineShard} answers
- * at once, or when told.
+ * A node's session layer on a real socket, with shards that have no log: a {@link InMemoryShard}
+ * replies immediately, or when the test releases it.
  *
- * <p>The cluster that it believes in has three nodes and as many shards as asked for, of equal slot
- * ranges; this node, A, is a replica of all and leads those that the test says.
+ * <p>Its cluster view has three nodes and the requested number of shards, with equal slot ranges.
+ * This node, A, has a replica of every shard and leads those that the test specifies.
  */
-public final class TestNode implements AutoCloseable, NodeFacts {
-  /** What waiting clients may take: a few thousand of them. */
+public final class TestNode implements AutoCloseable, NodeInfo {
+  /** Memory limit for blocked clients: enough for a few thousand. */
   private static final long MAX_WAITING_BYTES = 1 << 20;
 
   public static final NodeId A = new NodeId("a".repeat(40));
   public static final NodeId B = new NodeId("b".repeat(40));
   public static final NodeId C = new NodeId("c".repeat(40));
 
-  public final List<MachineShard> shards = new ArrayList<>();
+  public final List<InMemoryShard> shards = new ArrayList<>();
   public final MachineCluster cluster = new MachineCluster(shards);
   public final MovingCluster moves = new MovingCluster();
   public final ClusterViews views = new ClusterViews();
@@ -92,19 +92,19 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   public final AtomicLong nanos = new AtomicLong(1);
   public final Map<String, String> settings = new TreeMap<>();
 
-  /** How often the shards were asked for their numbers; told as their changes. */
-  public final AtomicLong looks = new AtomicLong();
+  /** How often the shards' statistics were refreshed; reported as their change count. */
+  public final AtomicLong refreshes = new AtomicLong();
 
   /** The cluster's feature level, from the next {@link #publish} on. */
   public int featureLevel = FeatureLevel.NEWEST;
 
-  /** Who hears what here; a few thousand subscriptions. */
-  public final Exchange exchange = new Exchange(1 << 20);
+  /** The pub/sub broker, sized for a few thousand subscriptions. */
+  public final PubSubBroker broker = new PubSubBroker(1 << 20);
 
-  /** Takes what is published here to other nodes; there are none until a test says so. */
-  public volatile OtherNodes others = new NoOtherNodes();
+  /** Forwards published messages to other nodes; a no-op unless a test replaces it. */
+  public volatile PubSubPeers others = new NoOtherNodes();
 
-  /** Who keeps which keys; a few thousand of them. */
+  /** The tracking table, sized for a few thousand keys. */
   private final TrackingTable tracked = new TrackingTable(1 << 20);
 
   public volatile boolean shutDown;
@@ -112,10 +112,10 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   /** The nodes that are not online. */
   public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
 
-  /** What the node's guards say. */
+  /** The node's admission check. */
   public volatile Admission admission = Admission.OPEN;
 
-  public final Front front;
+  public final SessionContext context;
   public final Router router;
   private final CommandTable table;
   private final RespServer server;
@@ -129,97 +129,97 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     return new TestNode(shards, shards, SessionSettings.DEFAULTS);
   }
 
-  /** The same on the given transport. */
+  /** A node that leads all of its shards, on the given transport. */
   public static TestNode leading(int shards, SocketTransport transport) {
     return new TestNode(shards, shards, SessionSettings.DEFAULTS, List.of(), List.of(), transport);
   }
 
-  /** A node that leads the first shards and believes B to lead the others. */
+  /** A node that leads the first shards and treats B as the leader of the others. */
   public TestNode(int count, int led, SessionSettings initial) {
     this(count, led, initial, List.of(), List.of());
   }
 
-  /** The features that every node has, with fakes of what they need of it. */
+  /** The standard features, with fakes of their dependencies. */
   private List<NodeFeature> features() {
     return List.of(
         access(),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
         new BlockingCommands(MAX_WAITING_BYTES),
-        new PubSubCommands(exchange, new ToOthers()),
+        new PubSubCommands(broker, new ToOthers()),
         new TrackingCommands(tracked),
         new SlotMoveCommands(new SlotOperations(moves, () -> 0)));
   }
 
-  private AccessRules access() {
+  private AclEnforcer access() {
     NodeUsers users =
-        new NodeUsers(A.hex(), MetadataState.getDefaultInstance(), kept -> {}, Runnable::run);
-    users.follow(cluster.metadata(), new Clients());
+        new NodeUsers(A.hex(), MetadataState.getDefaultInstance(), stored -> {}, Runnable::run);
+    users.follow(cluster.metadata(), new ClientRegistry());
     cluster.users =
         () -> {
-          users.follow(cluster.metadata(), front.clients());
-          return users.obeyedVersion();
+          users.follow(cluster.metadata(), context.clients());
+          return users.enforcedVersion();
         };
-    Predicate<String> isCommand = name -> NodeCommands.names(front.book().table()).test(name);
-    return new AccessRules(
+    Predicate<String> isCommand = name -> NodeCommands.names(context.registry().table()).test(name);
+    return new AclEnforcer(
         users,
         new ClusterUsers(
-            cluster, isCommand, () -> front.settings().password(), ClusterUsers.TIMEOUT),
+            cluster, isCommand, () -> context.settings().password(), ClusterUsers.TIMEOUT),
         ClientList::line);
   }
 
-  private static final class NoOtherNodes implements OtherNodes {
+  private static final class NoOtherNodes implements PubSubPeers {
     @Override
     public void publish(byte[] channel, byte[] text) {}
 
     @Override
-    public void whenRelieved(Runnable task) {
+    public void whenBelowLimit(Runnable task) {
       task.run();
     }
   }
 
-  private final class ToOthers implements OtherNodes {
+  private final class ToOthers implements PubSubPeers {
     @Override
     public void publish(byte[] channel, byte[] text) {
       others.publish(channel, text);
     }
 
     @Override
-    public void whenRelieved(Runnable task) {
-      others.whenRelieved(task);
+    public void whenBelowLimit(Runnable task) {
+      others.whenBelowLimit(task);
     }
   }
 
-  /** A node with these features besides, and with commands that are in no real node's table. */
+  /** A node with additional features, and with commands that no real node has. */
   TestNode(
       int count,
       int led,
       SessionSettings initial,
-      List<Family> furtherRows,
+      List<CommandGroup> extraCommands,
       List<NodeFeature> features) {
-    this(count, led, initial, furtherRows, features, SocketTransport.preferred());
+    this(count, led, initial, extraCommands, features, SocketTransport.preferred());
   }
 
   private TestNode(
       int count,
       int led,
       SessionSettings initial,
-      List<Family> furtherRows,
+      List<CommandGroup> extraCommands,
       List<NodeFeature> features,
       SocketTransport transport) {
     List<NodeFeature> all = new ArrayList<>(features());
     all.addAll(features);
-    List<Family> families = new ArrayList<>(Families.ALL);
-    families.addAll(furtherRows);
-    table = NodeCommands.table(families);
+    List<CommandGroup> groups = new ArrayList<>(CommandGroups.ALL);
+    groups.addAll(extraCommands);
+    table = NodeCommands.table(groups);
     for (int i = 0; i < count; i++) {
       SlotRange range = range(i, count);
-      MachineShard shard =
-          new MachineShard(
+      InMemoryShard shard =
+          new InMemoryShard(
               group(i),
               table,
               range.first(),
               range.last(),
-              new ShardMessages(exchange, new ToOthers()),
+              new ShardMessages(broker, new ToOthers()),
               tracked);
       shards.add(shard);
       local.put(shard.group(), shard);
@@ -227,24 +227,24 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     }
     publish(count);
     router = new Router(views, hints, A);
-    Parameters parameters =
-        new Parameters("127.0.0.1", 7000, "/data", RequestLimits.DEFAULT_MAX_BULK_BYTES);
-    parameters.follow("tracking-table-max-keys", tracked::mostKeys);
-    Intake intake = new Intake(1 << 24, 1 << 28);
-    front =
-        new Front(
-            NodeCommands.book(table, this, parameters, all),
+    ConfigParameters parameters =
+        new ConfigParameters("127.0.0.1", 7000, "/data", RequestLimits.DEFAULT_MAX_BULK_BYTES);
+    parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
+    RequestMemoryLimit requestMemory = new RequestMemoryLimit(1 << 24, 1 << 28);
+    context =
+        new SessionContext(
+            NodeCommands.registry(table, this, parameters, all),
             router,
             hints,
             local::get,
-            command -> admission.refusal(command),
-            new Unsupported(),
-            intake,
+            command -> admission.rejection(command),
+            new UnsupportedCommands(),
+            requestMemory,
             initial,
             this::nanoTime,
             wallMillis::get);
-    parameters.follow("latency-monitor-threshold", front.latency()::thresholdMillis);
-    shards.forEach(shard -> shard.watchScripts(new ScriptCallViews(front)));
+    parameters.subscribe("latency-monitor-threshold", context.latency()::thresholdMillis);
+    shards.forEach(shard -> shard.setScriptCallListener(new ScriptCallReporter(context)));
     try {
       server =
           RespServer.start(
@@ -252,13 +252,13 @@ public final class TestNode implements AutoCloseable, NodeFacts {
                   new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                   2,
                   RequestLimits.DEFAULTS,
-                  intake,
-                  front.replyMemory(),
+                  requestMemory,
+                  context.replyMemory(),
                   true,
                   300,
                   PortTls.PLAIN),
               transport,
-              front);
+              context);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -272,7 +272,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     return new SlotRange(shard * 16384 / of, (shard + 1) * 16384 / of - 1);
   }
 
-  /** Publishes the view of that many shards, again. */
+  /** Publishes a new view with this many shards. */
   public void publish(int count) {
     ClusterView.Builder view =
         new ClusterView.Builder()
@@ -317,7 +317,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     return new RespClient(port());
   }
 
-  /** Where clients connect. */
+  /** The client port. */
   public int port() {
     return server.address().getPort();
   }
@@ -339,7 +339,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
         await(command + " is received")
             .until(
                 () ->
-                    front.clients().all().stream()
+                    context.clients().all().stream()
                         .filter(
                             each -> each.connection().remote().endsWith(":" + client.localPort()))
                         .filter(each -> each.client().lastCommand().equals(command))
@@ -350,13 +350,13 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     CompletableFuture.runAsync(() -> {}, session.connection().loop()::execute).join();
   }
 
-  /** The time that a command waits for a leader goes by. */
-  public void passParkTime() {
-    nanos.addAndGet(front.settings().parkNanos());
+  /** Advances the clock by the time that a command waits for a leader. */
+  public void advancePastLeaderWait() {
+    nanos.addAndGet(context.settings().parkNanos());
   }
 
-  /** CONFIG SET of a shared setting fails with this; null: it works. */
-  public void refuseSettings(@Nullable SettingsFailure problem) {
+  /** Makes CONFIG SET of a shared setting fail with this problem; null makes it succeed. */
+  public void rejectSettings(@Nullable SettingsFailure problem) {
     settingsProblem = problem;
   }
 
@@ -365,7 +365,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
     server.close();
   }
 
-  // What the node says of itself.
+  // Node information.
 
   @Override
   public NodeId self() {
@@ -408,7 +408,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   }
 
   @Override
-  public long lastHeardMillis(NodeId node) {
+  public long lastContactMillis(NodeId node) {
     return 123;
   }
 
@@ -431,7 +431,7 @@ public final class TestNode implements AutoCloseable, NodeFacts {
               10,
               2,
               1,
-              looks.get(),
+              refreshes.get(),
               3,
               4,
               shards.get(i).keyspaceHits(),
@@ -444,13 +444,13 @@ public final class TestNode implements AutoCloseable, NodeFacts {
 
   @Override
   public CompletableFuture<?> refresh() {
-    looks.incrementAndGet();
+    refreshes.incrementAndGet();
     return CompletableFuture.completedFuture(null);
   }
 
   @Override
   public CompletableFuture<?> resetCounts() {
-    shards.forEach(MachineShard::resetCounts);
+    shards.forEach(InMemoryShard::resetCounts);
     return CompletableFuture.completedFuture(null);
   }
 
@@ -470,14 +470,14 @@ public final class TestNode implements AutoCloseable, NodeFacts {
   }
 
   @Override
-  public void holdSweeps(boolean held) {} // its shards never sweep
+  public void pauseSweeps(boolean paused) {} // its shards never sweep
 
   @Override
   public void changeSettings(
       Map<String, String> changes, Consumer<@Nullable SettingsFailure> done) {
     if (settingsProblem == null) {
       settings.putAll(changes);
-      shards.forEach(shard -> shard.settle(version, settings));
+      shards.forEach(shard -> shard.applySettings(version, settings));
       publish(shards.size());
     }
     done.accept(settingsProblem);

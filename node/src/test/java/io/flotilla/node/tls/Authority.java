@@ -10,11 +10,11 @@ import java.nio.file.Path;
 import javax.net.ssl.SSLContext;
 import org.opentest4j.TestAbortedException;
 
-/** Signs certificates by OpenSSL, so that tests read the files that people have. */
+/** A test CA that signs certificates with OpenSSL, so that tests read realistic files. */
 public final class Authority {
   private final Path directory;
 
-  /** A new one; the test is skipped where there is no OpenSSL. */
+  /** Creates a CA; skips the test if OpenSSL is not installed. */
   public Authority(Path directory) throws Exception {
     this.directory = Files.createDirectories(directory);
     openssl("ecparam -name prime256v1 -genkey -out ca.key");
@@ -22,12 +22,12 @@ public final class Authority {
     Files.writeString(directory.resolve("names"), "subjectAltName=IP:127.0.0.1\n");
   }
 
-  /** One of its files: ca.crt, NAME.crt, NAME.key. */
+  /** Returns one of its files: ca.crt, NAME.crt or NAME.key. */
   public Path file(String name) {
     return directory.resolve(name);
   }
 
-  /** Makes a key of this name, and its certificate. */
+  /** Creates a key and a certificate with this name. */
   public Authority issue(String name) throws Exception {
     openssl("ecparam -name prime256v1 -genkey -out " + name + ".key");
     sign(name);
@@ -42,22 +42,24 @@ public final class Authority {
             + ".crt");
   }
 
-  void openssl(String words) throws Exception {
+  void openssl(String args) throws Exception {
     Process process;
     try {
       process =
-          new ProcessBuilder(("openssl " + words).split(" ", -1))
+          new ProcessBuilder(("openssl " + args).split(" ", -1))
               .directory(directory.toFile())
               .redirectErrorStream(true)
               .start();
     } catch (IOException e) {
       throw new TestAbortedException("openssl is not installed", e);
     }
-    String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertThat(process.waitFor()).as(said).isZero();
+    String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(process.waitFor()).as(output).isZero();
   }
 
-  /** Of a client that shows this certificate, and trusts that authority. */
+  /**
+   * Returns the context of a client that presents the named certificate and trusts the given CA.
+   */
   public SSLContext client(String name, Authority trusted) throws Exception {
 
     return new Certificates(

@@ -12,9 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Keys come in whatever form the tool of the day writes; a wrong one must be told in plain words.
- */
+/** Keys come in many formats, depending on the tool; an invalid one must produce a clear error. */
 final class PemTest {
   @TempDir Path directory;
 
@@ -27,28 +25,29 @@ final class PemTest {
         "ecparam -name secp384r1 -genkey -out n.key",
         "genpkey -algorithm ed25519 -out n.key"
       })
-  void aKeyIsReadAlsoFromOneFileWithItsChainSavedOnWindows(String making) throws Exception {
+  void readsKeyAndChainFromOneCrlfFile(String keygenArgs) throws Exception {
     Authority authority = new Authority(directory);
-    authority.openssl(making);
+    authority.openssl(keygenArgs);
     authority.sign("n");
     String all = (text("n.key") + text("n.crt") + text("ca.crt")).replace("\n", "\r\n");
 
     assertThat(Pem.certificates(all)).hasSize(2);
-    PublicKey half = Pem.certificates(all).getFirst().getPublicKey();
-    assertThat(Pem.key(all, half).getAlgorithm()).isEqualTo(half.getAlgorithm());
-    assertThatThrownBy(() -> Pem.key(text("ca.key"), half))
-        .hasMessage("it is not the key of the certificate");
+    PublicKey publicKey = Pem.certificates(all).getFirst().getPublicKey();
+    assertThat(Pem.key(all, publicKey).getAlgorithm()).isEqualTo(publicKey.getAlgorithm());
+    assertThatThrownBy(() -> Pem.key(text("ca.key"), publicKey))
+        .hasMessage("the private key does not match the certificate");
   }
 
   @Test
-  void whatIsWrongWithAFileIsSaid() throws Exception {
+  void invalidFileErrorsNameProblem() throws Exception {
     new Authority(directory)
         .openssl("pkey -in ca.key -aes256 -passout pass:secret -out locked.key");
-    PublicKey half = Pem.certificates(text("ca.crt")).getFirst().getPublicKey();
+    PublicKey publicKey = Pem.certificates(text("ca.crt")).getFirst().getPublicKey();
 
-    assertThatThrownBy(() -> Pem.key(text("locked.key"), half))
+    assertThatThrownBy(() -> Pem.key(text("locked.key"), publicKey))
         .hasMessageContaining("has a passphrase");
-    assertThatThrownBy(() -> Pem.key(text("ca.crt"), half)).hasMessageContaining("no private key");
+    assertThatThrownBy(() -> Pem.key(text("ca.crt"), publicKey))
+        .hasMessageContaining("no private key");
     assertThatThrownBy(() -> Pem.certificates(text("ca.key")))
         .hasMessageContaining("no certificate");
   }

@@ -3,16 +3,16 @@ package io.flotilla.node.tracking;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.proposal.MachineShard;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.node.shard.InMemoryShard;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * A cache that is not told of a change, or told before the reply that it concerns, is stale for
- * ever.
+ * A cache stays stale forever if it misses an invalidation or receives it before the affected
+ * reply.
  */
 final class TrackingCommandsTest {
   private static final String ALL = "push[\"invalidate\", nil]";
@@ -33,7 +33,7 @@ final class TrackingCommandsTest {
     cache.expect(("CLIENT TRACKING ON " + options).strip(), "OK");
   }
 
-  private static String invalid(String key) {
+  private static String invalidation(String key) {
     return "push[\"invalidate\", [\"" + key + "\"]]";
   }
 
@@ -44,17 +44,17 @@ final class TrackingCommandsTest {
   }
 
   @Test
-  void aKeyIsToldOnceForEachRead() {
+  void keyIsInvalidatedOncePerRead() {
     track("");
     cache.expect("GET a", "nil").expect("GET z", "nil");
     write("b", "a", "a", "z");
-    cache.expectNext(invalid("a")).expectNext(invalid("z"));
+    cache.expectNext(invalidation("a")).expectNext(invalidation("z"));
   }
 
   @Test
-  void anInvalidationDoesNotOvertakeAnOlderReply() {
+  void invalidationDoesNotOvertakeEarlierReply() {
     track("");
-    MachineShard shard = node.shards.getFirst();
+    InMemoryShard shard = node.shards.getFirst();
     shard.hold();
     cache.pipeline("GET a");
     await().until(() -> shard.held() == 1);
@@ -63,32 +63,32 @@ final class TrackingCommandsTest {
     shard.release(1);
     writer.expectNext("OK");
     shard.releaseAll();
-    cache.expectNext("nil").expectNext(invalid("a"));
+    cache.expectNext("nil").expectNext(invalidation("a"));
   }
 
   @Test
-  void aClientThatWaitsIsToldMeanwhile() {
+  void blockedClientReceivesInvalidations() {
     track("");
     cache.expect("GET a", "nil").pipeline("XREAD BLOCK 0 STREAMS s $");
-    await().until(() -> node.shards.getFirst().waiting() == 1);
+    await().until(() -> node.shards.getFirst().blocked() == 1);
     write("a");
-    cache.expectNext(invalid("a"));
+    cache.expectNext(invalidation("a"));
   }
 
   @Test
-  void whatScriptsReadAndWriteCounts() {
+  void scriptReadsAndWritesAreTracked() {
     track("");
     cache
         .expect("EVAL redis.call('get','a') 1 declared", "nil")
         .expect("EVAL_RO redis.call('get','b') 1 declared", "nil");
     write("declared");
     writer.expect("EVAL redis.call('set','a',1);redis.call('set','b',1) 0", "nil");
-    cache.expectNext(invalid("a")).expectNext(invalid("b"));
+    cache.expectNext(invalidation("a")).expectNext(invalidation("b"));
   }
 
-  /** The keys wait in memory until the script has ended. */
+  /** The keys are buffered in memory until the script ends. */
   @Test
-  void aScriptThatUsesTooManyKeysInvalidatesEverything() {
+  void scriptUsingTooManyKeysInvalidatesEverything() {
     track("");
 
     cache.expect("EVAL for\ti=1,20\tdo\tredis.call('get',('k'):rep(1e6))end 0", "nil");
@@ -97,25 +97,25 @@ final class TrackingCommandsTest {
   }
 
   @Test
-  void whoIsNotToldOfHisOwnWriteIsToldOfTheNext() {
+  void noloopSkipsOwnWriteButReportsNext() {
     track("NOLOOP");
     cache.expect("GET a", "nil").expect("SET a 0", "OK").expect("GET b", "nil");
     write("a");
-    cache.expectNext(invalid("a"));
+    cache.expectNext(invalidation("a"));
   }
 
   @Test
-  void cachingCoversTheNextTransactionAndNoMore() {
+  void cachingCoversOnlyNextTransaction() {
     track("OPTIN");
     cache.pipeline(
         "GET before", "CLIENT CACHING YES", "MULTI", "PING", "GET a", "EXEC", "GET after");
     List.of("nil", "OK", "OK", "QUEUED", "QUEUED", "[PONG, nil]", "nil").forEach(cache::expectNext);
     write("before", "after", "a");
-    cache.expectNext(invalid("a"));
+    cache.expectNext(invalidation("a"));
   }
 
   @Test
-  void aRefusedCommandUsesUpCachingNo() {
+  void rejectedCommandConsumesCachingNo() {
     track("OPTOUT");
     cache
         .expect("CLIENT CACHING NO", "OK")
@@ -124,11 +124,11 @@ final class TrackingCommandsTest {
     assertThat(cache.call("GET")).contains("wrong number");
     cache.expect("GET a", "nil");
     write("b", "a");
-    cache.expectNext(invalid("a"));
+    cache.expectNext(invalidation("a"));
   }
 
   @Test
-  void prefixesAreToldToTheSubscriberThatWasNamed() {
+  void broadcastGoesToRedirectSubscriber() {
     String id = cache.call("CLIENT ID");
     cache.call("SUBSCRIBE __redis__:invalidate");
     writer.expect("CLIENT TRACKING ON BCAST PREFIX user: REDIRECT " + id, "OK");
@@ -138,28 +138,28 @@ final class TrackingCommandsTest {
   }
 
   @Test
-  void aFlushInvalidatesAll() {
+  void flushInvalidatesEverything() {
     track("");
     cache.expect("GET a", "nil").expect("FLUSHALL", "OK").expectNext(ALL);
   }
 
   @Test
-  void whatMakesRoomIsTold() {
+  void keysEvictedFromTableAreInvalidated() {
     track("");
     String large = "k".repeat(600_000);
     cache
         .expect("GET " + large, "nil")
         .expect("GET b" + large, "nil")
-        .expectNext(invalid(large))
+        .expectNext(invalidation(large))
         .expect("GET c", "nil");
     writer.expect("CONFIG SET tracking-table-max-keys 1", "OK");
-    cache.expectNext(invalid("b" + large));
+    cache.expectNext(invalidation("b" + large));
     assertThat(writer.call("CLIENT TRACKING ON BCAST PREFIX " + large + large))
         .contains("client.tracking-mebibytes");
   }
 
   @Test
-  void aClientThatGoesLeavesNothing() {
+  void disconnectClearsTrackingState() {
     track("");
     cache.expect("GET a", "nil");
     assertThat(writer.call("INFO")).contains("tracking_clients:1", "tracking_total_keys:1");
@@ -171,7 +171,7 @@ final class TrackingCommandsTest {
   }
 
   @Test
-  void aRedirectionIsBrokenByQuitWhileItsSocketIsStillOpen() {
+  void quitBreaksRedirectBeforeSocketCloses() {
     try (RespClient target = node.connect()) {
       String id = target.call("CLIENT ID");
       track("REDIRECT " + id);
@@ -183,9 +183,9 @@ final class TrackingCommandsTest {
   }
 
   @Test
-  void whoHasSaidQuitIsNotTrackedWhileItsSocketIsStillOpen() {
-    try (RespClient leaver = node.connect()) {
-      leaver.expect("CLIENT TRACKING ON", "OK").expect("QUIT", "OK");
+  void quitStopsTrackingBeforeSocketCloses() {
+    try (RespClient quitter = node.connect()) {
+      quitter.expect("CLIENT TRACKING ON", "OK").expect("QUIT", "OK");
       assertThat(cache.call("INFO clients")).contains("tracking_clients:0");
     }
   }

@@ -3,14 +3,14 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.log.EntryBudget;
 
 /**
- * Limits the reads that the leader answers between the writes of one batch. They are not in the
- * log, so nothing that replicas agree on may depend on them.
+ * Limits the reads that the leader executes between the writes of one batch. They are not in the
+ * log, so replicated state must not depend on them.
  *
- * <p>Once they have used their share, a further read is deferred. One that cannot be, because a
- * write of its connection follows, gets only the memory that the earlier reads have left.
+ * <p>Once they have used their quota, further reads are deferred. A read that cannot be deferred,
+ * because a write from its connection follows, gets only the memory that the earlier reads left.
  */
 final class BatchReads {
-  /** Enough for an ordinary value, and little even in each item of a full batch. */
+  /** Enough for an ordinary value, yet small even if every item of a full batch uses it. */
   private static final long MIN_READ_BYTES = 2048;
 
   private long limitBytes = Long.MAX_VALUE;
@@ -40,13 +40,14 @@ final class BatchReads {
     return Math.max(MIN_READ_BYTES, limitBytes - overdrawn);
   }
 
-  void charge(Execution.ReadCost cost) {
+  void charge(CommandExecutor.ReadCost cost) {
     copiedBytes += cost.copiedBytes;
     replyBytes += cost.replyBytes;
     steps += cost.steps;
   }
 
   boolean isExhausted() {
-    return replyBytes > limitBytes / EntryBudget.SHARED_FRACTION || steps > EntryBudget.USUAL_STEPS;
+    return replyBytes > limitBytes / EntryBudget.SHARED_FRACTION
+        || steps > EntryBudget.DEFAULT_STEPS;
   }
 }

@@ -5,13 +5,13 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.log.Item;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -24,87 +24,96 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Estimates what the items of one batch would use, for a shard below feature level 3.
+ * Estimates the resource usage of one batch's items, for a shard below feature level 3.
  *
- * <p>Such a shard applies whatever is in its log. So the leader looks at each item first, refuses
- * one that would not fit the budget, and ends the batch once the budget is used up. What a script
- * does cannot be known beforehand: scripts only end the batch, after a fixed number of them.
+ * <p>Such a shard applies its log without limits. The leader therefore checks each item first,
+ * rejects one that would exceed the budget, and ends the batch once the budget is exhausted. The
+ * cost of a script cannot be predicted, so scripts only end the batch, after a fixed number of
+ * them.
  *
- * <p>On the shard's loop; it changes nothing.
+ * <p>Runs on the shard loop and does not modify state.
  */
 public final class CostEstimate {
   private static final int MAX_SCRIPTS = 64;
 
-  /** A read of values that are smaller than this in all is not tried out. */
+  /** Reads whose values total less than this are estimated without a trial run. */
   private static final long SMALL_BYTES = 64 * 1024;
 
   /** A compressed string expands by at most this factor. */
   private static final int MAX_EXPANSION = 90;
 
-  private final Execution execution;
+  private final CommandExecutor executor;
   private final Keyspace keyspace;
   private final EntryBudget budget;
   private final BiFunction<Command, byte[][], Reply> trial;
 
-  /** The sizes that keys will have after the admitted items, where that is more than they have. */
+  /** Projected sizes of the keys that the admitted items will grow. */
   private final Map<ByteBuffer, Long> grownKeys = new LinkedHashMap<>();
 
   private final Meter meter = new Meter();
-  private final EntryAccount account = new EntryAccount();
+  private final EntryUsage usage = new EntryUsage();
   private int scripts;
   private boolean mayExpand;
 
-  /** Estimates on this state; {@code trial} answers a read as the leader would now. */
+  /** Creates an estimate for this state; {@code trial} executes a read as the leader would now. */
   CostEstimate(
-      Execution execution,
+      CommandExecutor executor,
       Keyspace keyspace,
       EntryBudget budget,
       long maxSteps,
       BiFunction<Command, byte[][], Reply> trial) {
-    this.execution = execution;
+    this.executor = executor;
     this.keyspace = keyspace;
     this.budget = budget;
     this.trial = trial;
-    account.begin(budget, maxSteps);
+    usage.begin(budget, maxSteps);
   }
 
-  /** Whether a write can store much more than its arguments take. Any thread. */
+  /**
+   * Whether a write can store much more data than its arguments contain. May be called from any
+   * thread.
+   */
   public static boolean mayAmplify(Command command, byte[][] argv) {
     return command.runsScript()
         || paddedLength(command.fullName(), argv) > 0
-        || CommandPrices.filledKey(command, argv) != null;
+        || LegacyScriptCosts.destinationKey(command, argv) != null;
   }
 
   /** Whether the batch should end before the next item. */
   public boolean isExhausted() {
-    return account.isExhausted() || scripts >= MAX_SCRIPTS || mayExpand;
+    return usage.isExhausted() || scripts >= MAX_SCRIPTS || mayExpand;
   }
 
-  /** Adds an item to the batch; the error to answer it with instead if it would not fit. */
-  public Reply.@Nullable Error admit(Item item) {
+  /**
+   * Adds an item to the batch and returns null, or returns the error reply if it would exceed the
+   * budget.
+   */
+  public Reply.@Nullable Error admit(BatchItem item) {
     List<byte[][]> commands =
         switch (item) {
-          case Item.Single single -> List.<byte[][]>of(single.argv());
-          case Item.Transaction transaction -> transaction.commands();
-          case Item.LocalRead read -> List.of();
-          case Item.Parcel parcel -> List.of();
+          case BatchItem.Single single -> List.<byte[][]>of(single.argv());
+          case BatchItem.Transaction transaction -> transaction.commands();
+          case BatchItem.LocalRead read -> List.of();
+          case BatchItem.Chunked chunk -> List.of();
         };
-    meter.beginItem(account.itemLimits(), false);
+    meter.beginItem(usage.itemLimits(), false);
     try {
       for (byte[][] argv : commands) {
         estimate(argv);
       }
-    } catch (CommandException refused) {
-      return item instanceof Item.Transaction ? Errors.execAbort(refused.reply()) : refused.reply();
+    } catch (CommandException rejected) {
+      return item instanceof BatchItem.Transaction
+          ? RedisErrors.execAbort(rejected.reply())
+          : rejected.reply();
     }
-    account.charge(meter);
+    usage.charge(meter);
     return null;
   }
 
   private void estimate(byte[][] argv) {
-    Command command = execution.find(argv);
+    Command command = executor.find(argv);
     int[] keys =
-        command == null || !command.acceptsCount(argv.length) ? null : command.keyPlaces(argv);
+        command == null || !command.acceptsCount(argv.length) ? null : command.keyIndexes(argv);
     if (command == null || keys == null) {
       return;
     }
@@ -121,13 +130,16 @@ public final class CostEstimate {
     meter.endCommand(Reply.OK, grownBytes);
   }
 
-  /** Tries the read out, unless its values are small. It cannot see what earlier items add. */
+  /**
+   * Does a trial run of the read unless its values are small. The trial cannot see data that
+   * earlier items add.
+   */
   private void estimateRead(Command command, byte[][] argv, int[] keys) {
     long presentBytes = 0;
     long addedBytes = 0;
-    for (int place : keys) {
-      presentBytes += presentBytes(argv[place]);
-      addedBytes += bytes(argv[place]) - presentBytes(argv[place]);
+    for (int keyIndex : keys) {
+      presentBytes += presentBytes(argv[keyIndex]);
+      addedBytes += bytes(argv[keyIndex]) - presentBytes(argv[keyIndex]);
     }
     meter.reply(0, addedBytes);
     boolean repeats = command.fullName().contains("rand") || command.fullName().equals("lcs");
@@ -138,8 +150,8 @@ public final class CostEstimate {
     if (trial.apply(command, argv) instanceof Reply.Error error && error.code().equals("OOM")) {
       throw new CommandException(error);
     }
-    meter.reply(0, execution.lastRead().copiedBytes);
-    meter.worked(execution.lastRead().steps);
+    meter.reply(0, executor.lastRead().copiedBytes);
+    meter.worked(executor.lastRead().steps);
   }
 
   /** The bytes that the write adds beyond its arguments. */
@@ -152,7 +164,7 @@ public final class CostEstimate {
     if (padded > 0) {
       return padded > StringValue.MAX_LENGTH ? 0 : grow(argv[1], padded);
     }
-    byte[] target = CommandPrices.filledKey(command, argv);
+    byte[] target = LegacyScriptCosts.destinationKey(command, argv);
     if (target == null || name.startsWith("restore") || name.startsWith("pf")) {
       return 0;
     }
@@ -160,13 +172,13 @@ public final class CostEstimate {
     long sum = 0;
     long largest = 0;
     long smallest = Long.MAX_VALUE;
-    for (int place : keys) {
-      if (isSameArgument(argv[place], target)) {
+    for (int keyIndex : keys) {
+      if (isSameArgument(argv[keyIndex], target)) {
         continue;
       }
-      long bytes = bytes(argv[place]);
+      long bytes = bytes(argv[keyIndex]);
       meter.worked(bytes / Meter.BYTES_PER_STEP);
-      sum += sources.add(ByteBuffer.wrap(argv[place])) ? bytes : 0;
+      sum += sources.add(ByteBuffer.wrap(argv[keyIndex])) ? bytes : 0;
       largest = Math.max(largest, bytes);
       smallest = Math.min(smallest, bytes);
     }
@@ -198,7 +210,7 @@ public final class CostEstimate {
       case "bitfield" -> {
         long bits = 0;
         for (int i = 2; i + 2 < argv.length; i++) {
-          if (Ascii.spells(argv[i], "SET") || Ascii.spells(argv[i], "INCRBY")) {
+          if (Ascii.equalsIgnoreCase(argv[i], "SET") || Ascii.equalsIgnoreCase(argv[i], "INCRBY")) {
             bits = Math.max(bits, bitOffset(argv[i + 1], argv[i + 2]));
           }
         }

@@ -8,66 +8,66 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What applied entries bring to clients that wait, in the order in which it happened.
+ * Queue of the effects of applied entries on blocked clients, in order of occurrence.
  *
- * <p>Effects are no state: what a replica does with them, or that nobody there wants them, changes
- * nothing of what it agrees on with the others. They gather while an entry is applied, and go out
- * when the node says so ({@link #release}): behind the entry's replies, so that the node knows by
- * then who has begun to wait in it. What concerns others is told to a {@link MachineObserver}.
+ * <p>Effects are not replicated state: whether and how a replica handles them never affects its
+ * state. They are buffered while an entry is applied and delivered when the node calls {@link
+ * #release}, after the entry's replies, so that the node already knows which clients blocked in
+ * that entry. All other events go to a {@link MachineObserver}.
  *
- * <p>One thread: the shard's loop.
+ * <p>Confined to the shard loop.
  */
 public final class Effects {
-  /** One of them. */
+  /** An effect on one blocked client. */
   public sealed interface Effect {
 
-    /** A client that waited has its reply. */
+    /** A blocked client was served with this reply. */
     record Served(Waiter.Name waiter, Reply reply) implements Effect {}
 
     /**
-     * A client does not wait any more, as was asked for.
+     * A client was unblocked on request.
      *
-     * @param reply what it is told if its time is over
+     * @param reply the reply to send if it timed out
      */
     record Withdrawn(Waiter.Name waiter, Reply reply) implements Effect {}
 
-    /** A client does not wait any more, since another term has begun: nothing was done for it. */
+    /** A client was unblocked because a new term started. Its command had no effect. */
     record Dropped(Waiter.Name waiter) implements Effect {}
 
-    /**
-     * A client does not wait any more, since the slot of its keys has moved: nothing was done for
-     * it.
-     */
-    record SentAway(Waiter waiter, int slot) implements Effect {}
+    /** A client was unblocked because the slot of its keys moved. Its command had no effect. */
+    record Redirected(Waiter waiter, int slot) implements Effect {}
 
     /**
-     * A client does not wait any more, since its key became ready when the entry's budget was used
-     * up: nothing was done for it, and its command is to be proposed again.
+     * A client was unblocked because its key became ready after the entry's budget was exhausted.
+     * Its command had no effect and must be proposed again.
      */
     record Deferred(Waiter waiter) implements Effect {}
   }
 
-  private final List<Effect> gathered = new ArrayList<>();
+  private final List<Effect> pending = new ArrayList<>();
   private @Nullable Consumer<Effect> listener;
 
   Effects() {}
 
-  /** From now on effects gather, for this one; until then nobody wants them, and none are made. */
-  public void tell(Consumer<Effect> newListener) {
+  /** Sets the listener. Effects are discarded until one is set. */
+  public void setListener(Consumer<Effect> newListener) {
     listener = newListener;
   }
 
   void add(Effect effect) {
     if (listener != null) {
-      gathered.add(effect);
+      pending.add(effect);
     }
   }
 
-  /** Lets out what has gathered: the replies of the entries applied so far have been handed on. */
+  /**
+   * Delivers the buffered effects. Call after the replies of all entries applied so far have been
+   * dispatched.
+   */
   public void release() {
-    if (listener != null && !gathered.isEmpty()) {
-      gathered.forEach(listener);
-      gathered.clear();
+    if (listener != null && !pending.isEmpty()) {
+      pending.forEach(listener);
+      pending.clear();
     }
   }
 }

@@ -1,14 +1,14 @@
 package io.flotilla.statemachine.apply;
 
 /**
- * Told, item by item, that an item of a batch was answered: for whoever wants to know how long each
- * took. The clock is theirs; the machine only tells, and nothing comes back.
+ * Listener notified after each item of a batch, used to time the items. The listener reads its own
+ * clock and returns nothing to the state machine.
  */
 @FunctionalInterface
 public interface ItemListener {
-  /** Nobody wants to know. */
+  /** No-op listener. */
   ItemListener UNTIMED = () -> {};
 
-  /** The next item of the batch was answered; on the machine's thread. */
-  void answered();
+  /** Called on the state machine's thread after each item of the batch has produced its reply. */
+  void itemCompleted();
 }

@@ -1,52 +1,54 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.access.Denial;
+import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
-import io.flotilla.statemachine.keyspace.KeyEvents;
+import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * Looks on while a machine runs commands: for those who tell subscribers and clients' caches.
+ * Observes the commands that a state machine runs, for Pub/Sub, keyspace notifications and
+ * client-side caching.
  *
- * <p>Nothing of the state depends on it, so replicas may have different ones, or none. What it is
- * told belongs to the item or the waiter whose end comes next. On the shard's loop.
+ * <p>Replicated state does not depend on the observer, so replicas may have different ones, or
+ * none. Each event belongs to the item or blocked client whose end is reported next. Called on the
+ * shard loop.
  */
-public interface MachineObserver extends KeyEvents {
-  /** Sees nothing. */
+public interface MachineObserver extends KeyspaceEventListener {
+  /** No-op observer. */
   MachineObserver NONE = (eventClass, event, key) -> {};
 
-  /** A command begins that only reads: alone, in a transaction or in a script. */
-  default void readBegins(Command command, byte[][] argv) {}
+  /** Called before a read-only command runs: alone, in a transaction or in a script. */
+  default void readStarted(Command command, byte[][] argv) {}
 
-  /** That command has ended. */
+  /** Called after that command has run. */
   default void readEnded() {}
 
-  /** A command that a script called has run. */
+  /** Called after a command invoked by a script has run. */
   default void scriptCalled(Command command, byte[][] argv, Reply reply) {}
 
-  /** A script has called PUBLISH, or SPUBLISH. */
+  /** Called when a script calls PUBLISH or SPUBLISH. */
   default void published(byte[] channel, byte[] text, boolean inShard) {}
 
-  /** A script has called what its caller may not. */
+  /** Called when the caller's ACL permissions deny a script's command. */
   default void denied(Denial denial) {}
 
-  /** The item at this place of the batch has run. */
-  default void itemEnded(int place, Reply reply) {}
+  /** Called after the item at this position in the batch has run. */
+  default void itemEnded(int position, Reply reply) {}
 
-  /** The command of a client that waits has run once more. */
+  /** Called after a blocked client's command has been re-executed. */
   default void waiterEnded(Waiter.Name waiter, Reply reply) {}
 
   /**
-   * Whether the read at this place of its batch may be answered in a later entry: no write of its
-   * connection follows it in this one.
+   * Whether the read at this position in its batch may be deferred to a later entry, because no
+   * write from its connection follows it in this one.
    */
-  default boolean mayDeferRead(int place) {
+  default boolean mayDeferRead(int position) {
     return false;
   }
 
-  /** Whether the item at this place of its batch counts as a use of its keys. */
-  default boolean usesKeys(int place) {
+  /** Whether the item at this position in its batch counts as an access to its keys. */
+  default boolean usesKeys(int position) {
     return true;
   }
 }

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.command.Scripts;
+import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaString;
@@ -12,16 +12,16 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Charges a script to its item's {@link Meter}: logged scripts from feature level 3 on, and reads
- * at every level.
+ * Charges a script to its item's {@link Meter}. Used for logged scripts from feature level 3 on,
+ * and for reads at every level.
  *
- * <p>The interpreter counts in a {@link Budget} that starts with what the item has left. Around
- * each command the two are reconciled, so instructions and commands share one limit on work. The
- * Lua heap, the published messages and the running command's reply share the limit on reply bytes.
- * A command that passes either limit ends the script, even within {@code pcall}.
+ * <p>The interpreter charges a {@link Budget} that starts with what the item has left. The two are
+ * reconciled around each command, so instructions and commands share one limit on work. The Lua
+ * heap, the published messages and the running command's reply share the limit on reply bytes. A
+ * command that exceeds either limit aborts the script, even within {@code pcall}.
  */
-final class MeteredScript implements ScriptAccount {
-  /** The largest Lua heap however much memory is free: a larger one means long GC pauses. */
+final class MeteredScript implements ScriptBudget {
+  /** Maximum Lua heap size, regardless of free memory. A larger heap causes long GC pauses. */
   static final long MAX_HEAP_BYTES = 512L << 20;
 
   /** The work of setting up the interpreter. */
@@ -30,7 +30,7 @@ final class MeteredScript implements ScriptAccount {
   /** The work of passing a command to the shard; the command charges its own. */
   private static final int CALL_STEPS = 20;
 
-  /** What a waiting message takes beside its bytes. */
+  /** Overhead of a queued message. */
   private static final int MESSAGE_BYTES = 128;
 
   private final Meter meter;
@@ -40,12 +40,12 @@ final class MeteredScript implements ScriptAccount {
   /** KEYS and ARGV count in the Lua heap, but the request holds them anyway. */
   private final long argumentBytes;
 
-  /** The steps of the budget that the meter has too. */
+  /** Steps of the budget that have also been charged to the meter. */
   private long reconciledSteps;
 
-  private boolean commandRefused;
+  private boolean commandRejected;
 
-  MeteredScript(Scripts.Call call) {
+  MeteredScript(ScriptRunner.Call call) {
     meter = call.context().meter();
     meter.worked(START_STEPS);
     argumentBytes = bytesOf(call.keys()) + bytesOf(call.arguments());
@@ -74,21 +74,21 @@ final class MeteredScript implements ScriptAccount {
   }
 
   @Override
-  public Reply paying(Command command, byte[][] argv, Supplier<Reply> run) {
-    Reply reply = reconciling(run);
+  public Reply runAndCharge(Command command, byte[][] argv, Supplier<Reply> run) {
+    Reply reply = runAndReconcile(run);
     if (isReplyTooLarge(reply)) {
       // The command had no effect, and the heap may have been mostly garbage.
       budget.collect();
-      reply = reconciling(run);
+      reply = runAndReconcile(run);
     }
     if (reply instanceof Reply.Error error && isLimitError(meter, error)) {
-      commandRefused = true;
+      commandRejected = true;
       throw new Overrun(error.text());
     }
     return reply;
   }
 
-  /** Whether the reply says that a command passed a limit which ends its script. */
+  /** Whether the reply reports an exceeded limit that aborts the script. */
   static boolean isLimitError(Meter meter, Reply reply) {
     return reply instanceof Reply.Error
         && (reply.equals(meter.tooMuchWork()) || reply.equals(meter.replyTooLarge()));
@@ -98,14 +98,14 @@ final class MeteredScript implements ScriptAccount {
     return reply instanceof Reply.Error && reply.equals(meter.replyTooLarge());
   }
 
-  private Reply reconciling(Supplier<Reply> command) {
+  private Reply runAndReconcile(Supplier<Reply> command) {
     chargeMeter();
     meter.scriptHeap(Math.max(0, budget.bytesUsed() - argumentBytes));
     long before = meter.usedSteps();
     Reply reply = command.get();
     long steps = meter.usedSteps() - before;
     reconciledSteps += steps;
-    budget.steps(steps);
+    budget.chargeSteps(steps);
     return reply;
   }
 
@@ -115,21 +115,21 @@ final class MeteredScript implements ScriptAccount {
   }
 
   @Override
-  public @Nullable Reply payForMessage(long bytes) {
-    budget.stepsForBytes(bytes);
+  public @Nullable Reply chargeMessage(long bytes) {
+    budget.chargeStepsForBytes(bytes);
     budget.retain(MESSAGE_BYTES + bytes);
     return null;
   }
 
   @Override
   public String error(Overrun overrun) {
-    if (commandRefused) {
-      return overrun.words();
+    if (commandRejected) {
+      return overrun.message();
     }
     if (budget.stepsLeft() < 0) {
       return meter.tooMuchWork().text();
     }
-    return heapIsCapped ? "ERR " + overrun.words() : meter.replyTooLarge().text();
+    return heapIsCapped ? "ERR " + overrun.message() : meter.replyTooLarge().text();
   }
 
   @Override

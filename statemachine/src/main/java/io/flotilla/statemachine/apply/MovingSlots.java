@@ -6,43 +6,46 @@ import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.log.EntryCodec;
 
-/** A shard's part in the last migration that it has heard of. {@link SlotMoves} has the rules. */
-final class MovingSlots implements HeadPart {
-  private MoveState now = MoveState.getDefaultInstance();
+/**
+ * A shard's state in the latest slot migration it has seen. {@link SlotMoves} implements the
+ * transitions.
+ */
+final class MovingSlots implements SnapshotHeaderSection {
+  private MoveState current = MoveState.getDefaultInstance();
   private SlotSet slots = SlotSet.NONE;
 
-  MoveState now() {
-    return now;
+  MoveState current() {
+    return current;
   }
 
-  void become(MoveState.Builder next) {
-    now = next.build();
-    slots = EntryCodec.slots(now.getSlotsList());
+  void set(MoveState.Builder next) {
+    current = next.build();
+    slots = EntryCodec.slots(current.getSlotsList());
   }
 
-  /** The slots that are hidden here. */
+  /** The slots that are hidden on this shard. */
   SlotSet slots() {
     return slots;
   }
 
-  /** The slots of which this shard cannot tell whether they are its own. */
+  /** The slots in cutover: this shard does not know whether it owns them. */
   SlotSet inCutOver() {
-    return now.getPhase() == Phase.PHASE_ARRIVING ? SlotSet.NONE : slots;
+    return current.getPhase() == Phase.PHASE_ARRIVING ? SlotSet.NONE : slots;
   }
 
   boolean is(long number, Phase phase) {
-    return now.getNumber() == number && now.getPhase() == phase;
+    return current.getNumber() == number && current.getPhase() == phase;
   }
 
   @Override
-  public void save(ShardHead.Builder head) {
-    if (now.getNumber() != 0) {
-      head.setMove(now);
+  public void save(ShardHead.Builder header) {
+    if (current.getNumber() != 0) {
+      header.setMove(current);
     }
   }
 
   @Override
-  public void restore(ShardHead head) {
-    become(head.getMove().toBuilder());
+  public void restore(ShardHead header) {
+    set(header.getMove().toBuilder());
   }
 }

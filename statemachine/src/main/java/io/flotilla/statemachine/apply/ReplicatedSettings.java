@@ -5,21 +5,21 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.keyspace.KeyEventChoice;
 import io.flotilla.statemachine.keyspace.MemorySettings;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.log.EntryCodec;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The cluster's settings that change results, under the version of the metadata group. */
-final class ReplicatedSettings implements HeadPart {
+/** Cluster settings that affect command results, versioned by the metadata group. */
+final class ReplicatedSettings implements SnapshotHeaderSection {
   private long version;
   private Map<String, String> values = Map.of();
 
-  private KeyEventChoice keyEvents = KeyEventChoice.NONE;
+  private NotificationConfig notificationConfig = NotificationConfig.NONE;
   private long maxSteps = Meter.DEFAULT_MAX_STEPS;
 
-  /** Worked out of the values for {@link #limitsLevel}; null when they have changed. */
+  /** Derived from the values for {@link #limitsLevel}; null after they change. */
   private @Nullable EncodingLimits limits;
 
   private int limitsLevel;
@@ -32,7 +32,7 @@ final class ReplicatedSettings implements HeadPart {
     return version;
   }
 
-  /** Up to which sizes values stay compact, by these settings. */
+  /** Returns the size limits of the compact encodings under these settings. */
   EncodingLimits limits(int featureLevel) {
     if (limits == null || limitsLevel != featureLevel) {
       limits = EncodingLimits.of(values, featureLevel);
@@ -45,41 +45,42 @@ final class ReplicatedSettings implements HeadPart {
     return MemorySettings.of(values, featureLevel);
   }
 
-  /** How much work one command, script or transaction may do. */
+  /** The step limit of one command, script or transaction. */
   long maxSteps() {
     return maxSteps;
   }
 
-  KeyEventChoice keyEvents() {
-    return keyEvents;
+  NotificationConfig notificationConfig() {
+    return notificationConfig;
   }
 
-  /** Takes these settings if they are newer; whether they are. */
-  boolean settle(long newVersion, Map<String, String> newValues) {
+  /** Applies these settings if their version is newer, and returns whether it is. */
+  boolean update(long newVersion, Map<String, String> newValues) {
     if (newVersion <= version) {
       return false;
     }
     version = newVersion;
-    take(newValues);
+    setValues(newValues);
     return true;
   }
 
   @Override
-  public void save(ShardHead.Builder head) {
-    head.setSettingsVersion(version).addAllSettings(EntryCodec.settings(values));
+  public void save(ShardHead.Builder header) {
+    header.setSettingsVersion(version).addAllSettings(EntryCodec.settings(values));
   }
 
   @Override
-  public void restore(ShardHead head) {
-    version = head.getSettingsVersion();
-    take(EntryCodec.settings(head.getSettingsList()));
+  public void restore(ShardHead header) {
+    version = header.getSettingsVersion();
+    setValues(EntryCodec.settings(header.getSettingsList()));
   }
 
-  private void take(Map<String, String> newValues) {
+  private void setValues(Map<String, String> newValues) {
     values = newValues;
     limits = null;
-    KeyEventChoice chosen = KeyEventChoice.maybeOf(values.getOrDefault(KeyEventChoice.SETTING, ""));
-    keyEvents = chosen == null ? KeyEventChoice.NONE : chosen;
+    NotificationConfig parsed =
+        NotificationConfig.maybeOf(values.getOrDefault(NotificationConfig.SETTING, ""));
+    notificationConfig = parsed == null ? NotificationConfig.NONE : parsed;
     maxSteps = parseMaxSteps(values.get(Meter.MAX_STEPS_SETTING));
   }
 

@@ -11,15 +11,15 @@ import io.flotilla.statemachine.scripting.values.LuaError;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A script's text and its digest. */
+/** A script's source and its SHA1. */
 final class Script {
   private static final String SOURCE = "user_script";
 
   /**
    * A compiled script.
    *
-   * @param flags what its first line declares; null if it has no such line
-   * @param bytes the heap that the code takes
+   * @param flags the flags from its shebang line; null if it has none
+   * @param bytes the heap size of the code
    */
   record Compiled(FunctionCode code, @Nullable Set<ScriptFlag> flags, long bytes) {}
 
@@ -39,24 +39,24 @@ final class Script {
     return text;
   }
 
-  /** Whether the text is longer than nodes accept. One that an older release kept may be. */
+  /** Whether the source is longer than nodes accept. A script cached by an older release may be. */
   boolean isTooLong() {
     return text.length > Compiler.MAX_TEXT_BYTES;
   }
 
   /**
-   * Compiles the text.
+   * Compiles the source.
    *
-   * @throws CommandException with Redis's error if the text is no script
+   * @throws CommandException with Redis's error if compilation fails
    */
   Compiled compile() {
     Set<ScriptFlag> flags = Shebang.flags(text);
     try {
-      FunctionCode code = LuaEngine.OF_REDIS.compile(SOURCE, Shebang.strip(text));
+      FunctionCode code = LuaEngine.REDIS.compile(SOURCE, Shebang.strip(text));
       return new Compiled(code, flags, code.footprint());
-    } catch (LuaError wrong) {
+    } catch (LuaError error) {
       throw new CommandException(
-          "ERR Error compiling script (new function): " + wrong.getMessage());
+          "ERR Error compiling script (new function): " + error.getMessage());
     }
   }
 }

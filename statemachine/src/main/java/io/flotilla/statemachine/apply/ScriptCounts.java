@@ -1,10 +1,10 @@
 package io.flotilla.statemachine.apply;
 
 /**
- * What a shard keeps of Lua.
+ * Statistics on a shard's scripts and function libraries.
  *
- * @param scriptBytes of the scripts' texts
- * @param libraryBytes of the libraries' texts
+ * @param scriptBytes total source size of the scripts
+ * @param libraryBytes total source size of the libraries
  */
 public record ScriptCounts(
     int scripts, long scriptBytes, int libraries, int functions, long libraryBytes) {

@@ -5,7 +5,7 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
-import io.flotilla.statemachine.command.Scripts;
+import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
@@ -26,61 +26,61 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs scripts within the command that calls them, on every replica alike.
+ * Runs scripts as part of the command that calls them, identically on every replica.
  *
  * <pre>
- *   EVAL ─▶ {@link Execution} ─▶ here ─▶ the engine ─▶ redis.call ─▶ {@link ScriptCalls} ─▶ {@link Execution} ─▶ SET, HGETALL …
+ *   EVAL ─▶ {@link CommandExecutor} ─▶ here ─▶ the engine ─▶ redis.call ─▶ {@link ScriptCalls} ─▶ {@link CommandExecutor} ─▶ SET, HGETALL …
  * </pre>
  *
- * <p><b>Limits.</b> A script ends when it has used up its steps or its bytes, at the same point on
- * each replica; what it has written until then stays, as after any error in a script. There is no
- * way to end it from outside, since replicas would stop at different points.
+ * <p><b>Limits.</b> A script is aborted when it exhausts its steps or bytes, at the same point on
+ * each replica. Its earlier writes persist, as after any script error. It cannot be killed
+ * externally, since replicas would stop at different points.
  */
-final class ScriptService implements Scripts {
-  /** How many bytes of text are hashed in one step. */
+final class ScriptService implements ScriptRunner {
+  /** Source bytes hashed per step. */
   private static final int HASHED_BYTES_PER_STEP = 4;
 
-  private final Execution execution;
-  private KeptScripts kept;
+  private final CommandExecutor executor;
+  private ScriptCache cache;
   private ShardLibraries libraries;
 
-  ScriptService(Execution execution, ShardState state) {
-    this.execution = execution;
-    this.kept = state.scripts;
+  ScriptService(CommandExecutor executor, ShardState state) {
+    this.executor = executor;
+    this.cache = state.scripts;
     this.libraries = state.libraries;
   }
 
-  /** Goes on with this state. */
-  void renew(ShardState state) {
-    kept = state.scripts;
+  /** Switches to this state. */
+  void rebind(ShardState state) {
+    cache = state.scripts;
     libraries = state.libraries;
   }
 
-  // ---------------------------------------------------------------- texts
+  // ---------------------------------------------------------------- script cache
 
   @Override
-  public Reply keep(ReadContext context, byte[] text) {
-    Script script = known(context, text);
-    kept.use(script, compiled(context, script));
+  public Reply load(ReadContext context, byte[] text) {
+    Script script = findOrCreate(context, text);
+    cache.use(script, compiled(context, script));
     return Reply.bulk(script.sha1());
   }
 
-  private Script known(ReadContext context, byte[] text) {
+  private Script findOrCreate(ReadContext context, byte[] text) {
     context.meter().work(text.length / HASHED_BYTES_PER_STEP);
     Script script = new Script(text);
-    Script before = kept.find(script.sha1());
-    return before == null ? script : before;
+    Script existing = cache.find(script.sha1());
+    return existing == null ? script : existing;
   }
 
   private Script.Compiled compiled(ReadContext context, Script script) {
-    Script.Compiled cached = kept.cached(script);
+    Script.Compiled cached = cache.cached(script);
     if (cached != null) {
       return cached;
     }
-    context.meter().work((long) Compiler.STEPS_A_BYTE * script.text().length);
+    context.meter().work((long) Compiler.STEPS_PER_SOURCE_BYTE * script.text().length);
     if (isMetered(context)) {
       byte[] lua = Shebang.strip(script.text());
-      if (kept.find(script.sha1()) == null && Compiler.isTooLong(lua)) {
+      if (cache.find(script.sha1()) == null && Compiler.isTooLong(lua)) {
         throw new CommandException("ERR " + Compiler.TEXT_TOO_LONG);
       }
       context.meter().scratch(Compiler.workingBytes(lua));
@@ -93,28 +93,28 @@ final class ScriptService implements Scripts {
   }
 
   @Override
-  public boolean isKept(byte[] sha1) {
+  public boolean isCached(byte[] sha1) {
     return find(sha1) != null;
   }
 
   private @Nullable Script find(byte[] sha1) {
-    return kept.find(Ascii.text(sha1).toLowerCase(Locale.ROOT));
+    return cache.find(Ascii.text(sha1).toLowerCase(Locale.ROOT));
   }
 
   @Override
-  public void forget() {
-    kept.clear();
+  public void flush() {
+    cache.clear();
   }
 
   // ---------------------------------------------------------------- running
 
   @Override
   public Reply run(byte[] text, Call call) {
-    return run(known(call.context(), text), call);
+    return run(findOrCreate(call.context(), text), call);
   }
 
   @Override
-  public Reply runKept(byte[] sha1, Call call) {
+  public Reply runCached(byte[] sha1, Call call) {
     Script script = find(sha1);
     return script == null
         ? new Reply.Error("NOSCRIPT No matching script. Please use EVAL.")
@@ -124,14 +124,14 @@ final class ScriptService implements Scripts {
   private Reply run(Script script, Call call) {
     Script.Compiled compiled = compiled(call.context(), script);
     if (call.mayWrite()) {
-      kept.use(script, compiled);
+      cache.use(script, compiled);
     }
     return run(
         script.sha1(),
         compiled.flags(),
         call,
         (budget, host) -> {
-          Interpreter lua = LuaEngine.OF_REDIS.start(budget, host);
+          Interpreter lua = LuaEngine.REDIS.start(budget, host);
           lua.globals().put(Globals.KEYS, RedisLibrary.table(budget, call.keys()));
           lua.globals().put(Globals.ARGV, RedisLibrary.table(budget, call.arguments()));
           @Nullable Object[] results = lua.run(lua.load(compiled.code()));
@@ -154,43 +154,44 @@ final class ScriptService implements Scripts {
             found.library().call(function, budget, host, call.keys(), call.arguments()));
   }
 
-  /** A script or a function, ready to be run. */
+  /** A script or function that is ready to run. */
   @FunctionalInterface
   private interface Program {
     Reply run(Budget budget, Host host);
   }
 
-  /** Runs it within the limits; the flags are null where a script declares nothing. */
+  /** Runs the program within its limits. The flags are null if a script declares none. */
   private Reply run(String name, @Nullable Set<ScriptFlag> flags, Call call, Program program) {
     ReadContext context = call.context();
     boolean mayWrite = flags == null ? call.mayWrite() : mayWrite(flags, call);
     boolean mayAdd =
         !mayWrite
-            || !execution.isOverLimit()
+            || !executor.isOverLimit()
             || (flags != null && flags.contains(ScriptFlag.ALLOW_OOM));
     if (!mayAdd && flags != null) {
       return Meter.OUT_OF_MEMORY;
     }
-    ScriptAccount account =
-        isMetered(context) ? new MeteredScript(call) : new CommandPrices(execution, context);
-    execution.scriptBegins();
+    ScriptBudget scriptBudget =
+        isMetered(context) ? new MeteredScript(call) : new LegacyScriptCosts(executor, context);
+    executor.scriptStarted();
     context.inScript(true);
     context.meter().beginScript();
     try {
       return program.run(
-          account.budget(), new ScriptCalls(execution, context, account, mayWrite, mayAdd));
+          scriptBudget.budget(),
+          new ScriptCalls(executor, context, scriptBudget, mayWrite, mayAdd));
     } catch (LuaError error) {
       return failure(name, error);
     } catch (Overrun overrun) {
-      return new Reply.Error(account.error(overrun) + " script: " + name);
+      return new Reply.Error(scriptBudget.error(overrun) + " script: " + name);
     } finally {
-      account.close();
+      scriptBudget.close();
       context.meter().endScript();
       context.inScript(false);
     }
   }
 
-  /** Whether what has these flags may write; throws if it may not run at all. */
+  /** Whether a script with these flags may write. Throws if it may not run at all. */
   private static boolean mayWrite(Set<ScriptFlag> flags, Call call) {
     if (flags.contains(ScriptFlag.NO_CLUSTER)) {
       throw new CommandException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
@@ -204,10 +205,10 @@ final class ScriptService implements Scripts {
   }
 
   private static Reply failure(String name, LuaError error) {
-    String words = RedisLibrary.errorWords(error);
+    String message = RedisLibrary.errorMessage(error);
     return new Reply.Error(
         error.source() == null
-            ? words
-            : words + " script: " + name + ", on @" + error.source() + ":" + error.line() + ".");
+            ? message
+            : message + " script: " + name + ", on @" + error.source() + ":" + error.line() + ".");
   }
 }

@@ -6,10 +6,10 @@ import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import java.util.List;
 
 /**
- * The cluster's libraries of functions as the shard's log has brought them, under the version of
- * the metadata group.
+ * The cluster's function libraries as replicated through the shard's log, versioned by the metadata
+ * group.
  */
-final class ShardLibraries implements HeadPart {
+final class ShardLibraries implements SnapshotHeaderSection {
   private long version;
   private List<ByteString> texts = List.of();
   private LibrarySet set = LibrarySet.EMPTY;
@@ -20,18 +20,18 @@ final class ShardLibraries implements HeadPart {
   }
 
   /**
-   * Compiled when first asked for, within a command: so a replay passes quickly over versions that
-   * nobody has called.
+   * Compiles lazily, within the first command that needs the libraries, so that log replay skips
+   * versions that were never called.
    */
   LibrarySet set() {
     if (!compiled) {
-      set = set.changedTo(texts);
+      set = set.withSources(texts);
       compiled = true;
     }
     return set;
   }
 
-  /** Takes these in the place of all, if they are newer. */
+  /** Replaces all libraries if this version is newer. */
   void replace(long newVersion, List<ByteString> newTexts) {
     if (newVersion > version) {
       version = newVersion;
@@ -41,12 +41,12 @@ final class ShardLibraries implements HeadPart {
   }
 
   @Override
-  public void save(ShardHead.Builder head) {
-    head.setLibrariesVersion(version).addAllLibraries(texts);
+  public void save(ShardHead.Builder header) {
+    header.setLibrariesVersion(version).addAllLibraries(texts);
   }
 
   @Override
-  public void restore(ShardHead head) {
-    replace(head.getLibrariesVersion(), head.getLibrariesList());
+  public void restore(ShardHead header) {
+    replace(header.getLibrariesVersion(), header.getLibrariesList());
   }
 }

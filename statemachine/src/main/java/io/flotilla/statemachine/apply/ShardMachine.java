@@ -3,22 +3,22 @@ package io.flotilla.statemachine.apply;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Dice;
+import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.KeyEventChoice;
+import io.flotilla.statemachine.keyspace.EvictionSampler;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.MemorySettings;
-import io.flotilla.statemachine.keyspace.Victims;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.IOException;
@@ -30,177 +30,186 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's state machine: the door between the log and the keys.
+ * A shard's state machine: applies the log to the keyspace.
  *
- * <p><b>The law.</b> The reply and the new state of entry <i>i</i> are a pure function of (state
- * <i>i</i> − 1, bytes of entry <i>i</i>). {@link #apply} reads the group, the term, the index, the
- * entry and the state, and nothing else: no clock, no dice of its own, no settings but replicated
- * ones. A replica restored from a snapshot behaves exactly as one that replayed the log.
+ * <p><b>Determinism.</b> The reply and the new state of entry <i>i</i> are a pure function of
+ * (state <i>i</i> − 1, bytes of entry <i>i</i>). {@link #apply} reads only the group, the term, the
+ * index, the entry and the state: no wall clock, no local randomness, no unreplicated settings. A
+ * replica restored from a snapshot behaves exactly like one that replayed the log.
  *
- * <p><b>Time.</b> Machine time is the largest stamp of all entries so far; it stands still while an
- * entry is applied. A read looks from a <i>now</i> that may lie ahead of it ({@link #read}).
+ * <p><b>Time.</b> The replicated clock is the largest timestamp of all entries so far; it does not
+ * advance while an entry is applied. A read uses a <i>now</i> that may be ahead of it ({@link
+ * #read}).
  *
- * <p><b>Ownership.</b> Each command's slot is checked here, when it takes effect; {@link
- * Reply.Elsewhere} is the verdict on a slot that is not this shard's. A machine serves nothing
- * before its Genesis and an Own entry.
+ * <p><b>Ownership.</b> Each command's slot is checked here, when the command takes effect; the
+ * result is {@link Reply.Elsewhere} if this shard does not own the slot. The state machine serves
+ * nothing before its Genesis and an Own entry.
  *
- * <p><b>Faults.</b> A client's mistake is a reply. Any other exception is our own fault, would
- * happen on every replica, and is thrown: the caller stops the process rather than let replicas
- * part (docs/decisions).
+ * <p><b>Errors.</b> A client error becomes a reply. Any other exception is a bug that would occur
+ * on every replica, and is propagated: the caller stops the process rather than let replicas
+ * diverge (docs/decisions).
  *
- * <p>One thread: the shard's loop.
+ * <p>Confined to the shard loop.
  */
 public final class ShardMachine {
-  /** The keys of so many commands are looked for at once: as many misses as a processor takes. */
-  public static final int LOOK_AHEAD = 32;
+  /**
+   * Number of commands whose keys are prefetched together: about as many cache misses as a CPU can
+   * overlap.
+   */
+  public static final int PREFETCH_WINDOW = 32;
 
   private static final Reply[] NO_REPLIES = {};
 
-  /** The verdict on a command whose parcel has not come whole: it was not run. */
-  public static final Reply PARCEL_LOST =
+  /** Reply to a chunked command with missing chunks. The command was not run. */
+  public static final Reply CHUNKS_LOST =
       Reply.error(
           "TRYAGAIN the shard changed its leader while this large command was on its way; it was not run");
 
   private final long seed;
-  private final Execution execution;
+  private final CommandExecutor executor;
   private final WatchedVersions watchedVersions;
-  private final WaiterService waiting;
-  private final Cuts cuts;
+  private final BlockingService blocking;
+  private final PointInTimeScans scans;
   private final SlotMoves moves;
   private final Effects effects = new Effects();
-  private final Foresight foresight = new Foresight();
+  private final PrefetchHints prefetchHints = new PrefetchHints();
   private final BatchReads reads = new BatchReads();
   private int newWaiters;
-  private int lastLoggedPlace;
-  private long changesAtSnapshot; // of the keyspace, when the last snapshot began
+  private int lastLoggedPosition;
+  private long changesAtSnapshot; // keyspace change count when the last snapshot started
 
-  /** The commands of the items whose keys were looked for last, by their places among them. */
-  private final @Nullable Command[] coming = new Command[LOOK_AHEAD];
+  /** The commands of the items in the current prefetch window, by offset in the window. */
+  private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
 
   private ShardState state = new ShardState();
   private Keyspace keyspace = state.databases().at(Databases.FIRST);
 
   /**
-   * An empty machine.
+   * Creates an empty state machine.
    *
    * @param table all commands
-   * @param groupSeed the same for all replicas of the shard: the group's part in its dice
-   * @param checks hears what CHECK entries find, during {@link #step}
+   * @param groupSeed the group's contribution to PRNG seeds; the same on all replicas of the shard
+   * @param checks receives the results of CHECK entries, during {@link #step}
    */
-  public ShardMachine(CommandTable table, long groupSeed, Consumer<Check> checks) {
+  public ShardMachine(CommandTable table, long groupSeed, Consumer<CheckResult> checks) {
     this.seed = groupSeed;
-    this.execution = new Execution(table, state);
-    this.watchedVersions = new WatchedVersions(execution);
-    this.waiting = new WaiterService(execution, effects, groupSeed, state);
-    this.cuts = new Cuts(checks);
-    this.moves = new SlotMoves(execution, waiting, state);
+    this.executor = new CommandExecutor(table, state);
+    this.watchedVersions = new WatchedVersions(executor);
+    this.blocking = new BlockingService(executor, effects, groupSeed, state);
+    this.scans = new PointInTimeScans(checks);
+    this.moves = new SlotMoves(executor, blocking, state);
   }
 
   // ---------------------------------------------------------------- the log
 
   /**
-   * Applies the entry at this position of the log. What it brings besides replies gathers in {@link
+   * Applies the entry at this log position. Effects on blocked clients are queued in {@link
    * #effects}.
    *
-   * @return for a batch a reply for each of its items, in order ({@link Reply.Waits} for a client
-   *     that waits, {@link Reply.Deferred} for what did not fit the budget); else nothing
+   * @return for a batch, one reply per item, in order ({@link Reply.Waits} for a client that
+   *     blocks, {@link Reply.Deferred} for an item that did not fit the budget); otherwise an empty
+   *     array
    * @throws IllegalStateException if the entry raises the shard to a feature level that this
-   *     program does not know: it must not go on, for it would understand what follows otherwise
-   *     than the other replicas
+   *     version does not support; the replica must stop, because it would interpret later entries
+   *     differently from the others
    */
-  public Reply[] apply(long entryTerm, long entryIndex, Entry entry) {
+  public Reply[] apply(long entryTerm, long entryIndex, LogEntry entry) {
     return apply(entryTerm, entryIndex, entry, ItemListener.UNTIMED);
   }
 
-  /** The same, telling after each item of a batch. */
-  public Reply[] apply(long entryTerm, long entryIndex, Entry entry, ItemListener laps) {
-    pass(entryTerm, entryIndex);
-    state.machineTimeMillis = Math.max(state.machineTimeMillis, entry.stampMillis());
-    keyspace.beginWrite(state.machineTimeMillis, state.index);
-    state.parcels.dropAbandoned(state.machineTimeMillis);
-    execution.beginEntry(
-        entry instanceof Entry.Batch batch && batch.budget() != null
+  /** Applies the entry and notifies the listener after each item of a batch. */
+  public Reply[] apply(long entryTerm, long entryIndex, LogEntry entry, ItemListener listener) {
+    skip(entryTerm, entryIndex);
+    state.replicatedTimeMillis = Math.max(state.replicatedTimeMillis, entry.timestampMillis());
+    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    state.chunkedCommands.dropAbandoned(state.replicatedTimeMillis);
+    executor.beginEntry(
+        entry instanceof LogEntry.Batch batch && batch.budget() != null
             ? batch.budget()
             : EntryBudget.UNLIMITED);
-    Reply[] replies = run(entry, laps);
+    Reply[] replies = run(entry, listener);
     serveAfterEntry();
     return replies;
   }
 
-  /** Below feature level 3, the keys that a sweep made ready stay so: see {@link #hasReadyKeys}. */
+  /** Below feature level 3, keys that a sweep made ready stay ready: see {@link #hasReadyKeys}. */
   private void serveAfterEntry() {
     if (state.featureLevel >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
-      waiting.serve();
+      blocking.serve();
     }
   }
 
-  /** Only the leader sees a read in a batch, so it must not decide when a waiter is served. */
-  private void serveAfter(Item item) {
-    if (!(item instanceof Item.LocalRead)) {
-      waiting.serve();
+  /**
+   * Only the leader sees a read in a batch, so a read must not affect when blocked clients are
+   * served.
+   */
+  private void serveAfter(BatchItem item) {
+    if (!(item instanceof BatchItem.LocalRead)) {
+      blocking.serve();
     }
   }
 
-  private Reply[] run(Entry entry, ItemListener laps) {
+  private Reply[] run(LogEntry entry, ItemListener listener) {
     switch (entry) {
-      case Entry.Batch batch -> {
-        return replies(batch.items(), laps);
+      case LogEntry.Batch batch -> {
+        return replies(batch.items(), listener);
       }
-      case Entry.Advance advance -> {}
-      case Entry.Sweep sweep -> sweep.keys().forEach(keyspace::expire);
-      case Entry.Evict evict -> evict(evict.keys());
-      case Entry.Genesis genesis -> {
-        if (!state.hasBegun()) {
-          state.begin(genesis.hash());
-          renew();
+      case LogEntry.Advance advance -> {}
+      case LogEntry.Sweep sweep -> sweep.keys().forEach(keyspace::expire);
+      case LogEntry.Evict evict -> evict(evict.keys());
+      case LogEntry.Genesis genesis -> {
+        if (!state.isInitialized()) {
+          state.initialize(genesis.hash());
+          rebind();
         }
       }
-      case Entry.Own own -> own.slots().forEach(state.ownership::own);
-      case Entry.Check asked -> cuts.beginCheck(asked.checkId(), state);
-      case Entry.Settle settle -> {
-        if (state.settings.settle(settle.version(), settle.settings())) {
-          renew();
+      case LogEntry.Own own -> own.slots().forEach(state.ownership::own);
+      case LogEntry.Check check -> scans.beginCheck(check.checkId(), state);
+      case LogEntry.Settle settle -> {
+        if (state.settings.update(settle.version(), settle.settings())) {
+          rebind();
         }
       }
-      case Entry.Libraries all -> state.libraries.replace(all.version(), all.texts());
-      case Entry.Move move -> moves.apply(move.step());
-      case Entry.Piece piece ->
-          state.parcels.add(
-              piece.parcel(), piece.place(), piece.content(), state.machineTimeMillis);
-      case Entry.Unpack unpack -> {
-        ByteString parcel = state.parcels.take(unpack.parcel());
-        if (!parcel.isEmpty()) {
-          return run(EntryCodec.decode(parcel.asReadOnlyByteBuffer()), laps);
+      case LogEntry.Libraries all -> state.libraries.replace(all.version(), all.texts());
+      case LogEntry.Move move -> moves.apply(move.step());
+      case LogEntry.Chunk chunk ->
+          state.chunkedCommands.add(
+              chunk.chunkedId(), chunk.chunkIndex(), chunk.content(), state.replicatedTimeMillis);
+      case LogEntry.Unpack unpack -> {
+        ByteString data = state.chunkedCommands.take(unpack.chunkedId());
+        if (!data.isEmpty()) {
+          return run(EntryCodec.decode(data.asReadOnlyByteBuffer()), listener);
         }
       }
-      case Entry.Raise raise -> raise(raise.featureLevel());
-      case Entry.Withdraw withdraw -> waiting.withdraw(withdraw.waiter());
+      case LogEntry.Raise raise -> raise(raise.featureLevel());
+      case LogEntry.Withdraw withdraw -> blocking.withdraw(withdraw.waiter());
     }
     return NO_REPLIES;
   }
 
-  /** Passes an entry that holds nothing for the machine. */
-  public void pass(long entryTerm, long entryIndex) {
+  /** Advances past an entry that has no data for the state machine. */
+  public void skip(long entryTerm, long entryIndex) {
     if (entryIndex <= state.index) {
-      throw new IllegalStateException("entry " + entryIndex + " comes after entry " + state.index);
+      throw new IllegalStateException(
+          "entry " + entryIndex + " is out of order: last applied index is " + state.index);
     }
     if (entryTerm != state.term) {
-      waiting.drop();
-      state.parcels.endTerm();
+      blocking.dropAll();
+      state.chunkedCommands.endTerm();
     }
     state.term = entryTerm;
     state.index = entryIndex;
   }
 
-  private void evict(List<Item.Watched> keys) {
-    for (Item.Watched each : keys) {
+  private void evict(List<BatchItem.Watched> keys) {
+    for (BatchItem.Watched each : keys) {
       long before = keyspace.evicted();
       keyspace.evict(each.key(), each.version());
       if (keyspace.evicted() != before) {
         moves.evicted(each.key());
       }
     }
-    waiting.serve();
+    blocking.serve();
   }
 
   private void raise(int level) {
@@ -208,193 +217,204 @@ public final class ShardMachine {
       throw new IllegalStateException(
           "the shard was raised to feature level "
               + level
-              + "; this program knows "
+              + ", but this version only supports up to "
               + FeatureLevel.NEWEST);
     }
     state.featureLevel = Math.max(state.featureLevel, level);
-    renew();
+    rebind();
   }
 
-  /** The state has other keys, settings or another level: whoever holds any of it is told. */
-  private void renew() {
+  /**
+   * Updates all components that reference the state, after its keyspace, settings or feature level
+   * changed.
+   */
+  private void rebind() {
     keyspace = state.databases().at(Databases.FIRST);
-    keyspace.beginWrite(state.machineTimeMillis, state.index);
-    keyspace.events(execution.observer());
-    keyspace.usage().settings(state.settings.memory(state.featureLevel));
-    execution.renew(state);
-    waiting.renew(state);
-    moves.renew(state);
+    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    keyspace.events(executor.observer());
+    keyspace.accessStats().settings(state.settings.memory(state.featureLevel));
+    executor.rebind(state);
+    blocking.rebind(state);
+    moves.rebind(state);
   }
 
-  private Reply[] replies(List<Item> items, ItemListener laps) {
+  private Reply[] replies(List<BatchItem> items, ItemListener listener) {
     Reply[] replies = new Reply[items.size()];
     newWaiters = 0;
     reads.beginBatch();
-    int logged = 0; // a read that is not in the log must not move the dice of what is
+    int logged = 0; // unlogged reads must not shift the PRNG seeds of logged items
     for (int i = 0; i < replies.length; i++) {
-      int place = i % LOOK_AHEAD;
-      if (place == 0) {
-        for (int j = i; j < Math.min(i + LOOK_AHEAD, replies.length); j++) {
-          coming[j - i] = foresee(items.get(j));
+      int offset = i % PREFETCH_WINDOW;
+      if (offset == 0) {
+        for (int j = i; j < Math.min(i + PREFETCH_WINDOW, replies.length); j++) {
+          upcoming[j - i] = addPrefetchHint(items.get(j));
         }
-        lookAhead();
+        prefetch();
       }
-      if (execution.isExhausted()) {
+      if (executor.isExhausted()) {
         Arrays.fill(replies, i, replies.length, Reply.DEFERRED);
         break;
       }
-      Item item = items.get(i);
-      if (item instanceof Item.Parcel parcel) {
-        ByteString packed = state.parcels.take(parcel.number());
-        item = packed.isEmpty() ? parcel : EntryCodec.unpack(packed);
-        coming[place] = item instanceof Item.Single single ? execution.find(single.argv()) : null;
+      BatchItem item = items.get(i);
+      if (item instanceof BatchItem.Chunked chunked) {
+        ByteString packed = state.chunkedCommands.take(chunked.chunkedId());
+        item = packed.isEmpty() ? chunked : EntryCodec.unpack(packed);
+        upcoming[offset] =
+            item instanceof BatchItem.Single single ? executor.find(single.argv()) : null;
       }
-      execution.caller(item.caller());
-      countUses(execution.observer().usesKeys(i));
+      executor.caller(item.caller());
+      trackAccess(executor.observer().usesKeys(i));
       switch (item) {
-        case Item.Parcel lost -> {
+        case BatchItem.Chunked lost -> {
           logged++;
-          replies[i] = PARCEL_LOST;
+          replies[i] = CHUNKS_LOST;
         }
-        case Item.Single single -> {
-          execution.begin(false, Dice.seed(seed, state.index, logged++));
-          execution.overLimit(single.overLimit());
-          replies[i] = execution.call(coming[place], single.argv());
-          execution.end();
+        case BatchItem.Single single -> {
+          executor.begin(false, DeterministicRandom.seed(seed, state.index, logged++));
+          executor.overLimit(single.overLimit());
+          replies[i] = executor.call(upcoming[offset], single.argv());
+          executor.end();
           if (replies[i] instanceof Reply.Waits) {
-            waiting.add(new Waiter.Name(state.index, logged - 1), execution.awaited());
+            blocking.add(new Waiter.Name(state.index, logged - 1), executor.blockingCondition());
             newWaiters++;
           }
         }
-        case Item.Transaction transaction -> {
-          execution.begin(true, Dice.seed(seed, state.index, logged++));
-          replies[i] = execution.call(transaction);
-          execution.end();
+        case BatchItem.Transaction transaction -> {
+          executor.begin(true, DeterministicRandom.seed(seed, state.index, logged++));
+          replies[i] = executor.call(transaction);
+          executor.end();
         }
-        case Item.LocalRead read -> replies[i] = readInBatch(items, i, read);
+        case BatchItem.LocalRead read -> replies[i] = readInBatch(items, i, read);
       }
-      lastLoggedPlace = item instanceof Item.LocalRead ? lastLoggedPlace : i;
-      execution.observer().itemEnded(i, replies[i]);
+      lastLoggedPosition = item instanceof BatchItem.LocalRead ? lastLoggedPosition : i;
+      executor.observer().itemEnded(i, replies[i]);
       serveAfter(item);
-      laps.answered();
+      listener.itemCompleted();
     }
     return replies;
   }
 
-  private Reply readInBatch(List<Item> items, int place, Item.LocalRead read) {
-    if (reads.isExhausted() && execution.observer().mayDeferRead(place)) {
+  private Reply readInBatch(List<BatchItem> items, int position, BatchItem.LocalRead read) {
+    if (reads.isExhausted() && executor.observer().mayDeferRead(position)) {
       return Reply.DEFERRED;
     }
-    long diceSeed = Dice.seed(seed, state.index, ~place);
-    Reply answer = readAtMachineTime(read.command(), read.argv(), diceSeed, reads.nextLimitBytes());
-    reads.charge(execution.lastRead());
-    boolean mayServe = !state.waiting.waiters.isEmpty();
-    return watchedVersions.remembered(items, place, state.index, mayServe, answer);
+    long randomSeed = DeterministicRandom.seed(seed, state.index, ~position);
+    Reply reply =
+        readAtReplicatedTime(read.command(), read.argv(), randomSeed, reads.nextLimitBytes());
+    reads.charge(executor.lastRead());
+    boolean mayServe = !state.blocked.waiters.isEmpty();
+    return watchedVersions.adjusted(items, position, state.index, mayServe, reply);
   }
 
-  private Reply readAtMachineTime(Command command, byte[][] argv, long diceSeed, long limitBytes) {
-    Reply answer = execution.read(command, argv, state.machineTimeMillis, diceSeed, limitBytes);
-    if (answer == null) {
-      throw new AssertionError("a read at machine time met a deadline ahead of it");
+  private Reply readAtReplicatedTime(
+      Command command, byte[][] argv, long randomSeed, long limitBytes) {
+    Reply reply = executor.read(command, argv, state.replicatedTimeMillis, randomSeed, limitBytes);
+    if (reply == null) {
+      throw new AssertionError("a read at the replicated clock's time needed a clock advance");
     }
-    keyspace.beginWrite(state.machineTimeMillis, state.index);
-    return answer;
+    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    return reply;
   }
 
   /**
-   * The place of the item that used up the budget of the batch applied last; −1 if none did. All
-   * items behind it were deferred.
+   * The position of the item that exhausted the budget of the last applied batch, or −1 if none
+   * did. All later items were deferred.
    */
   public int exhaustedAt() {
-    return execution.isExhausted() ? lastLoggedPlace : -1;
+    return executor.isExhausted() ? lastLoggedPosition : -1;
   }
 
-  /** Whether the batch applied last may have deferred reads, or has made many bytes of replies. */
+  /**
+   * Whether the last applied batch may have deferred reads or produced a large volume of replies.
+   */
   public boolean areBatchReadsExhausted() {
     return reads.isExhausted();
   }
 
-  /** Begins to estimate a batch that has no budget in the log, on the state as it stands. */
+  /** Starts a cost estimate, on the current state, for a batch that has no budget in the log. */
   public CostEstimate estimate(EntryBudget budget) {
-    // A read leaves the keyspace as it is even where a key has expired.
-    keyspace.beginRead(state.machineTimeMillis, state.machineTimeMillis);
-    countUses(false);
+    // A read does not modify the keyspace, even if a key has expired.
+    keyspace.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
+    trackAccess(false);
     return new CostEstimate(
-        execution,
+        executor,
         keyspace,
         budget,
         state.settings.maxSteps(),
         (command, argv) ->
             requireNonNull(
-                execution.read(command, argv, state.machineTimeMillis, seed, budget.replyBytes())));
+                executor.read(
+                    command, argv, state.replicatedTimeMillis, seed, budget.replyBytes())));
   }
 
-  /** The command of a single one, if there is such. */
-  private @Nullable Command foresee(Item item) {
+  /**
+   * Records the item's key for prefetching. Returns the command of a single-command item, or null.
+   */
+  private @Nullable Command addPrefetchHint(BatchItem item) {
     return switch (item) {
-      case Item.Single single -> {
-        Command command = execution.find(single.argv());
+      case BatchItem.Single single -> {
+        Command command = executor.find(single.argv());
         if (command != null) {
-          foresee(command, single.argv());
+          addPrefetchHint(command, single.argv());
         }
         yield command;
       }
-      case Item.LocalRead read -> {
-        foresee(read.command(), read.argv());
+      case BatchItem.LocalRead read -> {
+        addPrefetchHint(read.command(), read.argv());
         yield null;
       }
-      case Item.Transaction transaction -> null;
-      case Item.Parcel parcel -> null;
+      case BatchItem.Transaction transaction -> null;
+      case BatchItem.Chunked chunked -> null;
     };
   }
 
   /**
-   * Notes what will be asked in a moment, of at most {@link #LOOK_AHEAD} commands, for {@link
-   * #lookAhead}: only for speed.
+   * Records an upcoming command for {@link #prefetch}, at most {@link #PREFETCH_WINDOW} per
+   * prefetch. Only affects performance.
    */
-  public void foresee(Command command, byte[][] argv) {
-    foresight.note(command, argv);
+  public void addPrefetchHint(Command command, byte[][] argv) {
+    prefetchHints.add(command, argv);
   }
 
-  /** Looks for the keys of the commands that were foreseen, side by side. */
-  public void lookAhead() {
-    foresight.look(keyspace);
+  /** Prefetches the keys of the recorded commands together. */
+  public void prefetch() {
+    prefetchHints.prefetch(keyspace);
   }
 
-  /** Slots that come and go. */
+  /** The shard's slot migration handler. */
   public SlotMoves moves() {
     return moves;
   }
 
-  /** What applied entries bring besides replies. */
+  /** The effects of applied entries on blocked clients. */
   public Effects effects() {
     return effects;
   }
 
-  /** Who looks on from now on. */
+  /** Sets the observer. */
   public void observer(MachineObserver observer) {
-    execution.observer(observer);
+    executor.observer(observer);
     keyspace.events(observer);
   }
 
-  /** Which key events the cluster wants published, as of the last entry. */
-  public KeyEventChoice keyEvents() {
-    return state.settings.keyEvents();
+  /** The keyspace notification settings as of the last entry. */
+  public NotificationConfig notificationConfig() {
+    return state.settings.notificationConfig();
   }
 
-  /** Who hears of write calls from now on. */
-  void writeCalls(WriteCalls listener) {
-    execution.writeCalls(listener);
+  /** Sets the listener for write calls. */
+  void writeCallListener(WriteCallListener listener) {
+    executor.writeCallListener(listener);
   }
 
-  /** How many commands of the batch applied last have {@link Reply.Waits} for a reply. */
+  /** The number of commands in the last applied batch that returned {@link Reply.Waits}. */
   public int newWaiters() {
     return newWaiters;
   }
 
-  /** Whether a client waits; its name is of no use on another replica. */
-  public boolean isWaiting(Waiter.Name name) {
-    return state.waiting.waiters.find(name) != null;
+  /** Whether this client is blocked. Its ID is not useful on another replica. */
+  public boolean isBlocked(Waiter.Name name) {
+    return state.blocked.waiters.find(name) != null;
   }
 
   /**
@@ -404,40 +424,40 @@ public final class ShardMachine {
    * snapshot, so a replica must not take one meanwhile.
    */
   public boolean hasReadyKeys() {
-    return state.waiting.waiters.hasWaiterOnReadyKey();
+    return state.blocked.waiters.hasWaiterOnReadyKey();
   }
 
   // ---------------------------------------------------------------- reads
 
   /**
-   * Answers a read on the state as it stands.
+   * Executes a read on the current state.
    *
-   * @param nowMillis the time to look from, Unix milliseconds; earlier than machine time counts as
-   *     machine time
-   * @param diceSeed for commands that answer by chance
-   * @return the reply; null if the read met a deadline between machine time and now: an {@link
-   *     Entry.Advance} to at least {@code nowMillis} must be applied before it is asked once more
-   *     with the same now
+   * @param nowMillis the time of the read, in Unix milliseconds; the replicated clock is used if it
+   *     is later
+   * @param randomSeed PRNG seed for commands with random replies
+   * @return the reply, or null if the read encountered an expiration time between the replicated
+   *     clock and now; an {@link LogEntry.Advance} to at least {@code nowMillis} must then be
+   *     applied before retrying with the same time
    */
-  public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long diceSeed) {
-    return read(command, argv, Rights.ALL, nowMillis, diceSeed);
+  public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long randomSeed) {
+    return read(command, argv, Permissions.ALL, nowMillis, randomSeed);
   }
 
-  /** The same for a caller whose scripts may not do everything. */
+  /** Executes a read whose scripts are restricted to the caller's permissions. */
   public @Nullable Reply read(
-      Command command, byte[][] argv, Rights caller, long nowMillis, long diceSeed) {
-    execution.caller(caller);
-    return execution.read(command, argv, nowMillis, diceSeed, reads.limitBytes());
+      Command command, byte[][] argv, Permissions caller, long nowMillis, long randomSeed) {
+    executor.caller(caller);
+    return executor.read(command, argv, nowMillis, randomSeed, reads.limitBytes());
   }
 
-  /** Limits the memory for the reply and the temporary results of each read from now on. */
+  /** Limits the memory for the reply and the temporary results of each subsequent read. */
   public void limitReads(long replyBytes) {
     reads.limit(replyBytes);
   }
 
   /** The size of the last read's reply, bytes that it shares with the keyspace included. */
   public long lastReadBytes() {
-    return execution.lastRead().replyBytes;
+    return executor.lastRead().replyBytes;
   }
 
   /** The limit on the work of one command, script or transaction, in steps. */
@@ -447,35 +467,35 @@ public final class ShardMachine {
 
   /** The work of the last read, in steps of about 10 ns. */
   public long lastReadSteps() {
-    return execution.lastRead().steps;
+    return executor.lastRead().steps;
   }
 
   /**
-   * Says whether a client of this replica may read the replies of the entries from now on. If not,
-   * large replies are not built, and {@link #apply} returns placeholders for them.
+   * Sets whether a client of this replica may read the replies of subsequent entries. If not, large
+   * replies are not built, and {@link #apply} returns placeholders for them.
    */
   public void repliesNeeded(boolean needed) {
-    execution.repliesNeeded(needed);
+    executor.repliesNeeded(needed);
   }
 
-  /** Machine time: the largest stamp of all entries applied, Unix milliseconds. */
-  public long machineTimeMillis() {
-    return state.machineTimeMillis;
+  /** The replicated clock: the largest timestamp of all applied entries, in Unix milliseconds. */
+  public long replicatedTimeMillis() {
+    return state.replicatedTimeMillis;
   }
 
-  /** The index of the last entry applied or passed, −1 before the first. */
+  /** The index of the last entry applied or skipped, −1 before the first. */
   public long appliedIndex() {
     return state.index;
   }
 
-  /** The term of the last entry applied or passed, −1 before the first. */
+  /** The term of the last entry applied or skipped, −1 before the first. */
   public long appliedTerm() {
     return state.term;
   }
 
-  /** Whether the shard has had its Genesis. */
-  public boolean hasBegun() {
-    return state.hasBegun();
+  /** Whether the shard has applied its Genesis entry. */
+  public boolean isInitialized() {
+    return state.isInitialized();
   }
 
   /** Whether the shard serves this slot. */
@@ -483,69 +503,67 @@ public final class ShardMachine {
     return state.ownership.owns(slot);
   }
 
-  /** The slots that the shard serves, in order, each range under one epoch. */
-  public List<Entry.SlotRange> owned() {
+  /** The slots that the shard serves, in order, as ranges with one epoch each. */
+  public List<LogEntry.SlotRange> owned() {
     return state.ownership.ranges();
   }
 
-  /** The version of the settings in force. */
+  /** The version of the current settings. */
   public long settingsVersion() {
     return state.settings.version();
   }
 
-  /** The version of the libraries of functions in force. */
+  /** The version of the current function libraries. */
   public long librariesVersion() {
     return state.libraries.version();
   }
 
-  /** How many scripts and functions it keeps. */
+  /** Statistics on the cached scripts and functions. */
   public ScriptCounts scriptCounts() {
     return ScriptCounts.of(state);
   }
 
-  /** The feature level in force. */
+  /** The current feature level. */
   public int featureLevel() {
     return state.featureLevel;
   }
 
-  /**
-   * The number of keys, those included whose deadline has passed and which no sweep has reached.
-   */
+  /** The number of keys, including expired keys that have not been swept yet. */
   public long keys() {
     return keyspace.size();
   }
 
-  /** The number of keys with a deadline. */
-  public int keysWithDeadline() {
-    return keyspace.sizeWithDeadline();
+  /** The number of keys with a TTL. */
+  public int keysWithTtl() {
+    return keyspace.sizeWithTtl();
   }
 
-  /** See {@link Keyspace#meanDeadlineMillis}. */
-  public long meanDeadlineMillis() {
-    return keyspace.meanDeadlineMillis();
+  /** See {@link Keyspace#meanExpiresAtMillis}. */
+  public long meanExpiresAtMillis() {
+    return keyspace.meanExpiresAtMillis();
   }
 
-  /** How many changes of keys the last snapshot of this replica does not have. */
+  /** The number of key changes since this replica's last snapshot. */
   public long changesSinceSnapshot() {
     return keyspace.changes() - changesAtSnapshot;
   }
 
-  /** How many keys have expired since this replica began, or {@link #resetCounts}. */
+  /** The number of keys that expired since this replica started or since {@link #resetCounts}. */
   public long expiredKeys() {
     return keyspace.expired();
   }
 
-  /** How many keys the reads that this replica answered have found, in the same time. */
+  /** The number of successful key lookups by this replica's reads, over the same period. */
   public long keyspaceHits() {
     return keyspace.hits();
   }
 
-  /** How many keys they have not found, in the same time. */
+  /** The number of failed key lookups by this replica's reads, over the same period. */
   public long keyspaceMisses() {
     return keyspace.misses();
   }
 
-  /** Counts expired and evicted keys, hits and misses from zero. */
+  /** Resets the expired, evicted, hit and miss counters. */
   public void resetCounts() {
     keyspace.resetCounts();
   }
@@ -557,20 +575,20 @@ public final class ShardMachine {
 
   /** Whether any read at this time may be slow, because it has to skip expired hash fields. */
   public boolean mayHideFields(long nowMillis) {
-    return keyspace.mayHideFields(Math.max(nowMillis, state.machineTimeMillis));
+    return keyspace.mayHideFields(Math.max(nowMillis, state.replicatedTimeMillis));
   }
 
   /**
-   * The earliest deadline of any key, Unix milliseconds, or −1: when the leader's next sweep is
-   * due.
+   * The earliest expiration time of any key in Unix milliseconds, or −1. The leader's next sweep is
+   * due then.
    */
-  public long firstDeadlineMillis() {
-    return keyspace.firstDeadlineMillis();
+  public long firstExpiresAtMillis() {
+    return keyspace.firstExpiresAtMillis();
   }
 
   /**
-   * Up to {@code limit} keys whose deadline is at or before this time, for the leader's {@link
-   * Entry.Sweep}.
+   * Returns up to {@code limit} keys that expire at or before this time, for the leader's {@link
+   * LogEntry.Sweep}.
    */
   public List<byte[]> due(long nowMillis, int limit) {
     List<byte[]> keys = new ArrayList<>();
@@ -585,97 +603,98 @@ public final class ShardMachine {
     return keyspace.bytes();
   }
 
-  /** The settings on memory, as of the last entry. */
+  /** The memory settings as of the last entry. */
   public MemorySettings memorySettings() {
-    return keyspace.usage().settings();
+    return keyspace.accessStats().settings();
   }
 
-  /** Whether those let any of the keys go. */
+  /** Whether the eviction policy allows evicting any key. */
   public boolean canEvict() {
     return keyspace.canEvict();
   }
 
   /**
-   * Keys for the leader's {@link Entry.Evict} that take about so many bytes, the least valued
-   * first; see {@link Victims}.
+   * Selects keys totaling about this many bytes for the leader's {@link LogEntry.Evict}, best
+   * candidates first; see {@link EvictionSampler}.
    */
-  public List<Item.Watched> victims(long bytes, long nowMillis) {
-    List<Item.Watched> keys = new ArrayList<>();
-    Dice dice = new Dice(Dice.seed(seed, state.index, nowMillis));
-    new Victims(keyspace, nowMillis, dice::next)
-        .choose(bytes, (key, version) -> keys.add(new Item.Watched(key, version)));
+  public List<BatchItem.Watched> evictionCandidates(long bytes, long nowMillis) {
+    List<BatchItem.Watched> keys = new ArrayList<>();
+    DeterministicRandom random =
+        new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
+    new EvictionSampler(keyspace, nowMillis, random::next)
+        .choose(bytes, (key, version) -> keys.add(new BatchItem.Watched(key, version)));
     return keys;
   }
 
-  /** How many keys were evicted since this replica began, or {@link #resetCounts}. */
+  /** The number of keys evicted since this replica started or since {@link #resetCounts}. */
   public long evictedKeys() {
     return keyspace.evicted();
   }
 
-  /** Whether the next read counts as a use of its keys. */
-  public void countUses(boolean on) {
-    keyspace.usage().counting(on);
+  /** Sets whether the next read counts as an access to its keys. */
+  public void trackAccess(boolean on) {
+    keyspace.accessStats().counting(on);
   }
 
-  // ---------------------------------------------------------------- cuts
+  // ---------------------------------------------------------------- snapshots and checks
 
   /**
-   * Goes on with what runs between batches, snapshot and check, for about so many bytes; whether
-   * there is more to do. The loop calls it whenever it is idle and between entries, while {@link
-   * #hasWork}.
+   * Advances the running snapshot or check by about this many bytes, and returns whether work
+   * remains. While {@link #hasWork}, the shard loop calls this when idle and between entries.
    */
   public boolean step(int byteBudget) {
-    return cuts.step(byteBudget);
+    return scans.step(byteBudget);
   }
 
-  /** Whether a snapshot or a check is under way. */
+  /** Whether a snapshot or a check is in progress. */
   public boolean hasWork() {
-    return cuts.hasWork();
+    return scans.hasWork();
   }
 
   /**
-   * Begins a snapshot of the state as it is now. Its pieces go to the consumer in order, during
-   * {@link #step} and {@link #apply}; one at a time. It is exact unless {@link #hasReadyKeys}.
+   * Starts a snapshot of the current state. Its chunks go to the consumer in order, during {@link
+   * #step} and {@link #apply}. Only one snapshot can run at a time. It is exact unless {@link
+   * #hasReadyKeys}.
    *
-   * @throws IllegalStateException if a snapshot is under way
+   * @throws IllegalStateException if a snapshot is already in progress
    */
-  public ShardSnapshot beginSnapshot(Consumer<byte[]> pieces) {
-    ShardSnapshot snapshot = cuts.beginSnapshot(state, pieces);
+  public ShardSnapshot beginSnapshot(Consumer<byte[]> chunks) {
+    ShardSnapshot snapshot = scans.beginSnapshot(state, chunks);
     changesAtSnapshot = keyspace.changes();
     return snapshot;
   }
 
-  /** Gives up the snapshot under way, if any. */
-  public void endSnapshot() {
-    cuts.endSnapshot();
+  /** Cancels the running snapshot, if any. */
+  public void cancelSnapshot() {
+    scans.cancelSnapshot();
   }
 
   /**
-   * Replaces the whole state by a snapshot. The old state is dropped first, because the heap may
-   * not hold both. The new one takes effect only when all of it is read and checked.
+   * Replaces the whole state with a snapshot. The old state is dropped first, because the heap may
+   * not hold both. The new state takes effect only after it is fully read and verified.
    *
-   * @throws IOException if the stream fails; the machine is then empty
-   * @throws io.flotilla.statemachine.bytes.ByteSource.CorruptException if this is not a whole
-   *     snapshot that this release can read; the machine is then empty
+   * @throws IOException if the stream fails; the state machine is then empty
+   * @throws io.flotilla.statemachine.bytes.ByteSource.CorruptException if this is not a complete
+   *     snapshot that this release can read; the state machine is then empty
    */
   public void restore(InputStream in) throws IOException {
     dropState();
     ShardState fresh = new ShardState();
-    new ChunkReader(in, fresh.parcels::restorePiece).read(fresh::restore);
+    new ChunkReader(in, fresh.chunkedCommands::restoreChunk).read(fresh::restore);
     Keyspace restored = fresh.databases().at(Databases.FIRST);
-    fresh.waiting.recoverReadyKeys(restored);
+    fresh.blocked.recoverReadyKeys(restored);
     restored.hide(fresh.moving.slots());
     state = fresh;
-    renew();
+    rebind();
     changesAtSnapshot = keyspace.changes();
   }
 
   private void dropState() {
     Keyspace old = keyspace;
-    cuts.endCheck();
-    cuts.endSnapshot();
+    scans.cancelCheck();
+    scans.cancelSnapshot();
     state = new ShardState();
-    renew();
+    rebind();
     changesAtSnapshot = 0;
     // An aborted snapshot or export still refers to the keyspace until its owner notices.
     old.discard();

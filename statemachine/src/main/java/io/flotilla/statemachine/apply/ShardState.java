@@ -14,105 +14,106 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the replicas of a shard agree on, and all of it: the keys, and what stands in the head of a
- * snapshot beside them.
+ * The complete replicated state of a shard: the keys and the contents of the snapshot header.
  *
- * <p>A restored machine gets a new state, read and checked as a whole; so nothing that belongs to
- * the old one can be left behind.
+ * <p>A restore creates a new instance, which is read and verified as a whole, so nothing from the
+ * old state can survive.
  */
 final class ShardState {
   long term = -1;
   long index = -1;
-  long machineTimeMillis;
+  long replicatedTimeMillis;
   int featureLevel;
   final SlotOwnership ownership = new SlotOwnership();
   final ReplicatedSettings settings = new ReplicatedSettings();
-  final WaitingClients waiting = new WaitingClients();
-  final KeptScripts scripts = new KeptScripts();
+  final BlockedClientsSection blocked = new BlockedClientsSection();
+  final ScriptCache scripts = new ScriptCache();
   final ShardLibraries libraries = new ShardLibraries();
   final MovingSlots moving = new MovingSlots();
-  final Parcels parcels = new Parcels();
+  final ChunkedCommands chunkedCommands = new ChunkedCommands();
 
-  /** Whatever else a room adds to the head takes its place here. */
-  private final List<HeadPart> parts =
-      List.of(ownership, settings, waiting, scripts, libraries, moving, parcels);
+  /** Register new header sections here. */
+  private final List<SnapshotHeaderSection> sections =
+      List.of(ownership, settings, blocked, scripts, libraries, moving, chunkedCommands);
 
   private @Nullable SipHash hash;
   private Databases databases = new Databases(new SipHash(0, 0));
 
-  /** Whether the shard has had its Genesis. */
-  boolean hasBegun() {
+  /** Whether the shard has applied its Genesis entry. */
+  boolean isInitialized() {
     return hash != null;
   }
 
-  /** The shard begins: its keys are placed by this hash. */
-  void begin(SipHash clusterHash) {
+  /** Initializes the shard with the hash function for its keys. */
+  void initialize(SipHash clusterHash) {
     hash = clusterHash;
     databases = new Databases(clusterHash);
   }
 
-  /** The keys; others than before {@link #begin}. */
+  /** The databases; {@link #initialize} replaces the instance. */
   Databases databases() {
     return databases;
   }
 
-  /** All that is no key, as a snapshot has it; equal states in equal bytes. */
-  byte[] head() {
-    ShardHead.Builder head =
+  /**
+   * Serializes all state except the keys as a snapshot header. Equal states produce equal bytes.
+   */
+  byte[] header() {
+    ShardHead.Builder header =
         ShardHead.newBuilder()
             .setTerm(term)
             .setIndex(index)
-            .setMachineTimeMillis(machineTimeMillis)
+            .setMachineTimeMillis(replicatedTimeMillis)
             .setFeatureLevel(featureLevel);
     if (hash != null) {
-      head.setHash(HashKey.newBuilder().setKey0(hash.k0()).setKey1(hash.k1()));
+      header.setHash(HashKey.newBuilder().setKey0(hash.k0()).setKey1(hash.k1()));
     }
     Keyspace keyspace = databases.at(Databases.FIRST);
     for (int slot = 0; slot < HashSlot.COUNT; slot++) {
       long deletion = keyspace.lastDeletion(slot);
       if (deletion != 0) {
-        head.addLastDeletions(LastDeletion.newBuilder().setSlot(slot).setIndex(deletion));
+        header.addLastDeletions(LastDeletion.newBuilder().setSlot(slot).setIndex(deletion));
       }
     }
-    parts.forEach(part -> part.save(head));
-    return head.build().toByteArray();
+    sections.forEach(section -> section.save(header));
+    return header.build().toByteArray();
   }
 
   /**
-   * Takes over, into a state that holds nothing yet, what a snapshot's head says, and gives out the
-   * keyspace that its keys go into. Nothing expires while they are put back.
+   * Loads a snapshot header into this empty state and returns the keyspace to load the keys into.
+   * No key expires while they are loaded.
    *
-   * @throws CorruptException if these bytes are no such head, or one of a later feature level
+   * @throws CorruptException if the header is invalid or has a newer feature level
    */
   Keyspace restore(byte[] bytes) {
-    ShardHead head;
+    ShardHead header;
     try {
-      head = ShardHead.parseFrom(bytes);
+      header = ShardHead.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      throw new CorruptException("the head of the snapshot cannot be read: " + e.getMessage());
+      throw new CorruptException("cannot parse snapshot header: " + e.getMessage());
     }
-    if (head.getFeatureLevel() > FeatureLevel.NEWEST) {
+    if (header.getFeatureLevel() > FeatureLevel.NEWEST) {
       throw new CorruptException(
           "the snapshot has feature level "
-              + head.getFeatureLevel()
-              + "; this release knows "
+              + header.getFeatureLevel()
+              + ", but this version only supports up to "
               + FeatureLevel.NEWEST);
     }
-    term = head.getTerm();
-    index = head.getIndex();
-    machineTimeMillis = head.getMachineTimeMillis();
-    featureLevel = head.getFeatureLevel();
-    if (head.hasHash()) {
-      begin(new SipHash(head.getHash().getKey0(), head.getHash().getKey1()));
+    term = header.getTerm();
+    index = header.getIndex();
+    replicatedTimeMillis = header.getMachineTimeMillis();
+    featureLevel = header.getFeatureLevel();
+    if (header.hasHash()) {
+      initialize(new SipHash(header.getHash().getKey0(), header.getHash().getKey1()));
     }
-    parts.forEach(part -> part.restore(head));
+    sections.forEach(section -> section.restore(header));
     Keyspace keyspace = databases.at(Databases.FIRST);
-    keyspace.beginWrite(0, index); // before all deadlines
-    keyspace.usage().settings(settings.memory(featureLevel));
-    keyspace.usage().at(machineTimeMillis);
-    for (LastDeletion deletion : head.getLastDeletionsList()) {
+    keyspace.beginWrite(0, index); // before all expiration times
+    keyspace.accessStats().settings(settings.memory(featureLevel));
+    keyspace.accessStats().setTime(replicatedTimeMillis);
+    for (LastDeletion deletion : header.getLastDeletionsList()) {
       if (deletion.getSlot() >= HashSlot.COUNT) {
-        throw new CorruptException("the head of the snapshot names slot " + deletion.getSlot());
+        throw new CorruptException("snapshot header contains invalid slot " + deletion.getSlot());
       }
       keyspace.lastDeletion(deletion.getSlot(), deletion.getIndex());
     }

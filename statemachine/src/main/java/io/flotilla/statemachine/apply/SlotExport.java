@@ -9,9 +9,9 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.Walk;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.snapshot.LeavingKeys;
+import io.flotilla.statemachine.snapshot.MoveRecordBuffer;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.ArrayDeque;
@@ -24,31 +24,33 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Slots as steps for another shard's log: their keys as of one moment, then each write to them
- * since, until they are frozen.
+ * Exports slots as migration steps for another shard's log: a point-in-time copy of their keys,
+ * then every later write to them until they are frozen.
  *
- * <p>Writes travel as calls, so a hot collection of a million members travels once. Calls and not
- * entries, because scripts, served waiters and WATCH depend on more than the slots. What expires
- * needs no word: it does at the destination by the calls' times.
+ * <p>Writes are sent as command calls, so a hot collection of a million members is copied only
+ * once. Log entries cannot be sent instead, because scripts, served blocked clients and WATCH
+ * depend on state outside the slots. Expirations are not sent: the destination expires keys based
+ * on the calls' timestamps.
  *
- * <p>No state: it lives on one replica, and a lost one means a new migration. On the shard's loop.
+ * <p>Not replicated: an export lives on one replica, and losing it requires a new migration.
+ * Confined to the shard loop.
  */
 public final class SlotExport {
-  /** The most content of one step; any log takes it. */
+  /** Maximum content size of one step; fits in any log. */
   private static final int STEP_BYTES = 768 * 1024;
 
-  /** The most writes that are kept for the destination. */
+  /** Maximum size of the writes buffered for the destination. */
   private static final long TAIL_BYTES = 64 << 20;
 
-  private static final int AROUND_ARGUMENT_BYTES = 32;
+  private static final int ARGUMENT_OVERHEAD_BYTES = 32;
 
   private final long number;
   private final SlotSet slots;
   private final ShardState state;
-  private final LeavingKeys keys = new LeavingKeys();
-  private final Walk walk;
+  private final MoveRecordBuffer keys = new MoveRecordBuffer();
+  private final KeyspaceWalk walk;
   private final Queue<Call> tail = new ArrayDeque<>();
-  private final SortedSet<String> scriptsThere = new TreeSet<>();
+  private final SortedSet<String> destinationScripts = new TreeSet<>();
   private ByteString unsent = ByteString.EMPTY;
   private boolean keysLeft = true;
   private boolean scriptsLeft;
@@ -56,13 +58,13 @@ public final class SlotExport {
   private long sequence;
   private @Nullable String failure;
 
-  /** The writes to the slots cannot be followed any more. */
-  public static final class Broken extends RuntimeException {
+  /** Thrown when the export can no longer track the writes to its slots. */
+  public static final class ExportFailedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Says why. */
-    public Broken(String why) {
-      super(why);
+    /** Creates the exception with this reason. */
+    public ExportFailedException(String reason) {
+      super(reason);
     }
   }
 
@@ -78,7 +80,7 @@ public final class SlotExport {
   }
 
   /** The destination's first step. */
-  public MoveStep opening() {
+  public MoveStep openStep() {
     return MoveStep.newBuilder()
         .setNumber(number)
         .setOpen(
@@ -88,24 +90,24 @@ public final class SlotExport {
         .build();
   }
 
-  /** The destination needs none of these scripts. */
+  /** Skips these scripts, which the destination already has. */
   public SlotExport without(List<String> digests) {
-    scriptsThere.addAll(digests);
+    destinationScripts.addAll(digests);
     return this;
   }
 
   /**
-   * The destination's next step, of about so many bytes. Once the slots are frozen and nothing is
-   * left, it seals the copy.
+   * Returns the destination's next step, of about this many bytes. Once the slots are frozen and
+   * nothing is left, the step seals the copy.
    *
-   * @throws Broken if the export has failed
+   * @throws ExportFailedException if the export has failed
    */
-  public MoveStep next(int aboutBytes) {
+  public MoveStep next(int targetBytes) {
     if (failure != null) {
-      throw new Broken(failure);
+      throw new ExportFailedException(failure);
     }
     if (unsent.isEmpty()) {
-      unsent = records(aboutBytes);
+      unsent = records(targetBytes);
     }
     ByteString content = unsent.substring(0, Math.min(unsent.size(), STEP_BYTES));
     unsent = unsent.substring(content.size());
@@ -116,26 +118,27 @@ public final class SlotExport {
             .setChecksum(checksum(content))
             .setUnfinished(!unsent.isEmpty() || keys.isWithinRecord());
     if (!backlog().hasKeys() && tail.isEmpty() && isFrozen()) {
-      copy.setSealedAtMillis(state.moving.now().getFrozenAtMillis());
+      copy.setSealedAtMillis(state.moving.current().getFrozenAtMillis());
     }
     return MoveStep.newBuilder().setNumber(number).setCopy(copy).build();
   }
 
-  private ByteString records(int aboutBytes) {
-    ByteSink sink = new ByteSink(keysLeft ? aboutBytes + aboutBytes / 4 : 1024);
-    // Else one large key behind the other would gather at the destination until the last.
+  private ByteString records(int targetBytes) {
+    ByteSink sink = new ByteSink(keysLeft ? targetBytes + targetBytes / 4 : 1024);
+    // End the step with the record, or consecutive large keys would all be buffered at the
+    // destination.
     boolean finishesRecord = keys.isWithinRecord();
-    while (keysLeft && sink.size() < aboutBytes && (!finishesRecord || keys.isWithinRecord())) {
+    while (keysLeft && sink.size() < targetBytes && (!finishesRecord || keys.isWithinRecord())) {
       keysLeft = keys.next(walk, sink);
     }
     if (!keysLeft) {
       for (Script script : state.scripts.all()) {
-        if (sink.size() < aboutBytes && scriptsThere.add(script.sha1())) {
+        if (sink.size() < targetBytes && destinationScripts.add(script.sha1())) {
           MoveRecords.script(script.text(), sink);
         }
       }
-      scriptsLeft = sink.size() >= aboutBytes;
-      while (sink.size() < aboutBytes && !tail.isEmpty()) {
+      scriptsLeft = sink.size() >= targetBytes;
+      while (sink.size() < targetBytes && !tail.isEmpty()) {
         tailBytes -= bytesOf(tail.element());
         MoveRecords.call(tail.remove(), sink);
       }
@@ -148,14 +151,14 @@ public final class SlotExport {
   }
 
   /**
-   * What is still to go.
+   * Data that remains to be sent.
    *
-   * @param hasKeys whether anything of the first moment is, or the rest of a large record
-   * @param writesBytes the memory of the writes since
+   * @param hasKeys whether part of the initial copy or of a large record remains
+   * @param writesBytes the size of the buffered writes
    */
   public record Backlog(boolean hasKeys, long writesBytes) {}
 
-  /** What is still to go. */
+  /** Returns the data that remains to be sent. */
   public Backlog backlog() {
     return new Backlog(failure != null || keysLeft || scriptsLeft || !unsent.isEmpty(), tailBytes);
   }
@@ -165,21 +168,21 @@ public final class SlotExport {
   }
 
   void called(Command command, Call call) {
-    int[] places = command.keyPlaces(call.argv());
-    if (failure != null || places == null) {
+    int[] keyIndexes = command.keyIndexes(call.argv());
+    if (failure != null || keyIndexes == null) {
       return;
     }
-    int ours = 0;
-    for (int place : places) {
-      ours += slots.has(HashSlot.of(call.argv()[place])) ? 1 : 0;
+    int migratingKeys = 0;
+    for (int keyIndex : keyIndexes) {
+      migratingKeys += slots.has(HashSlot.of(call.argv()[keyIndex])) ? 1 : 0;
     }
-    if (ours == 0) {
+    if (migratingKeys == 0) {
       return;
     }
     tail.add(call);
     tailBytes += bytesOf(call);
-    if (ours < places.length) {
-      fail("a script has written across slots of which only some move");
+    if (migratingKeys < keyIndexes.length) {
+      fail("a script wrote to both migrating and non-migrating slots");
     } else if (tailBytes > TAIL_BYTES) {
       fail("the slots are written faster than they are copied");
     }
@@ -188,14 +191,14 @@ public final class SlotExport {
   private static long bytesOf(Call call) {
     long bytes = 0;
     for (byte[] argument : call.argv()) {
-      bytes += AROUND_ARGUMENT_BYTES + argument.length;
+      bytes += ARGUMENT_OVERHEAD_BYTES + argument.length;
     }
     return bytes;
   }
 
-  void fail(String why) {
+  void fail(String reason) {
     if (failure == null) {
-      failure = why;
+      failure = reason;
       tail.clear();
       walk.close();
     }

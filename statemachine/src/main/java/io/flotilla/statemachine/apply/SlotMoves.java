@@ -10,10 +10,10 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.KeyEvents;
 import io.flotilla.statemachine.keyspace.Keyspace;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.snapshot.MoveRecords;
 import io.flotilla.statemachine.snapshot.MoveRecords.Call;
 import java.util.List;
@@ -21,48 +21,53 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's half of moving slots (ARCHITECTURE §9).
+ * A shard's side of slot migration (docs/architecture.md#slot-migration).
  *
  * <pre>
- *   source        serves ─────────────────── FREEZE ─▶ frozen ─┬─ FINISH under an epoch ─▶ forgets the keys
- *                    └─ {@link SlotExport} ─┐                  └─ FINISH without ────────▶ serves again
+ *   source        serves ─────────────────── FREEZE ─▶ frozen ─┬─ FINISH with an epoch ─▶ drops the keys
+ *                    └─ {@link SlotExport} ─┐                  └─ FINISH without ───────▶ serves again
  *                                           ▼
- *   destination   OPEN ─▶ arriving ── COPY … COPY ───▶ sealed ─┬─ FINISH under an epoch ─▶ serves
- *                                                              └─ FINISH without ────────▶ forgets the keys
+ *   destination   OPEN ─▶ arriving ── COPY … COPY ───▶ sealed ─┬─ FINISH with an epoch ─▶ serves
+ *                                                              └─ FINISH without ───────▶ drops the keys
  * </pre>
  *
- * <p>Arriving and frozen keys lie hidden in the shard's own keyspace, so snapshots and digests have
- * them, and a cut-over costs by the slots. Migrations are numbered, and a shard is in one at a
- * time: a step of an earlier one does nothing. Only FINISH ends a freeze.
+ * <p>Arriving and frozen keys are hidden in the shard's own keyspace, so snapshots and digests
+ * include them and the cost of a cutover depends only on the number of slots. Migrations are
+ * numbered, and a shard takes part in one at a time; steps of an earlier migration are ignored.
+ * Only FINISH ends a freeze.
  *
- * <p><b>Time.</b> Arriving keys live by the source's time until they are sealed, and all that is
- * due by then goes. The destination's own time is never touched, so a wrong clock does not spread.
+ * <p><b>Time.</b> Arriving keys follow the source's clock until they are sealed, at which point all
+ * keys that have expired by that clock are deleted. The destination's clock is never changed, so a
+ * wrong clock does not spread.
  *
- * <p>One thread: the shard's loop.
+ * <p>Confined to the shard loop.
  */
 public final class SlotMoves {
-  /** A cache evicts for what arrives, before the source lets go of it. */
+  /**
+   * Limits a batch to a fraction of maxmemory, because a cache evicts to fit arriving keys before
+   * the source releases them.
+   */
   private static final int BATCHES_IN_MAXMEMORY = 64;
 
-  private final Execution execution;
-  private final WaiterService waiting;
+  private final CommandExecutor executor;
+  private final BlockingService blocking;
   private ShardState state;
   private @Nullable SlotExport export;
-  private boolean hearsWrites;
+  private boolean listeningForWrites;
 
-  SlotMoves(Execution execution, WaiterService waiting, ShardState state) {
-    this.execution = execution;
-    this.waiting = waiting;
+  SlotMoves(CommandExecutor executor, BlockingService blocking, ShardState state) {
+    this.executor = executor;
+    this.blocking = blocking;
     this.state = state;
   }
 
-  /** Goes on with this state, or with other settings. */
-  void renew(ShardState newState) {
+  /** Switches to this state. Also called when the settings change. */
+  void rebind(ShardState newState) {
     state = newState;
     if (export != null) {
       export.fail("the shard's settings have changed");
     }
-    listen();
+    updateListener();
   }
 
   private Keyspace keyspace() {
@@ -79,14 +84,14 @@ public final class SlotMoves {
       case FREEZE -> freeze(number, step.getFreeze());
       case FINISH -> finish(number, step.getFinish().getEpoch());
       case STEP_NOT_SET ->
-          throw new IllegalStateException("a step of a move that this release does not know");
+          throw new IllegalStateException("slot migration step is not supported by this version");
     }
-    listen();
+    updateListener();
   }
 
   private boolean mayBegin(long number) {
-    return state.hasBegun()
-        && number > state.moving.now().getNumber()
+    return state.isInitialized()
+        && number > state.moving.current().getNumber()
         && state.moving.inCutOver().isEmpty();
   }
 
@@ -94,7 +99,7 @@ public final class SlotMoves {
     SlotSet slots = EntryCodec.slots(open.getSlotsList());
     if (mayBegin(number) && slots.stream().noneMatch(state.ownership::owns)) {
       end(number);
-      state.moving.become(
+      state.moving.set(
           MoveState.newBuilder()
               .setNumber(number)
               .setPhase(Phase.PHASE_ARRIVING)
@@ -105,44 +110,46 @@ public final class SlotMoves {
   }
 
   private void copy(long number, MoveStep.Copy copy) {
-    MoveState before = state.moving.now();
+    MoveState before = state.moving.current();
     if (!state.moving.is(number, Phase.PHASE_ARRIVING)
         || copy.getSequence() != before.getSequence() + 1
         || copy.getChecksum() != SlotExport.checksum(copy.getContent())) {
       return;
     }
     if (copy.getUnfinished()) {
-      state.parcels.add(Parcels.OF_MOVE, copy.getContent(), state.machineTimeMillis);
+      state.chunkedCommands.add(
+          ChunkedCommands.MIGRATION_ID, copy.getContent(), state.replicatedTimeMillis);
     } else {
-      takeIn(copy);
+      importRecords(copy);
     }
-    state.moving.become(
+    state.moving.set(
         before.toBuilder()
             .setSequence(copy.getSequence())
             .setPhase(copy.hasSealedAtMillis() ? Phase.PHASE_SEALED : Phase.PHASE_ARRIVING));
   }
 
-  private void takeIn(MoveStep.Copy copy) {
+  private void importRecords(MoveStep.Copy copy) {
     Keyspace keyspace = keyspace();
-    keyspace.events(KeyEvents.DEAF);
+    keyspace.events(KeyspaceEventListener.NO_OP);
     keyspace.hide(SlotSet.NONE);
-    keyspace.beginWrite(0, state.index); // before all deadlines
-    keyspace.usage().at(state.machineTimeMillis);
+    keyspace.beginWrite(0, state.index); // before all expiration times
+    keyspace.accessStats().setTime(state.replicatedTimeMillis);
     EncodingLimits limits =
         EncodingLimits.of(
-            EntryCodec.settings(state.moving.now().getSettingsList()), state.featureLevel);
+            EntryCodec.settings(state.moving.current().getSettingsList()), state.featureLevel);
     MoveRecords.read(
-        ByteSource.of(state.parcels.take(Parcels.OF_MOVE).concat(copy.getContent())),
+        ByteSource.of(
+            state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID).concat(copy.getContent())),
         keyspace,
         state.index,
-        call -> execution.repeat(call, limits),
+        call -> executor.replayMigratedWrite(call, limits),
         state.scripts::add);
     if (copy.hasSealedAtMillis()) {
       keyspace.beginWrite(copy.getSealedAtMillis(), state.index);
       keyspace.expireAll(state.moving.slots());
     }
     keyspace.hide(state.moving.slots());
-    keyspace.events(execution.observer());
+    keyspace.events(executor.observer());
   }
 
   private void freeze(long number, MoveStep.Freeze freeze) {
@@ -150,14 +157,14 @@ public final class SlotMoves {
     if (mayBegin(number) && slots.stream().allMatch(state.ownership::owns)) {
       end(number);
       keyspace().expireAll(slots);
-      waiting.serve();
-      state.moving.become(
+      blocking.serve();
+      state.moving.set(
           MoveState.newBuilder()
               .setNumber(number)
               .setPhase(Phase.PHASE_FROZEN)
               .addAllSlots(freeze.getSlotsList())
-              .setFrozenAtMillis(state.machineTimeMillis));
-      state.ownership.serve(slots, false);
+              .setFrozenAtMillis(state.replicatedTimeMillis));
+      state.ownership.setServed(slots, false);
       keyspace().hide(slots);
     }
   }
@@ -165,81 +172,81 @@ public final class SlotMoves {
   private void finish(long number, long epoch) {
     SlotSet slots = state.moving.slots();
     boolean committed = epoch != 0;
-    if (number != state.moving.now().getNumber() && !mayBegin(number)) {
+    if (number != state.moving.current().getNumber() && !mayBegin(number)) {
       return;
     }
     if (state.moving.is(number, Phase.PHASE_FROZEN)) {
       if (committed) {
-        waiting.sendAway(slots);
+        blocking.redirect(slots);
       } else {
         keyspace().hide(SlotSet.NONE);
-        state.ownership.serve(slots, true);
+        state.ownership.setServed(slots, true);
       }
     } else if (committed && state.moving.is(number, Phase.PHASE_SEALED)) {
       keyspace().hide(SlotSet.NONE);
       slots
-          .ranges((first, last) -> new Entry.SlotRange(first, last, epoch))
+          .ranges((first, last) -> new LogEntry.SlotRange(first, last, epoch))
           .forEach(state.ownership::own);
-      // Who watched an absent key before the slots went away must not find it unchanged.
+      // A WATCH on a key that was absent before the slots moved away must see it as changed.
       slots.stream().forEach(slot -> keyspace().lastDeletion(slot, state.index));
     }
     end(number);
   }
 
-  /** Forgets what is still hidden. */
+  /** Ends the migration and drops any keys that are still hidden. */
   private void end(long number) {
     keyspace().dropHidden();
-    state.parcels.take(Parcels.OF_MOVE);
-    state.moving.become(MoveState.newBuilder().setNumber(number));
+    state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID);
+    state.moving.set(MoveState.newBuilder().setNumber(number));
   }
 
-  /** Writes are heard only while slots are copied. */
-  private void listen() {
-    boolean wanted = export != null || state.moving.now().getPhase() == Phase.PHASE_ARRIVING;
-    if (wanted != hearsWrites) {
-      hearsWrites = wanted;
-      execution.writeCalls(wanted ? this::called : WriteCalls.UNHEARD);
+  /** Listens for writes only while slots are being copied. */
+  private void updateListener() {
+    boolean wanted = export != null || state.moving.current().getPhase() == Phase.PHASE_ARRIVING;
+    if (wanted != listeningForWrites) {
+      listeningForWrites = wanted;
+      executor.writeCallListener(wanted ? this::called : WriteCallListener.NONE);
     }
   }
 
-  private void called(long timeMillis, long diceSeed, byte[][] argv) {
-    Command command = Objects.requireNonNull(execution.find(argv));
-    if (Execution.coversKeys(command)) {
+  private void called(long timeMillis, long randomSeed, byte[][] argv) {
+    Command command = Objects.requireNonNull(executor.find(argv));
+    if (CommandExecutor.coversKeys(command)) {
       flushed();
     } else if (export != null && !command.runsScript()) {
-      export.called(command, new Call(timeMillis, diceSeed, argv));
+      export.called(command, new Call(timeMillis, randomSeed, argv));
     }
   }
 
   /**
-   * Keys that are on their way must not slip between the FLUSHALL of one shard and that of the
-   * other.
+   * Aborts the migration, so that keys in transit cannot escape between the FLUSHALL on one shard
+   * and on the other.
    */
   private void flushed() {
     if (export != null) {
       export.fail("the shard was flushed");
     }
-    if (state.moving.now().getPhase() == Phase.PHASE_ARRIVING) {
-      end(state.moving.now().getNumber());
+    if (state.moving.current().getPhase() == Phase.PHASE_ARRIVING) {
+      end(state.moving.current().getNumber());
     }
   }
 
   void evicted(byte[] key) {
-    called(state.machineTimeMillis, 0, new byte[][] {Ascii.bytes("DEL"), key});
+    called(state.replicatedTimeMillis, 0, new byte[][] {Ascii.bytes("DEL"), key});
   }
 
-  // ---------------------------------------------------------------- one replica
+  // ---------------------------------------------------------------- local to one replica
 
   /**
-   * Begins to hand out slots as they are now, and all that is written to them from now on. An
-   * earlier export ends.
+   * Starts exporting the current contents of these slots and all later writes to them. Ends any
+   * earlier export.
    */
   public SlotExport beginExport(long number, SlotSet slots) {
     endExport();
-    SlotExport begun = new SlotExport(number, slots, state);
-    export = begun;
-    listen();
-    return begun;
+    SlotExport started = new SlotExport(number, slots, state);
+    export = started;
+    updateListener();
+    return started;
   }
 
   /** Ends the export, if there is one. */
@@ -247,13 +254,13 @@ public final class SlotMoves {
     if (export != null) {
       export.fail("the export has ended");
       export = null;
-      listen();
+      updateListener();
     }
   }
 
-  /** The shard's part in this migration. */
-  public MoveStanding standing(long number) {
-    MoveState now = state.moving.now();
+  /** Returns the shard's status in this migration. */
+  public MoveStanding status(long number) {
+    MoveState now = state.moving.current();
     if (now.getNumber() != number || now.getPhase() == Phase.PHASE_OVER) {
       return MoveStanding.getDefaultInstance();
     }
@@ -270,9 +277,9 @@ public final class SlotMoves {
         .build();
   }
 
-  /** The number of the last migration that the shard has seen; it refuses lower numbers. */
+  /** The number of the last migration that the shard has seen; it rejects lower numbers. */
   public long lastNumber() {
-    return state.moving.now().getNumber();
+    return state.moving.current().getNumber();
   }
 
   /**
@@ -282,32 +289,36 @@ public final class SlotMoves {
     return state.ownership.highestEpoch();
   }
 
-  /** Which slots are served. */
+  /** Returns the slots that are served. */
   public ServedSlots served() {
     return new ServedSlots(
         state.ownership.served(),
         state.moving.inCutOver(),
-        state.moving.now().getPhase() == Phase.PHASE_SEALED);
+        state.moving.current().getPhase() == Phase.PHASE_SEALED);
   }
 
-  /** The memory that these slots take here. */
+  /** The memory that these slots use on this shard. */
   public long bytesOf(SlotSet slots) {
     return keyspace().bytesOfSlots(slots);
   }
 
-  /** The same of one slot. */
+  /** The memory that this slot uses on this shard. */
   public long bytesOf(int slot) {
     return keyspace().bytesOfSlot(slot);
   }
 
-  /** The first of these slots that take at most so many bytes together, or else the first alone. */
-  public SlotSet batchOf(SlotSet slots, long wishedBytes) {
-    long limit = keyspace().usage().settings().maxBytes();
-    long mostBytes = limit == 0 ? wishedBytes : Math.min(wishedBytes, limit / BATCHES_IN_MAXMEMORY);
+  /**
+   * Returns the longest prefix of these slots that fits in this many bytes, but at least the first
+   * slot.
+   */
+  public SlotSet batchOf(SlotSet slots, long requestedBytes) {
+    long limit = keyspace().accessStats().settings().maxBytes();
+    long maxBytes =
+        limit == 0 ? requestedBytes : Math.min(requestedBytes, limit / BATCHES_IN_MAXMEMORY);
     long bytes = 0;
     for (int slot : slots.stream().toArray()) {
       bytes += keyspace().bytesOfSlot(slot);
-      if (bytes > mostBytes && slot != slots.first()) {
+      if (bytes > maxBytes && slot != slots.first()) {
         return slots.where(each -> each < slot);
       }
     }

@@ -3,28 +3,26 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
-import io.flotilla.statemachine.log.Entry.SlotRange;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry.SlotRange;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
 /**
- * Which slots this shard serves, and under which epoch it got them: replicated state, checked when
- * a command is applied, so that no stale router can write to a slot that has moved.
+ * Tracks the slots that this shard serves and the epoch at which it acquired each. This is
+ * replicated state, checked when a command is applied, so that a stale router cannot write to a
+ * slot that has moved.
  *
- * <p>Invariant: an epoch of a slot never falls.
+ * <p>Invariant: a slot's epoch never decreases.
  */
-final class SlotOwnership implements HeadPart {
+final class SlotOwnership implements SnapshotHeaderSection {
   /** The epoch of a slot that the shard never owned. */
   private static final long NONE = 0;
 
   private final long[] epochs = new long[HashSlot.COUNT];
 
-  /**
-   * A bit for each slot that is owned: every command asks, and these 2 KB stay in the nearest
-   * cache.
-   */
+  /** One bit per owned slot. Every command checks it, and these 2 KB stay in the L1 cache. */
   private final long[] owned = new long[HashSlot.COUNT / Long.SIZE];
 
   boolean owns(int slot) {
@@ -32,11 +30,11 @@ final class SlotOwnership implements HeadPart {
   }
 
   /**
-   * Takes a range over where the epoch is newer; anything else is a repetition and does nothing.
+   * Acquires the slots of the range whose epoch is newer. The rest are duplicates and are ignored.
    */
   void own(SlotRange range) {
     if (range.first() < 0 || range.last() >= HashSlot.COUNT || range.epoch() <= NONE) {
-      return; // no metadata group writes this; every replica ignores it alike
+      return; // never written by the metadata group; all replicas ignore it
     }
     for (int slot = range.first(); slot <= range.last(); slot++) {
       if (range.epoch() > epochs[slot]) {
@@ -47,16 +45,16 @@ final class SlotOwnership implements HeadPart {
   }
 
   /**
-   * Ceases to serve slots, or serves them again. They keep their epochs, so no late word of an old
-   * epoch brings them back.
+   * Stops or resumes serving slots. They keep their epochs, so a late entry with an old epoch
+   * cannot bring them back.
    */
-  void serve(SlotSet slots, boolean on) {
+  void setServed(SlotSet slots, boolean on) {
     slots.stream()
         .filter(slot -> owns(slot) != on)
         .forEach(slot -> owned[slot >>> 6] ^= 1L << slot);
   }
 
-  /** Released slots count too. */
+  /** Includes released slots. */
   long highestEpoch() {
     return Arrays.stream(epochs).max().orElse(NONE);
   }
@@ -87,15 +85,15 @@ final class SlotOwnership implements HeadPart {
   }
 
   @Override
-  public void save(ShardHead.Builder head) {
-    ranges().forEach(range -> head.addOwned(EntryCodec.range(range)));
-    ranges(false).forEach(range -> head.addReleased(EntryCodec.range(range)));
+  public void save(ShardHead.Builder header) {
+    ranges().forEach(range -> header.addOwned(EntryCodec.range(range)));
+    ranges(false).forEach(range -> header.addReleased(EntryCodec.range(range)));
   }
 
   @Override
-  public void restore(ShardHead head) {
-    head.getOwnedList().forEach(range -> own(EntryCodec.range(range)));
-    head.getReleasedList().forEach(range -> own(EntryCodec.range(range)));
-    serve(EntryCodec.slots(head.getReleasedList()), false);
+  public void restore(ShardHead header) {
+    header.getOwnedList().forEach(range -> own(EntryCodec.range(range)));
+    header.getReleasedList().forEach(range -> own(EntryCodec.range(range)));
+    setServed(EntryCodec.slots(header.getReleasedList()), false);
   }
 }

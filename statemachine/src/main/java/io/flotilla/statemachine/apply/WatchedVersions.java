@@ -2,7 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The versions that a WATCH within an entry remembers. A version is the index of an entry, so what
- * this entry has changed already and may change once more has none that could tell the two apart:
- * such a key is watched at {@link #NO_VERSION}, and its transaction aborts, as it must if the
- * second change comes.
+ * Adjusts the key versions that a WATCH inside an entry records. A version is a log index, so it
+ * cannot distinguish two changes in the same entry. A key that this entry has already changed and
+ * may change again is therefore watched at {@link #NO_VERSION}, and its transaction aborts, as it
+ * must if the second change happens.
  */
 final class WatchedVersions {
   private static final String WATCH = "watch";
@@ -22,87 +22,91 @@ final class WatchedVersions {
   /** A version that no key ever has. */
   private static final long NO_VERSION = -1;
 
-  private final Execution execution;
+  private final CommandExecutor executor;
 
-  /** The entry whose items were indexed last. That happens once, when a WATCH needs it. */
+  /**
+   * The entry whose items were indexed last. Indexing happens at most once per entry, when a WATCH
+   * needs it.
+   */
   private long indexedEntry = -1;
 
-  /** For each key, the place of the last item that names it. */
+  /** For each key, the position of the last item that names it. */
   private Map<ByteBuffer, Integer> lastNaming = Map.of();
 
-  /** The place of the last item that may change any key. */
+  /** The position of the last item that may change any key. */
   private int lastTouchingAll;
 
-  WatchedVersions(Execution execution) {
-    this.execution = execution;
+  WatchedVersions(CommandExecutor executor) {
+    this.executor = executor;
   }
 
   /**
-   * What a read that rides in a batch is told.
+   * Returns the reply for a read inside a batch.
    *
-   * @param place its place among the items of the batch, which is the entry at this index
-   * @param mayServe whether a client waits, whose command may change keys that no item names
-   * @param answer what the keyspace answered it
+   * @param position the read's position in the batch, which is the entry at this index
+   * @param mayServe whether a client is blocked, whose command may change keys that no item names
+   * @param reply the read's unadjusted reply
    */
-  Reply remembered(List<Item> items, int place, long index, boolean mayServe, Reply answer) {
-    if (!(items.get(place) instanceof Item.LocalRead watch)
+  Reply adjusted(List<BatchItem> items, int position, long index, boolean mayServe, Reply reply) {
+    if (!(items.get(position) instanceof BatchItem.LocalRead watch)
         || !WATCH.equals(watch.command().fullName())
-        || !(answer instanceof Reply.Array versions)) {
-      return answer;
+        || !(reply instanceof Reply.Array versions)) {
+      return reply;
     }
-    List<Reply> remembered = new ArrayList<>(versions.elements());
-    for (int i = 0; i < remembered.size(); i++) {
+    List<Reply> adjusted = new ArrayList<>(versions.elements());
+    for (int i = 0; i < adjusted.size(); i++) {
       boolean isOfThisEntry =
-          remembered.get(i) instanceof Reply.Int version && version.value() == index;
-      if (isOfThisEntry && (mayServe || lastTouching(items, index, watch.argv()[i + 1]) > place)) {
-        remembered.set(i, Reply.integer(NO_VERSION));
+          adjusted.get(i) instanceof Reply.Int version && version.value() == index;
+      if (isOfThisEntry
+          && (mayServe || lastTouching(items, index, watch.argv()[i + 1]) > position)) {
+        adjusted.set(i, Reply.integer(NO_VERSION));
       }
     }
-    return Reply.array(remembered);
+    return Reply.array(adjusted);
   }
 
-  /** The place of the entry's last item that may change the key; negative if there is none. */
-  private int lastTouching(List<Item> items, long index, byte[] key) {
+  /** The position of the entry's last item that may change the key; negative if there is none. */
+  private int lastTouching(List<BatchItem> items, long index, byte[] key) {
     if (indexedEntry != index) {
       indexedEntry = index;
       lastNaming = new LinkedHashMap<>();
       lastTouchingAll = -1;
-      for (int place = 0; place < items.size(); place++) {
-        note(items.get(place), place);
+      for (int position = 0; position < items.size(); position++) {
+        indexKeys(items.get(position), position);
       }
     }
     return Math.max(lastTouchingAll, lastNaming.getOrDefault(ByteBuffer.wrap(key), -1));
   }
 
-  private void note(Item item, int place) {
+  private void indexKeys(BatchItem item, int position) {
     switch (item) {
-      case Item.Single single -> note(single.argv(), place);
-      case Item.Transaction transaction ->
-          transaction.commands().forEach(argv -> note(argv, place));
-      case Item.LocalRead read -> {}
-      case Item.Parcel parcel -> lastTouchingAll = place;
+      case BatchItem.Single single -> indexKeys(single.argv(), position);
+      case BatchItem.Transaction transaction ->
+          transaction.commands().forEach(argv -> indexKeys(argv, position));
+      case BatchItem.LocalRead read -> {}
+      case BatchItem.Chunked chunked -> lastTouchingAll = position;
     }
   }
 
-  /** Notes the keys that a write names, or that it names none and may change any. */
-  private void note(byte[][] argv, int place) {
-    Command command = execution.find(argv);
+  /** Records the keys that a write names. A write that names none may change any key. */
+  private void indexKeys(byte[][] argv, int position) {
+    Command command = executor.find(argv);
     if (command == null
         || command.body() instanceof Body.Read
         || !command.acceptsCount(argv.length)) {
       return;
     }
     if (command.runsScriptThatWrites()) {
-      lastTouchingAll = place;
+      lastTouchingAll = position;
       return;
     }
-    int[] keys = command.keyPlaces(argv);
+    int[] keys = command.keyIndexes(argv);
     if (keys != null && keys.length > 0) {
       for (int key : keys) {
-        lastNaming.put(ByteBuffer.wrap(argv[key]), place);
+        lastNaming.put(ByteBuffer.wrap(argv[key]), position);
       }
     } else if (command.body() instanceof Body.Write) {
-      lastTouchingAll = place;
+      lastTouchingAll = position;
     }
   }
 }

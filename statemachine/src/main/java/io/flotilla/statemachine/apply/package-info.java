@@ -1,4 +1,7 @@
-/** The front door: applies log entries to a shard's state and runs reads on it. */
+/**
+ * Entry point of the shard state machine: applies log entries to a shard's state and runs reads on
+ * it.
+ */
 @NullMarked
 package io.flotilla.statemachine.apply;
 

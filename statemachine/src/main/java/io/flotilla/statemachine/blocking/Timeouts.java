@@ -5,11 +5,11 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * How long a client waits, as list and sorted set commands say it: seconds, perhaps with a
- * fraction; 0 is for ever.
+ * Parses the timeout of blocking list and sorted set commands: seconds with an optional fraction,
+ * where 0 means forever.
  *
- * <p>The machine only checks it, so that the error is Redis's and comes at its place. The time
- * itself runs at the node that has the client.
+ * <p>The state machine only validates the timeout, so that it returns Redis's error in Redis's
+ * order. The timer runs on the node that the client is connected to.
  */
 public final class Timeouts {
   private static final Reply.Error NO_FLOAT =
@@ -20,12 +20,12 @@ public final class Timeouts {
   private Timeouts() {}
 
   /**
-   * The time-out at this place of the arguments, milliseconds, rounded up.
+   * Parses the timeout at this argument index into milliseconds, rounded up.
    *
-   * @param nowMillis the time from which it counts, which it must fit behind
+   * @param nowMillis the start time; adding the timeout to it must not overflow
    */
-  public static long millis(Arguments arguments, int place, long nowMillis) {
-    double millis = Math.ceil(arguments.floating(place, NO_FLOAT) * 1000);
+  public static long millis(Arguments arguments, int index, long nowMillis) {
+    double millis = Math.ceil(arguments.floating(index, NO_FLOAT) * 1000);
     if (millis < 0) {
       throw new CommandException(NEGATIVE);
     }

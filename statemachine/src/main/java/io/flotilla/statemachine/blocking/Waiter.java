@@ -1,35 +1,35 @@
 package io.flotilla.statemachine.blocking;
 
-import io.flotilla.statemachine.command.Wait;
+import io.flotilla.statemachine.command.BlockingCondition;
 
 /**
- * A client that waits.
+ * A blocked client.
  *
- * @param name who it is, and when it came
- * @param awaited what for
+ * @param name its ID, which also gives the arrival order
+ * @param condition its blocking condition
  */
-public record Waiter(Name name, Wait awaited) {
-  /** What a waiter takes beside its arguments' bytes: a dozen objects. */
+public record Waiter(Name name, BlockingCondition condition) {
+  /** Overhead of a waiter beyond its argument bytes: about a dozen objects. */
   private static final int OVERHEAD_BYTES = 400;
 
   /**
-   * The entry that brought the waiting command, and its place among the entry's commands: unique
-   * for ever, alike on all replicas, and in the order of arrival.
+   * ID of a waiter: the log index of the blocking command and its position among the entry's
+   * commands. IDs are never reused, are equal on all replicas, and sort in arrival order.
    */
-  public record Name(long index, int place) implements Comparable<Name> {
+  public record Name(long index, int position) implements Comparable<Name> {
     @Override
     public int compareTo(Name other) {
       int byIndex = Long.compare(index, other.index);
-      return byIndex != 0 ? byIndex : Integer.compare(place, other.place);
+      return byIndex != 0 ? byIndex : Integer.compare(position, other.position);
     }
   }
 
-  /** About how many bytes it takes on each replica. */
+  /** Approximate memory usage on each replica. */
   public long bytes() {
-    return bytes(awaited.again());
+    return bytes(condition.retryArgv());
   }
 
-  /** The same of a command that may come to wait. */
+  /** Approximate memory usage if this command blocks. */
   public static long bytes(byte[][] argv) {
     long bytes = OVERHEAD_BYTES;
     for (byte[] argument : argv) {

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.blocking;
 
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.command.Wait;
+import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayDeque;
@@ -17,126 +17,128 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The clients that wait for keys of a shard: replicated state, so that whoever pushes serves them
- * on every replica alike, within his own entry.
+ * Registry of the clients blocked on a shard's keys. It is replicated state, so a push serves the
+ * same clients on every replica, within its own entry.
  *
  * <pre>
- *   jobs ─▶ 17:0  17:2  21:0          a waiter stands at each of its keys, in the order of arrival
+ *   jobs ─▶ 17:0  17:2  21:0          a waiter is queued on each of its keys, in arrival order
  *   mail ─▶       17:2
  * </pre>
  *
- * <p>A key that has changed becomes <i>ready</i>, once, and in the order of the changes; whoever
- * runs the commands takes one after the other and looks at its waiters ({@link #nextReady}).
+ * <p>A changed key becomes <i>ready</i>. Ready keys are queued once each, in the order of the
+ * changes; the caller takes them one by one and serves their waiters ({@link #nextReady}).
  *
- * <p>Invariants: a waiter stands at every key that it waits for and at no other; a key without
+ * <p>Invariants: a waiter is queued on exactly the keys that it is blocked on; a key without
  * waiters is in no table; from feature level 3, no key is ready between entries.
  */
 public final class Waiters {
   private final TreeMap<Name, Waiter> all = new TreeMap<>();
-  private final TreeMap<byte[], List<Queue>> atKeys = new TreeMap<>(Arrays::compareUnsigned);
+  private final TreeMap<byte[], List<Queue>> queuesByKey = new TreeMap<>(Arrays::compareUnsigned);
 
-  /** The keys of {@link #atKeys} by their slots. */
-  private final TreeMap<Integer, NavigableSet<byte[]>> inSlots = new TreeMap<>();
+  /** The keys of {@link #queuesByKey}, by slot. */
+  private final TreeMap<Integer, NavigableSet<byte[]>> keysBySlot = new TreeMap<>();
 
   private final ArrayDeque<byte[]> ready = new ArrayDeque<>();
   private final TreeSet<byte[]> isReady = new TreeSet<>(Arrays::compareUnsigned);
 
-  /** The waiters at one key that the same values wake, so that a write passes over the others. */
-  private record Queue(DataType<?> type, boolean evenGone, NavigableSet<Name> names) {
-    boolean isFor(Wait wait) {
-      return type.equals(wait.type()) && evenGone == wait.evenGone();
+  /**
+   * The waiters on one key that are woken by the same values, so that a write can skip the others.
+   */
+  private record Queue(DataType<?> type, boolean wakeOnDelete, NavigableSet<Name> names) {
+    boolean isFor(BlockingCondition condition) {
+      return type.equals(condition.type()) && wakeOnDelete == condition.wakeOnDelete();
     }
 
     boolean isWokenBy(@Nullable Value value) {
-      return evenGone || (value != null && type.holds(value));
+      return wakeOnDelete || (value != null && type.holds(value));
     }
   }
 
-  /** Whether nobody waits. */
+  /** Whether no client is blocked. */
   public boolean isEmpty() {
     return all.isEmpty();
   }
 
-  /** All of them, in the order of arrival. */
+  /** All waiters, in arrival order. */
   public Collection<Waiter> all() {
     return Collections.unmodifiableCollection(all.values());
   }
 
-  /** The waiter of this name; null if it does not wait, or no longer. */
+  /** Returns the waiter with this ID, or null if it is not blocked. */
   public @Nullable Waiter find(Name name) {
     return all.get(name);
   }
 
-  /** Someone waits from now on. */
+  /** Adds a waiter. */
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
-    for (byte[] key : waiter.awaited().keys()) {
-      queue(key, waiter.awaited()).names.add(waiter.name());
+    for (byte[] key : waiter.condition().keys()) {
+      queue(key, waiter.condition()).names.add(waiter.name());
     }
   }
 
-  private Queue queue(byte[] key, Wait wait) {
-    List<Queue> queues = atKeys.computeIfAbsent(key, k -> new ArrayList<>(1));
+  private Queue queue(byte[] key, BlockingCondition condition) {
+    List<Queue> queues = queuesByKey.computeIfAbsent(key, k -> new ArrayList<>(1));
     for (Queue queue : queues) {
-      if (queue.isFor(wait)) {
+      if (queue.isFor(condition)) {
         return queue;
       }
     }
-    inSlots
+    keysBySlot
         .computeIfAbsent(HashSlot.of(key), slot -> new TreeSet<>(Arrays::compareUnsigned))
         .add(key);
-    queues.add(new Queue(wait.type(), wait.evenGone(), new TreeSet<>()));
+    queues.add(new Queue(condition.type(), condition.wakeOnDelete(), new TreeSet<>()));
     return queues.getLast();
   }
 
-  /** Someone does not wait any more: the waiter, or null if there was none. */
+  /** Removes a waiter and returns it, or null if there is none. */
   public @Nullable Waiter remove(Name name) {
     Waiter waiter = all.remove(name);
     if (waiter != null) {
-      for (byte[] key : waiter.awaited().keys()) {
-        leave(key, name);
+      for (byte[] key : waiter.condition().keys()) {
+        removeFromKey(key, name);
       }
     }
     return waiter;
   }
 
-  private void leave(byte[] key, Name name) {
-    List<Queue> queues = atKeys.get(key);
+  private void removeFromKey(byte[] key, Name name) {
+    List<Queue> queues = queuesByKey.get(key);
     if (queues == null) {
-      return; // the waiter has named this key twice
+      return; // the waiter listed this key twice
     }
     queues.forEach(queue -> queue.names.remove(name));
     queues.removeIf(queue -> queue.names.isEmpty());
     if (queues.isEmpty()) {
-      atKeys.remove(key);
-      inSlots.computeIfPresent(
+      queuesByKey.remove(key);
+      keysBySlot.computeIfPresent(
           HashSlot.of(key), (slot, keys) -> keys.remove(key) && keys.isEmpty() ? null : keys);
     }
   }
 
-  /** A key has another value, or none. */
+  /** Called when a key is changed or deleted. */
   public void touched(byte[] key) {
-    if (atKeys.containsKey(key) && isReady.add(key)) {
+    if (queuesByKey.containsKey(key) && isReady.add(key)) {
       ready.add(key);
     }
   }
 
-  /** All keys of a slot have gone. */
+  /** Called when all keys of a slot are deleted. */
   public void cleared(int slot) {
-    inSlots.getOrDefault(slot, Collections.emptyNavigableSet()).forEach(this::touched);
+    keysBySlot.getOrDefault(slot, Collections.emptyNavigableSet()).forEach(this::touched);
   }
 
-  /** Whether a key that somebody waits for has changed since it was last looked at. */
+  /** Whether a key with waiters has changed since it was last checked. */
   public boolean hasReady() {
     return !ready.isEmpty();
   }
 
   /** Like {@link #hasReady}, but ignores keys whose waiters have all left since. */
   public boolean hasWaiterOnReadyKey() {
-    return hasReady() && ready.stream().anyMatch(atKeys::containsKey);
+    return hasReady() && ready.stream().anyMatch(queuesByKey::containsKey);
   }
 
-  /** The key that has been ready for longest; null if there is none. */
+  /** Removes and returns the oldest ready key, or null if there is none. */
   public byte @Nullable [] nextReady() {
     byte[] key = ready.poll();
     if (key != null) {
@@ -146,14 +148,15 @@ public final class Waiters {
   }
 
   /**
-   * The next waiter at a key that its value wakes, in the order of arrival; null if there is none.
+   * Returns the next waiter on a key that its value wakes, in arrival order, or null if there is
+   * none.
    *
    * @param after null for the first
-   * @param value null if the key has gone
+   * @param value null if the key was deleted
    */
   public @Nullable Waiter next(byte[] key, @Nullable Name after, @Nullable Value value) {
     Name oldest = null;
-    for (Queue queue : atKeys.getOrDefault(key, List.of())) {
+    for (Queue queue : queuesByKey.getOrDefault(key, List.of())) {
       if (queue.isWokenBy(value)) {
         Name next = after == null ? queue.names.first() : queue.names.higher(after);
         if (next != null && (oldest == null || next.compareTo(oldest) < 0)) {

@@ -1,4 +1,4 @@
-/** Clients that wait for a key: who they are, in which order they are served, and how long. */
+/** Clients blocked on keys: their identity, serving order and timeouts. */
 @NullMarked
 package io.flotilla.statemachine.blocking;
 

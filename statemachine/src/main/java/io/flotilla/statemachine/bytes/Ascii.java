@@ -2,7 +2,10 @@ package io.flotilla.statemachine.bytes;
 
 import java.nio.charset.StandardCharsets;
 
-/** Words of the protocol as bytes: one byte a character, case without a locale. */
+/**
+ * Converts between protocol text and bytes: one byte per character, with locale-independent case
+ * handling.
+ */
 public final class Ascii {
   private Ascii() {}
 
@@ -11,30 +14,30 @@ public final class Ascii {
     return text.getBytes(StandardCharsets.ISO_8859_1);
   }
 
-  /** Text of these bytes, one char a byte, whatever they are. */
+  /** Decodes arbitrary bytes as one char per byte. */
   public static String text(byte[] bytes) {
     return new String(bytes, StandardCharsets.ISO_8859_1);
   }
 
-  /** Whether the bytes spell this word, which is given in upper case, in any case. */
-  public static boolean spells(byte[] bytes, String upperCaseWord) {
-    if (bytes.length != upperCaseWord.length()) {
+  /** Whether the bytes equal this uppercase keyword, ignoring case. */
+  public static boolean equalsIgnoreCase(byte[] bytes, String upperCaseKeyword) {
+    if (bytes.length != upperCaseKeyword.length()) {
       return false;
     }
     for (int i = 0; i < bytes.length; i++) {
-      if (upper(bytes[i]) != upperCaseWord.charAt(i)) {
+      if (upper(bytes[i]) != upperCaseKeyword.charAt(i)) {
         return false;
       }
     }
     return true;
   }
 
-  /** Upper case of an ASCII letter; any other byte as it is. */
+  /** Converts an ASCII letter to upper case; other bytes are unchanged. */
   public static int upper(byte b) {
     return b >= 'a' && b <= 'z' ? b - 32 : b & 0xff;
   }
 
-  /** Lower case of an ASCII letter; any other byte as it is. */
+  /** Converts an ASCII letter to lower case; other bytes are unchanged. */
   public static int lower(byte b) {
     return b >= 'A' && b <= 'Z' ? b + 32 : b & 0xff;
   }

@@ -2,15 +2,12 @@ package io.flotilla.statemachine.bytes;
 
 import java.util.Arrays;
 
-/**
- * Bytes being written: grows as needed, with the few notations that log entries and snapshots are
- * made of.
- */
+/** Growable output buffer with the primitive encodings used by log entries and snapshots. */
 public final class ByteSink {
   private byte[] bytes;
   private int size;
 
-  /** An empty sink with this much room. */
+  /** Creates an empty sink with this capacity. */
   public ByteSink(int capacity) {
     bytes = new byte[capacity];
   }
@@ -25,44 +22,44 @@ public final class ByteSink {
     return bytes;
   }
 
-  /** A copy of what was written. */
+  /** Returns a copy of the written bytes. */
   public byte[] toByteArray() {
     return Arrays.copyOf(bytes, size);
   }
 
-  /** Forgets what was written, keeping the room. */
+  /** Discards the contents and keeps the capacity. */
   public void clear() {
     size = 0;
   }
 
-  /** One byte. */
+  /** Writes one byte. */
   public ByteSink u8(int value) {
-    room(1);
+    ensureCapacity(1);
     bytes[size++] = (byte) value;
     return this;
   }
 
-  /** Four bytes, big-endian. */
+  /** Writes four bytes, big-endian. */
   public ByteSink u32(int value) {
-    room(4);
+    ensureCapacity(4);
     for (int shift = 24; shift >= 0; shift -= 8) {
       bytes[size++] = (byte) (value >>> shift);
     }
     return this;
   }
 
-  /** Eight bytes, big-endian. */
+  /** Writes eight bytes, big-endian. */
   public ByteSink u64(long value) {
-    room(8);
+    ensureCapacity(8);
     for (int shift = 56; shift >= 0; shift -= 8) {
       bytes[size++] = (byte) (value >>> shift);
     }
     return this;
   }
 
-  /** An unsigned number in one to ten bytes, seven bits a byte, low bits first. */
+  /** Writes an unsigned varint: one to ten bytes, seven bits per byte, low bits first. */
   public ByteSink varint(long value) {
-    room(10);
+    ensureCapacity(10);
     long rest = value;
     while ((rest & ~0x7fL) != 0) {
       bytes[size++] = (byte) (rest | 0x80);
@@ -72,40 +69,41 @@ public final class ByteSink {
     return this;
   }
 
-  /** A signed number as a varint, small magnitudes short. */
+  /** Writes a signed number as a zigzag varint, so that small magnitudes are short. */
   public ByteSink signed(long value) {
     return varint((value << 1) ^ (value >> 63));
   }
 
-  /** Bytes behind their length as a varint. */
+  /** Writes bytes prefixed with their length as a varint. */
   public ByteSink block(byte[] block) {
     return block(block, 0, block.length);
   }
 
-  /** Part of an array behind its length as a varint. */
+  /** Writes part of an array prefixed with its length as a varint. */
   public ByteSink block(byte[] block, int from, int length) {
     varint(length);
     return raw(block, from, length);
   }
 
-  /** Part of an array as it is. */
+  /** Writes part of an array without a prefix. */
   public ByteSink raw(byte[] raw, int from, int length) {
-    room(length);
+    ensureCapacity(length);
     System.arraycopy(raw, from, bytes, size, length);
     size += length;
     return this;
   }
 
-  private void room(int more) {
-    if (size + more < 0) {
+  private void ensureCapacity(int extraBytes) {
+    if (size + extraBytes < 0) {
       throw new IllegalStateException(
-          "a block of " + size + " + " + more + " bytes does not fit an array");
+          "buffer of " + size + " + " + extraBytes + " bytes exceeds the maximum array size");
     }
-    if (size + more > bytes.length) {
+    if (size + extraBytes > bytes.length) {
       bytes =
           Arrays.copyOf(
               bytes,
-              (int) Math.min(Integer.MAX_VALUE - 8, Math.max(size + more, bytes.length * 2L)));
+              (int)
+                  Math.min(Integer.MAX_VALUE - 8, Math.max(size + extraBytes, bytes.length * 2L)));
     }
   }
 }

@@ -7,30 +7,30 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Bytes being read, as {@link ByteSink} wrote them. Whatever does not fit is a {@link
- * CorruptException}, never a guess.
+ * Reads the encodings that {@link ByteSink} writes. Malformed input always throws {@link
+ * CorruptException}.
  *
- * <p>They may come in pieces, cut anywhere; then the next piece is asked for when one is used up,
- * and {@link #remaining} tells of the piece at hand.
+ * <p>The input may arrive in chunks split at any offset. The next chunk is then requested when the
+ * current one is exhausted, and {@link #remaining} covers only the current chunk.
  */
 public final class ByteSource {
   private ByteBuffer buffer;
-  private final @Nullable Supplier<ByteBuffer> more;
+  private final @Nullable Supplier<ByteBuffer> nextChunk;
 
   /** Reads from the buffer's position to its limit; the buffer's own position does not move. */
   public ByteSource(ByteBuffer buffer) {
     this.buffer = buffer.duplicate();
-    this.more = null;
+    this.nextChunk = null;
   }
 
-  /** Reads pieces, this one first; the supplier throws where there are no more. */
-  public ByteSource(byte[] first, Supplier<byte[]> more) {
-    this(ByteBuffer.wrap(first), () -> ByteBuffer.wrap(more.get()));
+  /** Reads chunks, starting with this one. The supplier throws if there are no more. */
+  public ByteSource(byte[] first, Supplier<byte[]> nextChunk) {
+    this(ByteBuffer.wrap(first), () -> ByteBuffer.wrap(nextChunk.get()));
   }
 
-  private ByteSource(ByteBuffer first, Supplier<ByteBuffer> more) {
+  private ByteSource(ByteBuffer first, Supplier<ByteBuffer> nextChunk) {
     this.buffer = first;
-    this.more = more;
+    this.nextChunk = nextChunk;
   }
 
   /** Reads these bytes. */
@@ -38,40 +38,40 @@ public final class ByteSource {
     this(ByteBuffer.wrap(bytes));
   }
 
-  /** Reads bytes where they lie, in however many pieces. */
+  /** Reads a ByteString without copying, however many chunks it has. */
   public static ByteSource of(ByteString bytes) {
-    Iterator<ByteBuffer> pieces = bytes.asReadOnlyByteBufferList().iterator();
+    Iterator<ByteBuffer> chunks = bytes.asReadOnlyByteBufferList().iterator();
     return new ByteSource(
         ByteBuffer.allocate(0),
         () -> {
-          if (!pieces.hasNext()) {
-            throw new CorruptException("more bytes wanted, none left");
+          if (!chunks.hasNext()) {
+            throw new CorruptException("unexpected end of input");
           }
-          return pieces.next();
+          return chunks.next();
         });
   }
 
-  /** Whether so many bytes can be left. */
+  /** Whether this many bytes could remain. */
   public boolean mayHave(long bytes) {
-    return bytes <= (more == null ? remaining() : Integer.MAX_VALUE);
+    return bytes <= (nextChunk == null ? remaining() : Integer.MAX_VALUE);
   }
 
-  /** What was read is not what was written. */
+  /** Thrown when the input is corrupt. */
   public static final class CorruptException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    /** Says what is wrong. */
-    public CorruptException(String what) {
-      super(what);
+    /** Creates the exception with this message. */
+    public CorruptException(String message) {
+      super(message);
     }
   }
 
-  /** The number of bytes left, in this piece where there are several. */
+  /** The number of bytes left; for chunked input, in the current chunk only. */
   public int remaining() {
     return buffer.remaining();
   }
 
-  /** One byte, 0 to 255. */
+  /** Reads one byte, 0 to 255. */
   public int u8() {
     if (!buffer.hasRemaining()) {
       refill();
@@ -79,7 +79,7 @@ public final class ByteSource {
     return buffer.get() & 0xff;
   }
 
-  /** Four bytes, big-endian. */
+  /** Reads four bytes, big-endian. */
   public int u32() {
     if (buffer.remaining() < Integer.BYTES) {
       return ByteBuffer.wrap(raw(Integer.BYTES)).getInt();
@@ -87,7 +87,7 @@ public final class ByteSource {
     return buffer.getInt();
   }
 
-  /** Eight bytes, big-endian. */
+  /** Reads eight bytes, big-endian. */
   public long u64() {
     if (buffer.remaining() < Long.BYTES) {
       return ByteBuffer.wrap(raw(Long.BYTES)).getLong();
@@ -95,7 +95,7 @@ public final class ByteSource {
     return buffer.getLong();
   }
 
-  /** An unsigned number. */
+  /** Reads an unsigned varint. */
   public long varint() {
     long value = 0;
     for (int shift = 0; shift < 64; shift += 7) {
@@ -105,39 +105,39 @@ public final class ByteSource {
         return value;
       }
     }
-    throw new CorruptException("a number of more than ten bytes");
+    throw new CorruptException("varint is longer than ten bytes");
   }
 
   /**
-   * An unsigned number that counts something of at least this many bytes each, so that it cannot
-   * promise more than is left. What comes in pieces may promise as much as an array holds: the
-   * pieces vouch for themselves.
+   * Reads a count of items of at least this many bytes each, and checks it against the remaining
+   * input. For chunked input the count is only checked against the maximum array size, because
+   * chunks are verified separately.
    */
-  public int count(int leastBytesEach) {
+  public int count(int minBytesEach) {
     long value = varint();
     if (value < 0
         || value > Integer.MAX_VALUE - 8
-        || (more == null && value * leastBytesEach > remaining())) {
-      throw new CorruptException("a count of " + value + " with " + remaining() + " bytes left");
+        || (nextChunk == null && value * minBytesEach > remaining())) {
+      throw new CorruptException("invalid count " + value + " with " + remaining() + " bytes left");
     }
     return (int) value;
   }
 
-  /** A signed number. */
+  /** Reads a signed varint. */
   public long signed() {
     long value = varint();
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** Bytes behind their length. */
+  /** Reads length-prefixed bytes. */
   public byte[] block() {
     return raw(count(1));
   }
 
-  /** This many bytes. */
+  /** Reads this many bytes. */
   public byte[] raw(int length) {
-    if (more == null && length > buffer.remaining()) {
-      throw new CorruptException(length + " bytes wanted, " + buffer.remaining() + " left");
+    if (nextChunk == null && length > buffer.remaining()) {
+      throw new CorruptException(length + " bytes expected, " + buffer.remaining() + " left");
     }
     byte[] raw = new byte[length];
     int at = Math.min(length, buffer.remaining());
@@ -151,20 +151,20 @@ public final class ByteSource {
     return raw;
   }
 
-  /** Makes sure that nothing is left. */
+  /** Throws if any input remains. */
   public void end() {
     if (buffer.hasRemaining()) {
-      throw new CorruptException(buffer.remaining() + " bytes too many");
+      throw new CorruptException(buffer.remaining() + " trailing bytes");
     }
   }
 
-  /** The next piece that is not empty. */
+  /** Advances to the next non-empty chunk. */
   private void refill() {
-    if (more == null) {
-      throw new CorruptException("more bytes wanted, none left");
+    if (nextChunk == null) {
+      throw new CorruptException("unexpected end of input");
     }
     do {
-      buffer = more.get();
+      buffer = nextChunk.get();
     } while (!buffer.hasRemaining());
   }
 }

@@ -3,37 +3,34 @@ package io.flotilla.statemachine.bytes;
 import java.util.Arrays;
 
 /**
- * 64-bit floats in Redis's notation.
+ * Parses and formats 64-bit floats as Redis does.
  *
- * <p>Reading is C's {@code strtod} on the whole of the bytes; what is too large, or too small to
- * differ from zero, is refused. Writing is Redis 7.2's: integers up to 2⁶² in plain digits, all
- * else by {@link Grisu}, the shortest digits that read back (nearly always), laid out without an
- * exponent where that is not longer. {@code Double.toString} does neither and changed in JDK 19, so
- * nothing here asks the JDK for a notation.
+ * <p>Parsing follows C's {@code strtod} and must consume all bytes; values that overflow or
+ * underflow to zero are rejected. Formatting follows Redis 7.2: integers up to 2⁶² as plain digits,
+ * and everything else with {@link Grisu}, which nearly always gives the shortest digits that
+ * round-trip, without an exponent unless that is shorter. {@code Double.toString} does neither and
+ * changed in JDK 19, so this class does not use JDK formatting.
  */
 public final class Doubles {
-  /** Up to here an integral value is written as an integer. Source: Redis, {@code d2string}. */
+  /** Integral values up to this are formatted as integers. Source: Redis, {@code d2string}. */
   private static final double INTEGERS_UP_TO = 0x1p62;
 
-  /** Up to here every integer is a double, and digits can be read without rounding. */
+  /** Integers with up to this many digits convert to a double without rounding. */
   private static final int EXACT_DIGITS = 15;
 
   private Doubles() {}
 
-  /**
-   * The value of these bytes, or NaN if they are no float that Redis takes ({@code nan} itself
-   * included).
-   */
+  /** Parses a float. Returns NaN for any input that Redis rejects, including {@code nan}. */
   public static double parse(byte[] bytes) {
     return parse(bytes, true);
   }
 
   /**
-   * The value of a bound of a range of scores, read as {@code strtod} reads it without looking at
-   * its errors: white space may lead, nothing is zero, and what is out of range is infinite or
-   * zero. NaN if the bytes are no float.
+   * Parses a score range bound like {@code strtod} with its errors ignored: leading whitespace is
+   * allowed, empty input is zero, and out-of-range values become infinite or zero. Returns NaN if
+   * the input is not a float.
    */
-  public static double bound(byte[] bytes) {
+  public static double parseRangeBound(byte[] bytes) {
     int start = 0;
     while (start < bytes.length
         && (bytes[start] == ' ' || (bytes[start] >= '\t' && bytes[start] <= '\r'))) {
@@ -43,7 +40,7 @@ public final class Doubles {
     return bytes.length == 0 ? 0 : parse(number, false);
   }
 
-  private static double parse(byte[] bytes, boolean refuseOutOfRange) {
+  private static double parse(byte[] bytes, boolean rejectOutOfRange) {
     if (bytes.length <= EXACT_DIGITS && Integers.isStrict(bytes)) {
       return Integers.parseStrict(bytes);
     }
@@ -54,13 +51,13 @@ public final class Doubles {
       case DECIMAL, HEXADECIMAL -> {
         double value = Double.parseDouble(forJava(bytes, syntax));
         boolean outOfRange =
-            Double.isInfinite(value) || (value == 0 && hasDigitsBeyondZero(bytes, syntax));
-        yield outOfRange && refuseOutOfRange ? Double.NaN : value;
+            Double.isInfinite(value) || (value == 0 && hasNonZeroDigit(bytes, syntax));
+        yield outOfRange && rejectOutOfRange ? Double.NaN : value;
       }
     };
   }
 
-  /** Java wants an exponent behind a hexadecimal number; else it reads the same shapes. */
+  /** Java requires an exponent on a hexadecimal number; otherwise it accepts the same syntax. */
   private static String forJava(byte[] bytes, FloatSyntax syntax) {
     String text = Ascii.text(bytes);
     boolean bare =
@@ -68,25 +65,25 @@ public final class Doubles {
     return bare ? text + "p0" : text;
   }
 
-  private static boolean hasDigitsBeyondZero(byte[] bytes, FloatSyntax syntax) {
-    int place = FloatSyntax.signLength(bytes);
+  private static boolean hasNonZeroDigit(byte[] bytes, FloatSyntax syntax) {
+    int pos = FloatSyntax.signLength(bytes);
     int radix = 10;
     if (syntax == FloatSyntax.HEXADECIMAL) {
-      place += 2;
+      pos += 2;
       radix = 16;
     }
-    for (; place < bytes.length; place++) {
-      if (bytes[place] != '.' && !FloatSyntax.isDigit(bytes[place], radix)) {
-        return false; // the exponent begins
+    for (; pos < bytes.length; pos++) {
+      if (bytes[pos] != '.' && !FloatSyntax.isDigit(bytes[pos], radix)) {
+        return false; // start of the exponent
       }
-      if (bytes[place] != '.' && bytes[place] != '0') {
+      if (bytes[pos] != '.' && bytes[pos] != '0') {
         return true;
       }
     }
     return false;
   }
 
-  /** The value as RESP and ZSCORE show it. */
+  /** Formats the value as RESP and ZSCORE do. */
   public static String format(double value) {
     if (Double.isNaN(value)) {
       return "nan";

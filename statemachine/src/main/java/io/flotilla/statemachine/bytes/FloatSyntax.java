@@ -1,11 +1,12 @@
 package io.flotilla.statemachine.bytes;
 
 /**
- * The shapes of a float that C's {@code strtod} reads, of which Redis wants the whole: a decimal or
- * hexadecimal number with an optional sign, point and exponent, or infinity by name.
+ * The float formats that C's {@code strtod} accepts, matched against the whole input as Redis
+ * requires: a decimal or hexadecimal number with optional sign, point and exponent, or infinity by
+ * name.
  *
- * <p>{@code nan} is well-formed to C and refused by Redis wherever it reads a float, so it counts
- * as no float here. So does leading white space, which C skips and Redis does not allow.
+ * <p>{@code nan} is valid in C but Redis always rejects it, so it is not a float here. Neither is
+ * input with leading whitespace, which C skips and Redis rejects.
  */
 enum FloatSyntax {
   /** Not a float. */
@@ -17,7 +18,7 @@ enum FloatSyntax {
   /** {@code inf} or {@code infinity} in any case. */
   INFINITY;
 
-  /** The shape of these bytes. */
+  /** Classifies these bytes. */
   static FloatSyntax of(byte[] bytes) {
     int start = signLength(bytes);
     int length = bytes.length - start;
@@ -26,7 +27,10 @@ enum FloatSyntax {
     }
     int first = Ascii.lower(bytes[start]);
     if (first == 'i') {
-      return spells(bytes, start, "inf") || spells(bytes, start, "infinity") ? INFINITY : NONE;
+      return restEqualsIgnoreCase(bytes, start, "inf")
+              || restEqualsIgnoreCase(bytes, start, "infinity")
+          ? INFINITY
+          : NONE;
     }
     if (first == '0' && length > 2 && Ascii.lower(bytes[start + 1]) == 'x') {
       return isNumber(bytes, start + 2, 16, 'p') ? HEXADECIMAL : NONE;
@@ -34,39 +38,42 @@ enum FloatSyntax {
     return isNumber(bytes, start, 10, 'e') ? DECIMAL : NONE;
   }
 
-  /** One if the bytes begin with a sign. */
+  /** Returns 1 if the bytes start with a sign, otherwise 0. */
   static int signLength(byte[] bytes) {
     return bytes.length > 0 && (bytes[0] == '-' || bytes[0] == '+') ? 1 : 0;
   }
 
-  /** Digits with at most one point among them, then perhaps an exponent; to the end. */
+  /**
+   * Whether the rest of the input is digits with at most one point, followed by an optional
+   * exponent.
+   */
   private static boolean isNumber(byte[] bytes, int from, int radix, int exponentLetter) {
-    int place = from;
+    int pos = from;
     int digits = 0;
     boolean point = false;
-    for (; place < bytes.length; place++) {
-      if (isDigit(bytes[place], radix)) {
+    for (; pos < bytes.length; pos++) {
+      if (isDigit(bytes[pos], radix)) {
         digits++;
-      } else if (bytes[place] == '.' && !point) {
+      } else if (bytes[pos] == '.' && !point) {
         point = true;
       } else {
         break;
       }
     }
-    if (digits == 0 || place == bytes.length) {
+    if (digits == 0 || pos == bytes.length) {
       return digits > 0;
     }
-    if (Ascii.lower(bytes[place++]) != exponentLetter) {
+    if (Ascii.lower(bytes[pos++]) != exponentLetter) {
       return false;
     }
-    if (place < bytes.length && (bytes[place] == '-' || bytes[place] == '+')) {
-      place++;
+    if (pos < bytes.length && (bytes[pos] == '-' || bytes[pos] == '+')) {
+      pos++;
     }
-    int exponent = place;
-    while (place < bytes.length && isDigit(bytes[place], 10)) {
-      place++;
+    int exponent = pos;
+    while (pos < bytes.length && isDigit(bytes[pos], 10)) {
+      pos++;
     }
-    return place == bytes.length && place > exponent;
+    return pos == bytes.length && pos > exponent;
   }
 
   /** Whether the byte is a digit in this radix, 10 or 16. */
@@ -75,12 +82,12 @@ enum FloatSyntax {
         || (radix == 16 && Ascii.lower(b) >= 'a' && Ascii.lower(b) <= 'f');
   }
 
-  private static boolean spells(byte[] bytes, int from, String lowerCaseWord) {
-    if (bytes.length - from != lowerCaseWord.length()) {
+  private static boolean restEqualsIgnoreCase(byte[] bytes, int from, String lowerCaseKeyword) {
+    if (bytes.length - from != lowerCaseKeyword.length()) {
       return false;
     }
-    for (int i = 0; i < lowerCaseWord.length(); i++) {
-      if (Ascii.lower(bytes[from + i]) != lowerCaseWord.charAt(i)) {
+    for (int i = 0; i < lowerCaseKeyword.length(); i++) {
+      if (Ascii.lower(bytes[from + i]) != lowerCaseKeyword.charAt(i)) {
         return false;
       }
     }

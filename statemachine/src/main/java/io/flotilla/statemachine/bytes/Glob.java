@@ -3,55 +3,52 @@ package io.flotilla.statemachine.bytes;
 import java.util.function.LongConsumer;
 
 /**
- * Patterns of KEYS, SCAN, PSUBSCRIBE and CONFIG GET: {@code *} any bytes, {@code ?} any byte,
- * {@code [a-c]} and {@code [^a-c]} classes, {@code \} takes away a byte's meaning.
+ * Glob patterns for KEYS, SCAN, PSUBSCRIBE and CONFIG GET: {@code *} matches any bytes, {@code ?}
+ * any byte, {@code [a-c]} and {@code [^a-c]} are classes, and {@code \} escapes a byte.
  *
- * <p>The oddities are Redis's: a class may end with the pattern instead of {@code ]}; a range may
- * be written backwards; within a class a {@code -} counts only between two bytes, of which the
- * second may be {@code ]}; a lone {@code \} at the end stands for itself; the empty string matches
- * only the empty pattern. Bytes compare as signed numbers in ranges, as C's {@code char} does.
+ * <p>Redis's quirks are preserved: a class may be terminated by the end of the pattern instead of
+ * {@code ]}; a range may be reversed; within a class {@code -} forms a range only between two
+ * bytes, of which the second may be {@code ]}; a trailing {@code \} is literal; the empty string
+ * matches only the empty pattern. Ranges compare bytes as signed, like C's {@code char}.
  *
- * <p>Only the last star is ever gone back to: where what follows a star has failed at every place,
- * an earlier star cannot help, since it would only begin further to the right. So the cost is at
- * most the product of the lengths, which a command pays for as it goes. Redis goes back to every
- * star, and since 7.0.15 and 7.2.6 gives up behind {@value #MAX_STARS} of them; here too, so that
- * the same keys are found.
+ * <p>The matcher backtracks only to the last star: if the part after a star fails at every offset,
+ * an earlier star cannot help, since it would only start further right. The cost is therefore at
+ * most the product of the lengths, and is charged to the command incrementally. Redis backtracks to
+ * every star, and since 7.0.15 and 7.2.6 gives up after {@value #MAX_STARS} of them; this class has
+ * the same limit, so that the same keys match.
  */
 public final class Glob {
   private static final int NO_STAR = -1;
 
-  /** What needs more stars than these to match does not; one at the very end does not count. */
+  /** A match that needs more stars than this fails. A trailing star does not count. */
   private static final int MAX_STARS = 1000;
 
-  /** The bytes of the pattern that are compared in one step of about 10 ns. */
+  /** Pattern bytes compared per step of about 10 ns. */
   private static final int COMPARISONS_PER_STEP = 4;
 
-  /** The comparisons after which a long match reports its work. */
+  /** A long match reports its work after this many comparisons. */
   private static final int REPORTED_COMPARISONS = 1 << 16;
 
   private final byte[] pattern;
   private final boolean ignoreCase;
 
-  /** A pattern in which the case of letters counts. */
+  /** Creates a case-sensitive pattern. */
   public Glob(byte[] pattern) {
     this(pattern, false);
   }
 
-  /** A pattern. */
+  /** Creates a pattern. */
   public Glob(byte[] pattern, boolean ignoreCase) {
     this.pattern = pattern;
     this.ignoreCase = ignoreCase;
   }
 
-  /** Whether it matches everything, by being one star. */
+  /** Whether the pattern is a single star, which matches everything. */
   public boolean isEverything() {
     return pattern.length == 1 && pattern[0] == '*';
   }
 
-  /**
-   * Whether nothing in it has a special meaning: it matches the bytes equal to itself, and nothing
-   * else.
-   */
+  /** Whether the pattern has no special characters, and so matches only identical bytes. */
   public boolean isLiteral() {
     for (byte b : pattern) {
       if (b == '*' || b == '?' || b == '[' || b == '\\') {
@@ -66,20 +63,23 @@ public final class Glob {
     return matches(bytes, steps -> {});
   }
 
-  /** The same, and reports its steps of work as it goes; {@code work} may end it by throwing. */
+  /**
+   * Matches and reports the steps of work incrementally; {@code work} may abort the match by
+   * throwing.
+   */
   public boolean matches(byte[] bytes, LongConsumer work) {
     if (bytes.length == 0) {
       return pattern.length == 0; // in Redis no star matches the empty string
     }
-    int at = 0; // in the pattern
-    int i = 0; // in the bytes
-    int star = NO_STAR; // behind the last star
-    int starred = 0; // where in the bytes what follows the star was tried last
-    int stars = 0; // neighbours count as one
+    int at = 0; // position in the pattern
+    int i = 0; // position in the input
+    int star = NO_STAR; // pattern position after the last star
+    int starred = 0; // input position of the last attempt after that star
+    int stars = 0; // consecutive stars count as one
     long compared = 0;
     while (i < bytes.length) {
       if (at < pattern.length && pattern[at] == '*') {
-        star = behindStars(at);
+        star = skipStars(at);
         compared += star - at;
         at = star;
         starred = i;
@@ -106,12 +106,12 @@ public final class Glob {
         compared = 0;
       }
     }
-    int end = i == bytes.length ? behindStars(at) : at;
+    int end = i == bytes.length ? skipStars(at) : at;
     work.accept((compared + end - at) / COMPARISONS_PER_STEP);
     return i == bytes.length && end == pattern.length;
   }
 
-  private int behindStars(int from) {
+  private int skipStars(int from) {
     int at = from;
     while (at < pattern.length && pattern[at] == '*') {
       at++;
@@ -119,7 +119,7 @@ public final class Glob {
     return at;
   }
 
-  /** Where the pattern goes on after its next token; negated if the byte does not match it. */
+  /** Returns the pattern position after the next token, negated if the byte does not match it. */
   private int step(int at, byte b) {
     return switch (pattern[at]) {
       case '?' -> at + 1;
@@ -142,7 +142,7 @@ public final class Glob {
     boolean found = false;
     while (at < pattern.length && pattern[at] != ']') {
       if (pattern[at] == '\\' && at + 1 < pattern.length) {
-        found |= pattern[at + 1] == b; // Redis heeds the case here, whatever was asked
+        found |= pattern[at + 1] == b; // Redis is always case-sensitive here
         at += 2;
       } else if (at + 2 < pattern.length && pattern[at + 1] == '-') {
         found |= isBetween(pattern[at], pattern[at + 2], b);
@@ -152,8 +152,8 @@ public final class Glob {
         at++;
       }
     }
-    int behind = Math.min(at + 1, pattern.length);
-    return found == negated ? -behind : behind;
+    int end = Math.min(at + 1, pattern.length);
+    return found == negated ? -end : end;
   }
 
   private boolean isBetween(byte one, byte other, byte b) {

@@ -3,15 +3,15 @@ package io.flotilla.statemachine.bytes;
 import java.math.BigInteger;
 
 /**
- * Grisu2: the digits of a 64-bit float, short and always reading back as the same value.
+ * Grisu2: formats a 64-bit float with few digits that always round-trip.
  *
- * <p>Every decimal between the two midpoints to the neighbouring floats reads back as the float, so
- * the digits may stop as soon as they name a place between the midpoints. Grisu scales the float
+ * <p>Every decimal between the midpoints to the two neighboring floats parses back to the float, so
+ * digit generation can stop as soon as the number is between the midpoints. Grisu scales the float
  * and both midpoints by a cached power of ten, with 64-bit fractions, so that the integer part has
- * at most ten digits; the rounding of the cache and of the product costs a unit in the last place
- * at either end, which is taken off the interval. That makes it fast, and in about one of a
- * thousand floats a digit longer than the shortest: the price that Redis pays since 7.2, and so do
- * we, digit by digit.
+ * at most ten digits. Rounding the cache and the product costs one ulp at either end, which is
+ * subtracted from the interval. This is fast, but for about one float in a thousand gives one digit
+ * more than the shortest form. Redis has done the same since 7.2, and the output here matches it
+ * exactly.
  *
  * <pre>
  *      lower                value                upper          all scaled by 10^-k
@@ -21,17 +21,17 @@ import java.math.BigInteger;
  * </pre>
  *
  * <p>Source: Florian Loitsch, "Printing floating-point numbers quickly and accurately with
- * integers", PLDI 2010. The layout of the digits is Redis 7.2's.
+ * integers", PLDI 2010. The layout of the digits follows Redis 7.2.
  */
 final class Grisu {
   private static final int FIRST_POWER = -348;
   private static final int POWER_STEP = 8;
   private static final int POWERS = 87;
 
-  /** The scaled exponent lies between these, so that the integer part fits 32 bits. */
-  private static final int LEAST_EXPONENT = -60;
+  /** Range of the scaled exponent, chosen so that the integer part fits in 32 bits. */
+  private static final int MIN_EXPONENT = -60;
 
-  private static final int MOST_EXPONENT = -32;
+  private static final int MAX_EXPONENT = -32;
   private static final double LOG_10_OF_2 = 0.30102999566398114;
   private static final long HIDDEN_BIT = 1L << 52;
   private static final int BIAS = 1023 + 52;
@@ -54,7 +54,7 @@ final class Grisu {
 
   private Grisu() {}
 
-  /** The notation of a finite value other than zero. */
+  /** Formats a finite, nonzero value. */
   static String format(double value) {
     Grisu grisu = new Grisu();
     grisu.find(Double.doubleToRawLongBits(value));
@@ -74,20 +74,20 @@ final class Grisu {
     }
     int excess = scaled.bitLength() - 64;
     BigInteger rounded =
-        scaled.add(BigInteger.ONE.shiftLeft(excess - 1)).shiftRight(excess); // halves do not occur
+        scaled.add(BigInteger.ONE.shiftLeft(excess - 1)).shiftRight(excess); // ties cannot occur
     FRACTIONS[i] = rounded.longValue();
     EXPONENTS[i] = exponent + excess;
   }
 
-  /** The place in the cache whose power brings a number of this exponent into range. */
+  /** Returns the index of the cached power that scales a number with this exponent into range. */
   private static int cachedFor(int exponent) {
     int guess = (int) (-(exponent + POWERS) * LOG_10_OF_2);
     int i = (guess - FIRST_POWER) / POWER_STEP;
     while (true) {
       int scaled = exponent + EXPONENTS[i] + 64;
-      if (scaled < LEAST_EXPONENT) {
+      if (scaled < MIN_EXPONENT) {
         i++;
-      } else if (scaled > MOST_EXPONENT) {
+      } else if (scaled > MAX_EXPONENT) {
         i--;
       } else {
         return i;
@@ -103,7 +103,7 @@ final class Grisu {
       fraction |= HIDDEN_BIT;
       exponent = biased - BIAS;
     }
-    // the midpoints above and below; below a power of two the lower neighbour is nearer
+    // the upper and lower midpoints; at a power of two the lower neighbor is closer
     long upper = (fraction << 1) + 1;
     int shift = Long.numberOfLeadingZeros(upper);
     int common = exponent - 1 - shift;
@@ -132,8 +132,8 @@ final class Grisu {
   }
 
   /**
-   * Takes digits off {@code upper}, a fixed-point number with {@code point} fractional bits, until
-   * what is left is within {@code delta}; then steps back towards the value.
+   * Generates digits from {@code upper}, a fixed-point number with {@code point} fractional bits,
+   * until the remainder is within {@code delta}; then rounds toward the value.
    */
   private void generate(long upper, long delta, long distance, int point) {
     long integer = upper >>> point;
@@ -149,17 +149,17 @@ final class Grisu {
         return;
       }
     }
-    long room = delta;
+    long scaledDelta = delta;
     long scale = 1;
-    for (int beyond = 1; ; beyond++) {
+    for (int fractionDigits = 1; ; fractionDigits++) {
       fraction *= 10;
-      room *= 10;
+      scaledDelta *= 10;
       scale *= 10;
       append(fraction >>> point);
       fraction &= (1L << point) - 1;
-      if (Long.compareUnsigned(fraction, room) < 0) {
-        power -= beyond;
-        approach(room, fraction, 1L << point, distance * scale);
+      if (Long.compareUnsigned(fraction, scaledDelta) < 0) {
+        power -= fractionDigits;
+        approach(scaledDelta, fraction, 1L << point, distance * scale);
         return;
       }
     }
@@ -171,7 +171,7 @@ final class Grisu {
     }
   }
 
-  /** Lowers the last digit while that brings the number nearer to the value. */
+  /** Decrements the last digit while that brings the number closer to the value. */
   private void approach(long delta, long rest, long unit, long distance) {
     long at = rest;
     while (Long.compareUnsigned(at, distance) < 0
@@ -184,8 +184,8 @@ final class Grisu {
   }
 
   /**
-   * Plain digits with up to six zeros behind them; a point among or before the digits where at most
-   * six digits stand behind it, or the exponent would be less than four; else an exponent.
+   * Uses plain digits if there are at most six trailing zeros; a decimal point if at most six
+   * digits follow it or the exponent's magnitude is below four; otherwise scientific notation.
    */
   private String layOut(boolean negative) {
     StringBuilder text = new StringBuilder(26);

@@ -3,8 +3,8 @@ package io.flotilla.statemachine.bytes;
 /**
  * The hash slot of a key: CRC16/XMODEM of the key, or of its hash tag, modulo 16384.
  *
- * <p>A hash tag is what stands between the first {@code '{'} and the first {@code '}'} behind it,
- * if that is not empty. Source: the Redis Cluster specification, "Hash tags".
+ * <p>A hash tag is the non-empty text between the first {@code '{'} and the first {@code '}'} after
+ * it. Source: the Redis Cluster specification, "Hash tags".
  */
 public final class HashSlot {
   /** The number of slots, fixed by the protocol. */
@@ -12,17 +12,20 @@ public final class HashSlot {
 
   private static final char[] TABLE = table();
 
-  /** What a byte does to the CRC of what it stands one, two or three bytes before the end of. */
-  private static final char[] TABLE_1 = oneFurther(TABLE);
+  /**
+   * Slicing tables: the CRC contribution of a byte that is followed by one, two or three more
+   * bytes.
+   */
+  private static final char[] TABLE_1 = nextTable(TABLE);
 
-  private static final char[] TABLE_2 = oneFurther(TABLE_1);
-  private static final char[] TABLE_3 = oneFurther(TABLE_2);
+  private static final char[] TABLE_2 = nextTable(TABLE_1);
+  private static final char[] TABLE_3 = nextTable(TABLE_2);
 
   private HashSlot() {}
 
   /**
-   * The slot of this key, 0 to 16383: one pass over a key without a brace, as most are; four bytes
-   * at a time, whose loads do not wait for one another.
+   * Returns the slot of this key, 0 to 16383. A key without a brace, the common case, takes one
+   * pass, four bytes at a time with independent loads.
    */
   public static int of(byte[] key) {
     int crc = 0;
@@ -79,12 +82,12 @@ public final class HashSlot {
     return -1;
   }
 
-  private static char[] oneFurther(char[] table) {
-    char[] further = new char[256];
+  private static char[] nextTable(char[] table) {
+    char[] next = new char[256];
     for (int i = 0; i < 256; i++) {
-      further[i] = (char) step(table[i], (byte) 0);
+      next[i] = (char) step(table[i], (byte) 0);
     }
-    return further;
+    return next;
   }
 
   private static char[] table() {

@@ -1,19 +1,19 @@
 package io.flotilla.statemachine.bytes;
 
 /**
- * Signed 64-bit integers in Redis's strict notation: an optional minus, no leading zero, no plus,
- * no space, no {@code -0}.
+ * Signed 64-bit integers in Redis's strict format: an optional minus, no leading zero, no plus, no
+ * space, no {@code -0}.
  *
- * <p>Strictness is what lets a string that looks like an integer be stored as one and come back as
- * the same bytes. Source: Redis, {@code string2ll}.
+ * <p>The strict format lets a string be stored as an integer and converted back to the same bytes.
+ * Source: Redis, {@code string2ll}.
  */
 public final class Integers {
-  /** The most characters that a 64-bit integer takes: {@code -9223372036854775808}. */
+  /** Maximum length of a formatted 64-bit integer: {@code -9223372036854775808}. */
   public static final int MAX_LENGTH = 20;
 
   private Integers() {}
 
-  /** Whether the bytes are an integer in strict notation that fits 64 bits. */
+  /** Whether the bytes are a 64-bit integer in the strict format. */
   public static boolean isStrict(byte[] bytes) {
     int length = bytes.length;
     if (length == 0 || length > MAX_LENGTH) {
@@ -48,7 +48,7 @@ public final class Integers {
     return true;
   }
 
-  /** The value of bytes for which {@link #isStrict} holds. */
+  /** Parses bytes that satisfy {@link #isStrict}. */
   public static long parseStrict(byte[] bytes) {
     boolean negative = bytes[0] == '-';
     long value = 0;
@@ -58,7 +58,7 @@ public final class Integers {
     return negative ? value : -value;
   }
 
-  /** The decimal notation. */
+  /** Formats the value in decimal. */
   public static byte[] format(long value) {
     return Ascii.bytes(Long.toString(value));
   }

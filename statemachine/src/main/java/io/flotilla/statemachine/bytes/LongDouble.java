@@ -6,34 +6,37 @@ import java.math.RoundingMode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An 80-bit float, as INCRBYFLOAT and HINCRBYFLOAT count with: C's {@code long double} on x86, a
- * fraction of 64 bits and an exponent of 15.
+ * An 80-bit float for INCRBYFLOAT and HINCRBYFLOAT: C's {@code long double} on x86, with a 64-bit
+ * mantissa and a 15-bit exponent.
  *
  * <p>Java has no such type, and with 64-bit floats {@code 0.1 + 0.2} would not be {@code 0.3} as it
- * is in Redis. So the value is kept as {@code mantissa × 2^exponent} with a mantissa of at most 64
- * bits, and each result is rounded to that, half to even, as the hardware does. Source: Intel's
- * manual, "x87 FPU floating-point data types".
+ * is in Redis. The value is therefore stored as {@code mantissa × 2^exponent}, and each result is
+ * rounded half to even to a 64-bit mantissa, as the hardware does. Source: Intel's manual, "x87 FPU
+ * floating-point data types".
  *
- * <p>The sign of zero is not kept: Redis never shows it here.
+ * <p>The sign of zero is not stored, because Redis never shows it here.
  */
 public final class LongDouble {
-  /** Zero, where an absent value begins. */
+  /** Zero, the initial value of a missing key. */
   public static final LongDouble ZERO = new LongDouble(BigInteger.ZERO, 0);
 
-  /** Infinities, and their difference: whatever is no number that Redis would store. */
+  /** Represents infinities and NaN, which Redis does not store. */
   private static final LongDouble NOT_FINITE = new LongDouble(BigInteger.ONE, Integer.MAX_VALUE);
 
-  /** Redis reads numbers of fewer bytes than this. */
+  /** Redis only parses numbers shorter than this. */
   public static final int MAX_LENGTH = 5 * 1024;
 
   private static final int PRECISION = 64;
-  private static final int LEAST_EXPONENT = -16445;
-  private static final int MOST_EXPONENT = 16384;
+  private static final int MIN_EXPONENT = -16445;
+  private static final int MAX_EXPONENT = 16384;
 
-  /** Beyond this power of ten, with at most {@link #MAX_LENGTH} digits, all is infinite or zero. */
+  /**
+   * Beyond this power of ten, every number of at most {@link #MAX_LENGTH} digits is infinite or
+   * zero.
+   */
   private static final int MAX_TEN = 20_000;
 
-  /** Beyond this power of two, likewise. */
+  /** The same limit as a power of two. */
   private static final int MAX_TWO = 60_000;
 
   /** Fractional digits shown. */
@@ -51,8 +54,8 @@ public final class LongDouble {
   }
 
   /**
-   * The value of these bytes by {@code strtold}'s rules, or null if they are no float, or out of
-   * range. Infinity is a value.
+   * Parses like {@code strtold}. Returns null if the input is not a float or is out of range.
+   * Infinity is accepted.
    */
   public static @Nullable LongDouble parse(byte[] bytes) {
     if (bytes.length >= MAX_LENGTH) {
@@ -70,22 +73,25 @@ public final class LongDouble {
   }
 
   /**
-   * About the steps of 10 ns for parsing this text, adding it and formatting the sum. They grow
-   * with its digits and with its exponent.
+   * Estimates the steps of 10 ns for parsing this text, adding it and formatting the sum. The cost
+   * grows with its digits and its exponent.
    */
   public static long steps(byte[] text) {
     if (text.length >= MAX_LENGTH) {
       return 0;
     }
-    int mark = text.length - 2;
-    while (mark >= 0 && (text[mark] | 0x20) != 'e' && (text[mark] | 0x20) != 'p') {
-      mark--;
+    int exponentPos = text.length - 2;
+    while (exponentPos >= 0
+        && (text[exponentPos] | 0x20) != 'e'
+        && (text[exponentPos] | 0x20) != 'p') {
+      exponentPos--;
     }
-    long power = mark < 0 ? 0 : Math.min(Math.abs((long) exponent(text, mark + 1)), MAX_TEN);
+    long power =
+        exponentPos < 0 ? 0 : Math.min(Math.abs((long) exponent(text, exponentPos + 1)), MAX_TEN);
     return BASE_STEPS + DIGIT_STEPS * (text.length + power);
   }
 
-  /** A finite 64-bit float, exactly. */
+  /** Converts a finite 64-bit float exactly. */
   public static LongDouble of(double value) {
     if (!Double.isFinite(value)) {
       return NOT_FINITE;
@@ -114,16 +120,16 @@ public final class LongDouble {
     return rounded(sum, common, false);
   }
 
-  /** Whether it is a number. */
-  @SuppressWarnings("ReferenceEquality") // there is one such object
+  /** Whether the value is finite. */
+  @SuppressWarnings("ReferenceEquality") // singleton
   public boolean isFinite() {
     return this != NOT_FINITE;
   }
 
-  /** Seventeen fractional digits, half to even, without the zeros at their end. */
+  /** Formats with 17 fractional digits, rounded half to even, without trailing zeros. */
   public byte[] format() {
     if (!isFinite()) {
-      throw new IllegalStateException("an infinite float is not stored");
+      throw new IllegalStateException("cannot format a non-finite value");
     }
     if (exponent >= 0) {
       return Ascii.bytes(mantissa.shiftLeft(exponent).toString());
@@ -135,27 +141,27 @@ public final class LongDouble {
     return Ascii.bytes(shown.signum() == 0 ? "0" : shown.stripTrailingZeros().toPlainString());
   }
 
-  // ---------------------------------------------------------------- reading
+  // ---------------------------------------------------------------- parsing
 
-  /** What strtold calls out of range is no number: too large, or too small to differ from zero. */
+  /** Rejects values that strtold reports as out of range: overflow, or underflow to zero. */
   private static @Nullable LongDouble inRange(@Nullable LongDouble value) {
     return value == null || !value.isFinite() ? null : value;
   }
 
   /**
-   * The number from {@code from} on, whose shape was checked, with the sign at the beginning; null
-   * where it is not zero and becomes zero.
+   * Parses an already validated number starting at {@code from}, taking the sign from the first
+   * byte. Returns null if it underflows to zero.
    */
   private static @Nullable LongDouble scan(byte[] bytes, int from, int radix) {
     StringBuilder digits = new StringBuilder();
     int fractional = 0;
     boolean point = false;
-    int place = from;
-    for (; place < bytes.length; place++) {
-      if (bytes[place] == '.') {
+    int pos = from;
+    for (; pos < bytes.length; pos++) {
+      if (bytes[pos] == '.') {
         point = true;
-      } else if (FloatSyntax.isDigit(bytes[place], radix)) {
-        digits.append((char) bytes[place]);
+      } else if (FloatSyntax.isDigit(bytes[pos], radix)) {
+        digits.append((char) bytes[pos]);
         fractional += point ? 1 : 0;
       } else {
         break;
@@ -168,7 +174,7 @@ public final class LongDouble {
     if (bytes[0] == '-') {
       number = number.negate();
     }
-    int scale = place < bytes.length ? exponent(bytes, place + 1) : 0;
+    int scale = pos < bytes.length ? exponent(bytes, pos + 1) : 0;
     LongDouble value =
         radix == 16
             ? rounded(number, scale - 4 * fractional, false)
@@ -176,13 +182,13 @@ public final class LongDouble {
     return value.mantissa.signum() == 0 ? null : value;
   }
 
-  /** An exponent, cut off where all is infinite or zero beyond. */
+  /** Parses an exponent, saturating once every result would be infinite or zero. */
   private static int exponent(byte[] bytes, int from) {
     boolean negative = bytes[from] == '-';
-    int place = negative || bytes[from] == '+' ? from + 1 : from;
+    int pos = negative || bytes[from] == '+' ? from + 1 : from;
     int value = 0;
-    for (; place < bytes.length && value < 10 * MAX_TWO; place++) {
-      value = value * 10 + (bytes[place] - '0');
+    for (; pos < bytes.length && value < 10 * MAX_TWO; pos++) {
+      value = value * 10 + (bytes[pos] - '0');
     }
     return negative ? -value : value;
   }
@@ -204,29 +210,29 @@ public final class LongDouble {
   }
 
   /**
-   * {@code number × 2^power}, and a little more in magnitude if {@code sticky}, as the nearest
-   * value; half to even.
+   * Rounds {@code number × 2^power} to the nearest value, half to even. {@code sticky} means that
+   * the true magnitude is slightly larger.
    */
   private static LongDouble rounded(BigInteger number, int power, boolean sticky) {
     BigInteger magnitude = number.abs();
-    int drop = Math.max(magnitude.bitLength() - PRECISION, LEAST_EXPONENT - power);
-    BigInteger kept = magnitude;
+    int drop = Math.max(magnitude.bitLength() - PRECISION, MIN_EXPONENT - power);
+    BigInteger truncated = magnitude;
     int exponent = power;
     if (drop > 0) {
-      kept = magnitude.shiftRight(drop);
+      truncated = magnitude.shiftRight(drop);
       exponent = power + drop;
       boolean half = magnitude.testBit(drop - 1);
       boolean beyondHalf = half && (sticky || magnitude.getLowestSetBit() < drop - 1);
-      if (beyondHalf || (half && kept.testBit(0))) {
-        kept = kept.add(BigInteger.ONE);
+      if (beyondHalf || (half && truncated.testBit(0))) {
+        truncated = truncated.add(BigInteger.ONE);
       }
     }
-    if (kept.signum() == 0) {
+    if (truncated.signum() == 0) {
       return ZERO;
     }
-    if (kept.bitLength() + (long) exponent > MOST_EXPONENT) {
+    if (truncated.bitLength() + (long) exponent > MAX_EXPONENT) {
       return NOT_FINITE;
     }
-    return new LongDouble(number.signum() < 0 ? kept.negate() : kept, exponent);
+    return new LongDouble(number.signum() < 0 ? truncated.negate() : truncated, exponent);
   }
 }

@@ -2,16 +2,16 @@ package io.flotilla.statemachine.bytes;
 
 import java.util.HexFormat;
 
-/** Bytes of any kind, such as a key, so that people can read them in a message. */
+/** Formats arbitrary bytes, such as a key, for human-readable messages. */
 public final class Printable {
-  private static final int MOST_BYTES = 80;
+  private static final int MAX_BYTES = 80;
 
   private Printable() {}
 
-  /** In quotes, with {@code \x..} for what cannot be printed; the beginning of what is long. */
+  /** Quotes the bytes, escapes unprintable ones as {@code \x..}, and truncates long input. */
   public static String quoted(byte[] bytes) {
     StringBuilder text = new StringBuilder("\"");
-    for (int i = 0; i < Math.min(bytes.length, MOST_BYTES); i++) {
+    for (int i = 0; i < Math.min(bytes.length, MAX_BYTES); i++) {
       char c = (char) (bytes[i] & 0xff);
       if (c == '"' || c == '\\') {
         text.append('\\').append(c);
@@ -21,6 +21,6 @@ public final class Printable {
         text.append("\\x").append(HexFormat.of().toHexDigits(bytes[i]));
       }
     }
-    return text.append(bytes.length > MOST_BYTES ? "\"…" : "\"").toString();
+    return text.append(bytes.length > MAX_BYTES ? "\"…" : "\"").toString();
   }
 }

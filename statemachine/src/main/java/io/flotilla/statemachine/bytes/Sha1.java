@@ -4,7 +4,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** SHA-1, by which clients name scripts. */
+/** SHA-1 digests, which identify scripts. */
 public final class Sha1 {
   private Sha1() {}
 

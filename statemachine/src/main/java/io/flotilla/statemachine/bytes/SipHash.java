@@ -5,12 +5,12 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * SipHash-1-3 under a 128-bit key: a hash that a client who does not know the key cannot flood with
+ * SipHash-1-3 with a 128-bit key. A client that does not know the key cannot flood it with
  * collisions.
  *
- * <p>One compression round and three finalisation rounds, as Rust's standard maps and Ruby use;
+ * <p>Uses one compression round and three finalization rounds, like Rust's standard maps and Ruby;
  * Redis uses 1-2. Source: Aumasson and Bernstein, "SipHash: a fast short-input PRF". The key is
- * replicated state: all replicas place and walk keys alike.
+ * replicated state, so all replicas store and iterate over keys in the same order.
  */
 public final class SipHash {
   private static final VarHandle LONG =
@@ -19,7 +19,7 @@ public final class SipHash {
   private final long k0;
   private final long k1;
 
-  /** A hash under this key. */
+  /** Creates a hash function with this key. */
   public SipHash(long k0, long k1) {
     this.k0 = k0;
     this.k1 = k1;
@@ -86,12 +86,12 @@ public final class SipHash {
     return m;
   }
 
-  /** Begins a hash over bytes that come in pieces: the same as over all of them at once. */
+  /** Starts an incremental hash, which gives the same result as hashing all bytes at once. */
   public Stream stream() {
     return new Stream(k0, k1);
   }
 
-  /** A hash under way; where pieces begin and end does not matter. */
+  /** An incremental hash. Chunk boundaries do not affect the result. */
   public static final class Stream {
     private long v0;
     private long v1;
@@ -108,7 +108,7 @@ public final class SipHash {
       v3 = k1 ^ 0x7465646279746573L;
     }
 
-    /** Goes on with {@code length} bytes from {@code offset}. */
+    /** Adds {@code length} bytes from {@code offset}. */
     public void update(byte[] bytes, int offset, int length) {
       total += length;
       int at = offset;
@@ -123,7 +123,7 @@ public final class SipHash {
         }
         word((long) LONG.get(rest, 0));
       }
-      long a = v0; // in registers: fields would be written for each word
+      long a = v0; // locals stay in registers; fields would be written for each word
       long b = v1;
       long c = v2;
       long d = v3;
@@ -150,7 +150,7 @@ public final class SipHash {
       System.arraycopy(bytes, at, rest, 0, restBytes);
     }
 
-    /** The hash of all pieces; nothing may follow. */
+    /** Returns the hash of all chunks. The stream must not be used afterward. */
     public long finish() {
       long last = total << 56;
       for (int i = restBytes - 1; i >= 0; i--) {

@@ -9,9 +9,9 @@ import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Some hash slots. Immutable. */
+/** An immutable set of hash slots. */
 public final class SlotSet {
-  /** No slot. */
+  /** The empty set. */
   public static final SlotSet NONE = new SlotSet(new BitSet());
 
   private final BitSet bits;
@@ -20,12 +20,12 @@ public final class SlotSet {
     this.bits = bits;
   }
 
-  /** These slots. */
+  /** Creates a set of these slots. */
   public static SlotSet of(IntStream slots) {
     return new SlotSet(slots.collect(BitSet::new, BitSet::set, BitSet::or));
   }
 
-  /** The slots of ranges whose ends are included; what is no slot is left out. */
+  /** Creates a set from inclusive ranges, skipping invalid slots. */
   public static <R> SlotSet of(List<R> ranges, ToIntFunction<R> first, ToIntFunction<R> last) {
     BitSet bits = new BitSet();
     for (R range : ranges) {
@@ -35,42 +35,42 @@ public final class SlotSet {
     return new SlotSet(bits);
   }
 
-  /** The slots whose bits are set. */
-  public static SlotSet of(long[] words) {
-    return new SlotSet(BitSet.valueOf(words));
+  /** Creates a set from a bitmap. */
+  public static SlotSet of(long[] bitmap) {
+    return new SlotSet(BitSet.valueOf(bitmap));
   }
 
-  /** Whether the slot is one of them. */
+  /** Whether the set contains this slot. */
   public boolean has(int slot) {
     return slot >= 0 && bits.get(slot);
   }
 
-  /** Whether there is none. */
+  /** Whether the set is empty. */
   public boolean isEmpty() {
     return bits.isEmpty();
   }
 
-  /** How many they are. */
+  /** The number of slots. */
   public int size() {
     return bits.cardinality();
   }
 
-  /** The lowest, or −1. */
+  /** The lowest slot, or −1. */
   public int first() {
     return bits.nextSetBit(0);
   }
 
-  /** All of them, ascending. */
+  /** All slots in ascending order. */
   public IntStream stream() {
     return bits.stream();
   }
 
-  /** Those of them for which this holds. */
+  /** Returns the slots that match the predicate. */
   public SlotSet where(IntPredicate test) {
     return of(stream().filter(test));
   }
 
-  /** The longest ranges, ascending, each made of its first and its last slot. */
+  /** Returns the maximal ranges in ascending order, each built from its first and last slot. */
   public <R> List<R> ranges(BiFunction<Integer, Integer, R> range) {
     List<R> ranges = new ArrayList<>();
     for (int first = first(); first >= 0; ) {

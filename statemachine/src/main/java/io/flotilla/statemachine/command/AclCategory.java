@@ -4,7 +4,9 @@ import java.util.Arrays;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** The categories that access rules name, as in {@code +@read}. Source: Redis's ACL categories. */
+/**
+ * The command categories used in ACL rules, as in {@code +@read}. Source: Redis's ACL categories.
+ */
 public enum AclCategory {
   KEYSPACE,
   READ,
@@ -28,12 +30,12 @@ public enum AclCategory {
   TRANSACTION,
   SCRIPTING;
 
-  /** The name, as {@code ACL CAT} and {@code COMMAND INFO} show it behind the {@code @}. */
+  /** The name that {@code ACL CAT} and {@code COMMAND INFO} show after the {@code @}. */
   public String redisName() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** The one of this name, in any case; null if there is none. */
+  /** Returns the category with this name, ignoring case, or null if there is none. */
   public static @Nullable AclCategory named(String name) {
     return Arrays.stream(values())
         .filter(each -> each.name().equalsIgnoreCase(name))

@@ -6,13 +6,13 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * A command's arguments, its name at place 0, with Redis's ways of reading them. What cannot be
- * read ends the command with Redis's error, so read before you change.
+ * A command's arguments, with the command name at index 0, and Redis-compatible parsers for them. A
+ * parse failure aborts the command with Redis's error, so parse everything before modifying state.
  */
 public final class Arguments {
   private final byte[][] argv;
 
-  /** Arguments over this array, which is not copied. */
+  /** Wraps this array without copying it. */
   public Arguments(byte[][] argv) {
     this.argv = argv;
   }
@@ -22,77 +22,83 @@ public final class Arguments {
     return argv.length;
   }
 
-  /** The argument at this place; the name (in the client's spelling) at 0. Never to be changed. */
-  public byte[] at(int place) {
-    return argv[place];
+  /**
+   * The argument at this index; index 0 is the command name as the client sent it. Must not be
+   * modified.
+   */
+  public byte[] at(int index) {
+    return argv[index];
   }
 
-  /** The argument at this place as text, one char a byte: to be quoted in an error. */
-  public String text(int place) {
-    return Ascii.text(argv[place]);
+  /** The argument at this index as text, one char per byte, for quoting in errors. */
+  public String text(int index) {
+    return Ascii.text(argv[index]);
   }
 
-  /** All arguments, never to be changed. */
+  /** All arguments. Must not be modified. */
   public byte[][] all() {
     return argv;
   }
 
   /**
-   * Whether the argument at this place spells the word, given in upper case, in any case. False
-   * behind the end.
+   * Whether the argument at this index equals this uppercase keyword, ignoring case. False if the
+   * index is past the end.
    */
-  public boolean is(int place, String upperCaseWord) {
-    return place < argv.length && Ascii.spells(argv[place], upperCaseWord);
+  public boolean is(int index, String upperCaseKeyword) {
+    return index < argv.length && Ascii.equalsIgnoreCase(argv[index], upperCaseKeyword);
   }
 
-  /** The 64-bit integer at this place. */
-  public long integer(int place) {
-    return integer(place, Errors.NOT_AN_INTEGER);
+  /** Parses the 64-bit integer at this index. */
+  public long integer(int index) {
+    return integer(index, RedisErrors.NOT_AN_INTEGER);
   }
 
-  /** The 64-bit integer at this place, or else this error. */
-  public long integer(int place, Reply.Error otherwise) {
-    byte[] bytes = argv[place];
+  /** Parses the 64-bit integer at this index, or fails with this error. */
+  public long integer(int index, Reply.Error error) {
+    byte[] bytes = argv[index];
     if (!Integers.isStrict(bytes)) {
-      throw new CommandException(otherwise);
+      throw new CommandException(error);
     }
     return Integers.parseStrict(bytes);
   }
 
-  /** The integer at this place, between these bounds inclusive, or else this error. */
-  public long integer(int place, long least, long most, Reply.Error otherwise) {
-    long value = integer(place, otherwise);
-    if (value < least || value > most) {
-      throw new CommandException(otherwise);
+  /** Parses the integer at this index within these inclusive bounds, or fails with this error. */
+  public long integer(int index, long min, long max, Reply.Error error) {
+    long value = integer(index, error);
+    if (value < min || value > max) {
+      throw new CommandException(error);
     }
     return value;
   }
 
-  /** The integer at this place, between these bounds inclusive, else Redis's word on a range. */
-  public long integer(int place, long least, long most) {
-    long value = integer(place);
-    if (value < least || value > most) {
-      throw new CommandException(Errors.notBetween(least, most));
+  /**
+   * Parses the integer at this index within these inclusive bounds, or fails with Redis's range
+   * error.
+   */
+  public long integer(int index, long min, long max) {
+    long value = integer(index);
+    if (value < min || value > max) {
+      throw new CommandException(RedisErrors.notBetween(min, max));
     }
     return value;
   }
 
-  /** The float at this place: finite or infinite, never NaN. */
-  public double floating(int place) {
-    return floating(place, Errors.NOT_A_FLOAT);
+  /** Parses the float at this index. It may be infinite but never NaN. */
+  public double floating(int index) {
+    return floating(index, RedisErrors.NOT_A_FLOAT);
   }
 
-  /** The float at this place, or else this error. */
-  public double floating(int place, Reply.Error otherwise) {
-    double value = Doubles.parse(argv[place]);
+  /** Parses the float at this index, or fails with this error. */
+  public double floating(int index, Reply.Error error) {
+    double value = Doubles.parse(argv[index]);
     if (Double.isNaN(value)) {
-      throw new CommandException(otherwise);
+      throw new CommandException(error);
     }
     return value;
   }
 
-  /** Ends the command with {@code ERR syntax error}. */
+  /** Returns the exception for {@code ERR syntax error}. */
   public CommandException syntaxError() {
-    return new CommandException(Errors.SYNTAX);
+    return new CommandException(RedisErrors.SYNTAX);
   }
 }

@@ -11,13 +11,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One command: its row in the table, compiled.
+ * An immutable command definition, compiled from a {@link CommandSpec}.
  *
- * <p>Made by {@link Row}; immutable. A container ({@code OBJECT}, {@code CLIENT}) has subcommands
- * and no body of its own, unless it can be called bare ({@code COMMAND}).
+ * <p>A container ({@code OBJECT}, {@code CLIENT}) has subcommands and no body of its own, unless it
+ * can be called without a subcommand ({@code COMMAND}).
  */
 public final class Command {
-  private static final int[] NO_PLACES = {};
+  private static final int[] NO_KEY_INDEXES = {};
 
   /** A quick command with up to this many arguments takes no noticeable time. */
   private static final int FEW_ARGUMENTS = 16;
@@ -27,7 +27,7 @@ public final class Command {
   private final String group;
   private final int arity;
   private final int level;
-  private final Set<Flag> flags;
+  private final Set<CommandFlag> flags;
   private final Set<AclCategory> categories;
   private final List<KeySpec> keySpecs;
   private final String summary;
@@ -40,72 +40,75 @@ public final class Command {
   private final boolean writes;
   private final boolean runsScript;
   private final boolean quick;
-  private final int onlyKeyPlace;
+  private final int singleKeyIndex;
   private final @Nullable KeyFinder keyFinder;
 
-  Command(Row row, Map<String, Command> subcommands) {
-    this.fullName = row.fullName();
-    this.reference = row.reference();
-    this.group = row.group();
-    this.arity = row.arity();
-    this.level = row.level();
-    this.keySpecs = List.copyOf(row.keySpecs());
-    this.flags = Collections.unmodifiableSet(row.flags());
-    this.categories = Collections.unmodifiableSet(row.categories());
-    this.summary = row.summary();
-    this.since = row.since();
-    this.complexity = row.complexity();
-    this.tips = List.copyOf(row.tips());
-    this.body = row.body();
+  Command(CommandSpec commandSpec, Map<String, Command> subcommands) {
+    this.fullName = commandSpec.fullName();
+    this.reference = commandSpec.reference();
+    this.group = commandSpec.group();
+    this.arity = commandSpec.arity();
+    this.level = commandSpec.level();
+    this.keySpecs = List.copyOf(commandSpec.keySpecs());
+    this.flags = Collections.unmodifiableSet(commandSpec.flags());
+    this.categories = Collections.unmodifiableSet(commandSpec.categories());
+    this.summary = commandSpec.summary();
+    this.since = commandSpec.since();
+    this.complexity = commandSpec.complexity();
+    this.tips = List.copyOf(commandSpec.tips());
+    this.body = commandSpec.body();
     this.subcommands = Collections.unmodifiableMap(subcommands);
     this.hasSubcommands = !subcommands.isEmpty();
-    this.keyFinder = row.keyFinder();
+    this.keyFinder = commandSpec.keyFinder();
     this.writes = body instanceof Body.Write;
     this.runsScript = categories.contains(AclCategory.SCRIPTING) && !keySpecs.isEmpty();
-    this.quick = flags.contains(Flag.FAST) || complexity.equals("O(1)");
-    this.onlyKeyPlace =
+    this.quick = flags.contains(CommandFlag.FAST) || complexity.equals("O(1)");
+    this.singleKeyIndex =
         keySpecs.size() == 1
                 && keySpecs.get(0).begin() instanceof Begin.Index index
                 && keySpecs.get(0).find() instanceof Find.Range range
                 && range.last() == 0
-            ? index.place()
+            ? index.argIndex()
             : -1;
   }
 
-  /** Finds the keys of a command whose specifications cannot say where they are. */
+  /** Finds the keys of a command whose key specs cannot describe their positions. */
   @FunctionalInterface
   public interface KeyFinder {
-    /** Adds the places of the keys; false if the arguments do not say clearly where they are. */
-    boolean find(byte[][] argv, KeySpec.PlaceList places);
+    /**
+     * Adds the argument indexes of the keys. Returns false if the arguments are too malformed to
+     * locate them.
+     */
+    boolean find(byte[][] argv, KeySpec.IndexList indexes);
   }
 
-  /** Who answers a command. */
+  /** A command's implementation, by where it runs. */
   public sealed interface Body {
-    /** A shard's machine, on the leader, without the log. */
+    /** Runs on the shard leader's state machine, outside the log. */
     record Read(ReadFunction function) implements Body {}
 
-    /** Every replica of a shard, through the log. */
+    /** Runs on every replica of a shard, through the log. */
     record Write(WriteFunction function) implements Body {}
 
-    /** The node that holds the connection; what it does is bound there. */
+    /** Runs on the node that holds the connection, which binds the handler. */
     record Node() implements Body {}
 
-    /** Anybody, with this reply whatever the state: HELP. */
+    /** A constant reply that is independent of state, as for HELP. */
     record Fixed(Reply reply) implements Body {}
 
-    /** Nobody: a container that needs a subcommand. */
+    /** No implementation: a container that requires a subcommand. */
     record Container() implements Body {}
   }
 
   /**
-   * The name in lower case, as Redis shows it; a subcommand's behind its container's and a bar:
+   * The lowercase name as Redis shows it. A subcommand is prefixed with its container and a bar:
    * {@code object|encoding}.
    */
   public String fullName() {
     return fullName;
   }
 
-  /** The line by which it was declared, as in Redis's reference: {@code GET key}. */
+  /** The syntax line that declared the command, as in Redis's reference: {@code GET key}. */
   public String reference() {
     return reference;
   }
@@ -116,46 +119,46 @@ public final class Command {
   }
 
   /**
-   * The number of arguments with the name; negative: at least that many. For a subcommand, with the
-   * container's name too.
+   * The number of arguments including the name, and for a subcommand the container's name. A
+   * negative value is a minimum.
    */
   public int arity() {
     return arity;
   }
 
-  /** What is true of it. */
-  public Set<Flag> flags() {
+  /** The command flags. */
+  public Set<CommandFlag> flags() {
     return flags;
   }
 
-  /** The access categories. */
+  /** The ACL categories. */
   public Set<AclCategory> categories() {
     return categories;
   }
 
-  /** Where its keys stand. */
+  /** The key specs, which locate its keys. */
   public List<KeySpec> keySpecs() {
     return keySpecs;
   }
 
-  /** One line on what it does. */
+  /** A one-line description. */
   public String summary() {
     return summary;
   }
 
-  /** The Redis version that first had it. */
+  /** The Redis version that introduced it. */
   public String since() {
     return since;
   }
 
-  /** Its cost, in words. */
+  /** Its time complexity, as text. */
   public String complexity() {
     return complexity;
   }
 
   /**
-   * Whether its time is constant or grows with the logarithm, for each of its arguments: what Redis
-   * calls fast, and what it does not, as SET, because memory may have to be made for it.
+   * Whether it takes constant or logarithmic time per argument. Includes Redis's fast commands and
+   * those, like SET, that Redis does not flag as fast because they may have to free memory.
    */
   public boolean isQuick() {
     return quick;
@@ -174,7 +177,7 @@ public final class Command {
     return tips;
   }
 
-  /** Who answers it. */
+  /** The implementation. */
   public Body body() {
     return body;
   }
@@ -184,7 +187,7 @@ public final class Command {
     return subcommands;
   }
 
-  /** Whether there are any; asked of each request. */
+  /** Whether it has subcommands. Checked for every request. */
   public boolean hasSubcommands() {
     return hasSubcommands;
   }
@@ -194,72 +197,76 @@ public final class Command {
     return writes;
   }
 
-  /** Whether it runs a script that writes: keys that it does not name may change, too. */
+  /**
+   * Whether it runs a script that may write, in which case keys that it does not name may change
+   * too.
+   */
   public boolean runsScriptThatWrites() {
     return writes && runsScript();
   }
 
-  /** Whether it is EVAL, FCALL or one of their kin. */
+  /** Whether it is EVAL, FCALL or one of their variants. */
   public boolean runsScript() {
     return runsScript;
   }
 
   /**
-   * Whether a cluster at this feature level knows the command; one that has not been told its level
-   * knows what the first one has.
+   * Whether the command is available at this feature level. A cluster whose level is not set yet
+   * has the commands of the first level.
    */
-  public boolean isKnownAt(int featureLevel) {
+  public boolean isAvailableAt(int featureLevel) {
     return level <= featureLevel || level == FeatureLevel.FIRST;
   }
 
-  /** Whether the number of arguments is right. */
+  /** Whether this number of arguments is valid. */
   public boolean acceptsCount(int count) {
     return arity >= 0 ? count == arity : count >= -arity;
   }
 
-  /** Whether this flag holds. */
-  public boolean has(Flag flag) {
+  /** Whether it has this flag. */
+  public boolean has(CommandFlag flag) {
     return flags.contains(flag);
   }
 
   /**
-   * The places of the keys among these arguments, whose number fits the arity; null if the
-   * arguments do not say clearly where the keys are (a count that is no number or too large): the
-   * command will refuse them.
+   * Returns the indexes of the keys in these arguments, whose number must match the arity. Returns
+   * null if the keys cannot be located (a key count that is not a number or is too large); the
+   * command will reject such arguments.
    */
-  public int @Nullable [] keyPlaces(byte[][] argv) {
+  public int @Nullable [] keyIndexes(byte[][] argv) {
     if (keySpecs.isEmpty()) {
-      return NO_PLACES;
+      return NO_KEY_INDEXES;
     }
-    KeySpec.PlaceList places = new KeySpec.PlaceList();
+    KeySpec.IndexList indexes = new KeySpec.IndexList();
     if (keyFinder != null) {
-      return keyFinder.find(argv, places) ? places.toArray() : null;
+      return keyFinder.find(argv, indexes) ? indexes.toArray() : null;
     }
     for (KeySpec spec : keySpecs) {
-      if (!spec.find(argv, places)) {
+      if (!spec.find(argv, indexes)) {
         return null;
       }
     }
-    return places.toArray();
-  }
-
-  /** The places of the keys that one of its specs finds; none where the arguments do not fit it. */
-  public int[] keyPlaces(byte[][] argv, KeySpec spec) {
-    KeySpec.PlaceList places = new KeySpec.PlaceList();
-    return spec.find(argv, places) ? places.toArray() : NO_PLACES;
+    return indexes.toArray();
   }
 
   /**
-   * The place of the one key that it always has, or −1 if it may have none or more: the quick way
-   * for most commands.
+   * Returns the indexes of the keys that one of its specs finds; empty if the arguments do not
+   * match the spec.
    */
-  public int onlyKeyPlace() {
-    return onlyKeyPlace;
+  public int[] keyIndexes(byte[][] argv, KeySpec spec) {
+    KeySpec.IndexList indexes = new KeySpec.IndexList();
+    return spec.find(argv, indexes) ? indexes.toArray() : NO_KEY_INDEXES;
   }
 
   /**
-   * The first, last and step of its keys as Redis's older clients want them: 0, 0, 0 without keys.
+   * The index of its key if it always has exactly one, otherwise −1. This is the fast path for most
+   * commands.
    */
+  public int singleKeyIndex() {
+    return singleKeyIndex;
+  }
+
+  /** The first key, last key and step for older Redis clients; 0, 0, 0 if it has no keys. */
   public int[] legacyKeyRange() {
     if (keySpecs.isEmpty()) {
       return new int[] {0, 0, 0};
@@ -269,13 +276,13 @@ public final class Command {
     int step = 1;
     for (KeySpec spec : keySpecs) {
       if (spec.begin() instanceof Begin.Index index && spec.find() instanceof Find.Range range) {
-        int end = range.last() >= 0 ? index.place() + range.last() : range.last();
+        int end = range.last() >= 0 ? index.argIndex() + range.last() : range.last();
         if (first == Integer.MAX_VALUE) {
-          first = index.place();
+          first = index.argIndex();
           last = end;
           step = range.step();
-        } else if (last >= 0 && index.place() == last + 1) {
-          last = end; // COPY's source and destination stand in two specs and are one range
+        } else if (last >= 0 && index.argIndex() == last + 1) {
+          last = end; // COPY's source and destination are two specs but one range
         }
       }
     }
@@ -287,8 +294,8 @@ public final class Command {
     return fullName;
   }
 
-  /** Flags as an enum set, for tests and for showing. */
-  static EnumSet<Flag> none() {
-    return EnumSet.noneOf(Flag.class);
+  /** Returns an empty flag set, for tests and display. */
+  static EnumSet<CommandFlag> none() {
+    return EnumSet.noneOf(CommandFlag.class);
   }
 }

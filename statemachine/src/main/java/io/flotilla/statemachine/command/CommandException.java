@@ -3,26 +3,26 @@ package io.flotilla.statemachine.command;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * The client is wrong: a command ends here, before it has changed anything, with this error as its
- * reply. Without a stack trace: it is an answer, not a fault, and must be cheap.
+ * Aborts a command because of a client error, before it has changed anything. The error becomes the
+ * reply. Has no stack trace, because it is expected and must be cheap.
  */
 public final class CommandException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final transient Reply.Error reply;
 
-  /** Ends a command with this error, in Redis's words, code first. */
-  public CommandException(String redisWords) {
-    this(new Reply.Error(redisWords));
+  /** Aborts a command with this Redis error text, which starts with the error code. */
+  public CommandException(String errorText) {
+    this(new Reply.Error(errorText));
   }
 
-  /** Ends a command with this error. */
+  /** Aborts a command with this error. */
   public CommandException(Reply.Error reply) {
     super(reply.text(), null, false, false);
     this.reply = reply;
   }
 
-  /** What the client is told. */
+  /** The error reply for the client. */
   public Reply.Error reply() {
     return reply;
   }

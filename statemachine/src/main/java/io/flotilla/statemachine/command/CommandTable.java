@@ -10,71 +10,72 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All commands by name. Looked up by the client's bytes in any case, without making a string of
- * them.
+ * Lookup table of all commands by name. Lookups are case-insensitive and work on the client's bytes
+ * without creating a string.
  *
- * <p>A double registration, a subcommand without its container, or a row without a summary refuses
- * to start: the table is checked whole when it is made.
+ * <p>The constructor validates the whole table: a duplicate registration, a subcommand without its
+ * container, or a command spec without a summary fails startup.
  */
 public final class CommandTable {
   private final Map<String, Command> byName = new TreeMap<>();
   private final Entry[] buckets;
 
-  /** The letters of a name that {@link #letters} holds. */
-  private static final int LETTERS = Long.BYTES;
+  /** The number of name characters that {@link #prefix} packs. */
+  private static final int PREFIX_LENGTH = Long.BYTES;
 
-  private record Entry(String upperCaseName, long letters, Command command, @Nullable Entry next) {
-    boolean isCalled(byte[] name, long itsLetters) {
-      return letters == itsLetters
+  private record Entry(String upperCaseName, long prefix, Command command, @Nullable Entry next) {
+    boolean matches(byte[] name, long namePrefix) {
+      return prefix == namePrefix
           && upperCaseName.length() == name.length
-          && (name.length <= LETTERS || Ascii.spells(name, upperCaseName));
+          && (name.length <= PREFIX_LENGTH || Ascii.equalsIgnoreCase(name, upperCaseName));
     }
   }
 
-  /** A table of these families. */
-  public CommandTable(List<Family> families) {
-    Map<String, Row> rows = new TreeMap<>();
-    for (Family family : families) {
-      for (Row row : family.rows()) {
-        if (!row.missing().isEmpty()) {
-          throw new IllegalStateException("command " + row.fullName() + " has no " + row.missing());
+  /** Creates a table from these command groups. */
+  public CommandTable(List<CommandGroup> groups) {
+    Map<String, CommandSpec> specs = new TreeMap<>();
+    for (CommandGroup group : groups) {
+      for (CommandSpec spec : group.specs()) {
+        if (!spec.missing().isEmpty()) {
+          throw new IllegalStateException(
+              "command " + spec.fullName() + " has no " + spec.missing());
         }
-        if (rows.put(row.fullName(), row) != null) {
-          throw new IllegalStateException("command " + row.fullName() + " is registered twice");
+        if (specs.put(spec.fullName(), spec) != null) {
+          throw new IllegalStateException("command " + spec.fullName() + " is registered twice");
         }
       }
     }
     Map<String, Map<String, Command>> children = new TreeMap<>();
-    rows.forEach((name, row) -> {
+    specs.forEach((name, spec) -> {
       int bar = name.indexOf('|');
       if (bar >= 0) {
-        if (!rows.containsKey(name.substring(0, bar))) {
+        if (!specs.containsKey(name.substring(0, bar))) {
           throw new IllegalStateException("subcommand " + name + " has no container");
         }
         children
             .computeIfAbsent(name.substring(0, bar), container -> new TreeMap<>())
-            .put(name.substring(bar + 1), new Command(row, Map.of()));
+            .put(name.substring(bar + 1), new Command(spec, Map.of()));
       }
     });
-    rows.forEach((name, row) -> {
+    specs.forEach((name, spec) -> {
       if (name.indexOf('|') < 0) {
-        byName.put(name, new Command(row, children.getOrDefault(name, Map.of())));
+        byName.put(name, new Command(spec, children.getOrDefault(name, Map.of())));
       }
     });
     buckets = new Entry[Integer.highestOneBit(Math.max(16, byName.size())) * 4];
     byName.forEach((name, command) -> {
       String upper = name.toUpperCase(Locale.ROOT);
-      long letters = letters(Ascii.bytes(upper));
-      int bucket = bucket(letters);
-      buckets[bucket] = new Entry(upper, letters, command, buckets[bucket]);
+      long prefix = prefix(Ascii.bytes(upper));
+      int bucket = bucket(prefix);
+      buckets[bucket] = new Entry(upper, prefix, command, buckets[bucket]);
     });
   }
 
-  /** The command or container of this name in any case, or null. */
+  /** Returns the command or container with this name, ignoring case, or null. */
   public @Nullable Command find(byte[] name) {
-    long letters = letters(name);
-    for (Entry entry = buckets[bucket(letters)]; entry != null; entry = entry.next) {
-      if (entry.isCalled(name, letters)) {
+    long prefix = prefix(name);
+    for (Entry entry = buckets[bucket(prefix)]; entry != null; entry = entry.next) {
+      if (entry.matches(name, prefix)) {
         return entry.command;
       }
     }
@@ -82,9 +83,9 @@ public final class CommandTable {
   }
 
   /**
-   * The command that these arguments call: the subcommand where the first argument is a container's
-   * name and the second one of its subcommands; the container itself where the second is missing or
-   * unknown; null where the first is unknown.
+   * Returns the command that these arguments call, or null if the first argument is unknown. For a
+   * container, returns the subcommand named by the second argument, or the container itself if that
+   * is missing or unknown.
    */
   public @Nullable Command find(byte[][] argv) {
     Command command = find(argv[0]);
@@ -95,7 +96,7 @@ public final class CommandTable {
     return subcommand == null ? command : subcommand;
   }
 
-  /** All commands in the order of their names, subcommands within their containers. */
+  /** All top-level commands, sorted by name. Subcommands are reached through their containers. */
   public Collection<Command> commands() {
     return byName.values();
   }
@@ -110,16 +111,16 @@ public final class CommandTable {
     return all;
   }
 
-  /** The first letters of a name in upper case: all of it, for most names. */
-  private static long letters(byte[] name) {
-    long letters = 0;
-    for (int i = 0; i < name.length && i < LETTERS; i++) {
-      letters = (letters << Byte.SIZE) | Ascii.upper(name[i]);
+  /** Packs the uppercased prefix of a name into a long. Most names fit completely. */
+  private static long prefix(byte[] name) {
+    long prefix = 0;
+    for (int i = 0; i < name.length && i < PREFIX_LENGTH; i++) {
+      prefix = (prefix << Byte.SIZE) | Ascii.upper(name[i]);
     }
-    return letters;
+    return prefix;
   }
 
-  private int bucket(long letters) {
-    return (int) ((letters * 0x9e3779b97f4a7c15L) >>> 40) & (buckets.length - 1);
+  private int bucket(long prefix) {
+    return (int) ((prefix * 0x9e3779b97f4a7c15L) >>> 40) & (buckets.length - 1);
   }
 }

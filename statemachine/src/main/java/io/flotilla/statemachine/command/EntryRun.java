@@ -11,7 +11,7 @@ import java.util.List;
  * prefixes of one array.
  */
 public final class EntryRun {
-  /** Tells the runs of one {@link FanOut} apart. */
+  /** Identifies the run within one {@link SharedStreamReplies}. */
   final int number;
 
   private final List<StreamId> ids = new ArrayList<>();
@@ -45,7 +45,7 @@ public final class EntryRun {
     ids.add(id);
   }
 
-  /** An array of the first entries, which later calls of {@link #add} leave as it is. */
+  /** Returns an array reply of the first entries. Later calls to {@link #add} do not affect it. */
   public Reply prefix(int count) {
     return Reply.array(Arrays.asList(entries).subList(0, count));
   }

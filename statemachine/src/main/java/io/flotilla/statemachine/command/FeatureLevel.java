@@ -1,26 +1,26 @@
 package io.flotilla.statemachine.command;
 
 /**
- * The feature levels: what may stand in the logs and snapshots of a cluster, and what it means
- * there.
+ * Feature levels, which define what a cluster's logs and snapshots may contain and how it is
+ * interpreted.
  *
- * <p>A cluster begins at the newest level that its nodes' program knows, and stays there until an
- * operator raises it: up to then, the program of before can read all that is written. So whatever
- * an older program would not know, or would answer otherwise, belongs to a newer level:
+ * <p>A cluster starts at the newest level that its nodes' version supports, and stays there until
+ * an operator raises it. Until then, the previous version can read everything that is written.
+ * Anything that an older version would not recognize, or would execute differently, therefore needs
+ * a newer level:
  *
  * <ul>
- *   <li>a command that changes data names the level that brought it in its {@link Row#level row},
- *       and is unknown below it;
- *   <li>a command that has learnt something new asks for the level ({@link
- *       ReadContext#featureLevel});
- *   <li>entries of a new kind are proposed, and new fields of entries and snapshots written, from
- *       their level on.
+ *   <li>a write command declares the level that introduced it in its {@link CommandSpec#level
+ *       spec}, and is unknown below it;
+ *   <li>a command with new behavior checks the level ({@link ReadContext#featureLevel});
+ *   <li>new entry types are proposed, and new fields of entries and snapshots are written, only
+ *       from their level on.
  * </ul>
  *
- * <p>A level grows until it is released, and never changes afterwards.
+ * <p>A level can be extended until it is released, and never changes afterward.
  */
 public final class FeatureLevel {
-  /** The level that has every row which names none. */
+  /** The level of every command spec that does not declare one. */
   public static final int FIRST = 1;
 
   /** From this level on, every kind of entry serves the blocked clients whose keys it changed. */
@@ -32,7 +32,7 @@ public final class FeatureLevel {
   /** From this level on, MEMORY USAGE and XINFO STREAM reply the same after a restore. */
   public static final int SIZES_BY_CONTENT = 3;
 
-  /** The newest level that this program knows. */
+  /** The newest level that this version supports. */
   public static final int NEWEST = 3;
 
   private FeatureLevel() {}

@@ -4,11 +4,14 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a container's HELP answers: Redis's frame around the lines of its subcommands. */
+/**
+ * Builds the HELP reply of a container command: Redis's header and footer around the subcommand
+ * lines.
+ */
 public final class Help {
   private Help() {}
 
-  /** The help of this container, its name in upper case. */
+  /** Returns the help for this container, whose name is in upper case. */
   public static Reply reply(String container, String... lines) {
     List<Reply> all = new ArrayList<>();
     all.add(

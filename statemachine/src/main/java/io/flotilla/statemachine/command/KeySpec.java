@@ -8,8 +8,7 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * Where a command's keys stand among its arguments: where to begin, and how to go on. Source:
- * Redis's key specifications.
+ * Describes where a command's keys are among its arguments. Source: Redis's key specifications.
  *
  * @param begin where the keys begin
  * @param find how to find them from there
@@ -18,33 +17,33 @@ import java.util.Set;
 public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
   /** Where the keys begin. */
   public sealed interface Begin {
-    /** At this place. */
-    record Index(int place) implements Begin {}
+    /** At this argument index. */
+    record Index(int argIndex) implements Begin {}
 
-    /** Behind this word, looked for from a place on (negative: from the end backwards). */
-    record Keyword(String word, int from) implements Begin {}
+    /** After this keyword, searched for from an index (if negative, backward from the end). */
+    record Keyword(String token, int from) implements Begin {}
 
-    /** Where no specification can tell: the command's own finder knows. */
+    /** Cannot be expressed as a key spec; the command's key finder is used. */
     record Unknown() implements Begin {}
   }
 
   /** How to find the keys from where they begin. */
   public sealed interface Find {
     /**
-     * From the beginning to {@code last} (relative to it; negative: from the end of the arguments),
-     * each {@code step} places. {@code limit} divides what is left, where −1 is given for last: 2
-     * is the first half.
+     * From the first key to {@code last} (relative to the first; if negative, to the end of the
+     * arguments), every {@code step} arguments. If last is −1, {@code limit} divides the remaining
+     * arguments: 2 means the first half.
      */
     record Range(int last, int step, int limit) implements Find {}
 
-    /** Their number stands {@code count} places on, the first key {@code first} places on. */
+    /** The key count is at offset {@code count} and the first key at offset {@code first}. */
     record Number(int count, int first, int step) implements Find {}
 
-    /** As no specification can tell. */
+    /** Cannot be expressed as a key spec. */
     record Unknown() implements Find {}
   }
 
-  /** What a command does to a key, by the names that {@code COMMAND INFO} shows. */
+  /** What a command does to a key, named as in {@code COMMAND INFO}. */
   public enum KeyFlag {
     /** Reads and changes. */
     RW,
@@ -54,15 +53,15 @@ public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
     OW,
     /** Removes. */
     RM,
-    /** Shows what the value holds. */
+    /** Returns data from the value. */
     ACCESS,
     /** Changes the value in place. */
     UPDATE,
-    /** Adds without changing what is there. */
+    /** Adds data without changing existing data. */
     INSERT,
-    /** Takes content or the whole away. */
+    /** Deletes some or all of the value. */
     DELETE,
-    /** No key, though it is hashed like one. */
+    /** Not a key, but hashed like one. */
     NOT_KEY,
     /** Some keys are not found by the specs. */
     INCOMPLETE,
@@ -70,40 +69,43 @@ public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
     VARIABLE_FLAGS
   }
 
-  /** One key at this place. */
-  public static KeySpec at(int place, KeyFlag... flags) {
-    return range(place, 0, 1, flags);
+  /** One key at this index. */
+  public static KeySpec at(int argIndex, KeyFlag... flags) {
+    return range(argIndex, 0, 1, flags);
   }
 
   /**
-   * Keys from a place to {@code last} (relative to it, or negative: from the end), each {@code
-   * step} places.
+   * Keys from an index to {@code last} (relative to that index; if negative, to the end), every
+   * {@code step} arguments.
    */
-  public static KeySpec range(int place, int last, int step, KeyFlag... flags) {
-    return new KeySpec(new Begin.Index(place), new Find.Range(last, step, 0), inOrder(flags));
+  public static KeySpec range(int argIndex, int last, int step, KeyFlag... flags) {
+    return new KeySpec(new Begin.Index(argIndex), new Find.Range(last, step, 0), inOrder(flags));
   }
 
-  /** As many keys as the argument at this place says, behind it. */
-  public static KeySpec numbered(int place, KeyFlag... flags) {
-    return new KeySpec(new Begin.Index(place), new Find.Number(0, 1, 1), inOrder(flags));
+  /** A key count at this index, followed by that many keys. */
+  public static KeySpec numbered(int argIndex, KeyFlag... flags) {
+    return new KeySpec(new Begin.Index(argIndex), new Find.Number(0, 1, 1), inOrder(flags));
   }
 
-  /** Keys that only the command's own finder knows. */
+  /** Keys that only the command's key finder can locate. */
   public static KeySpec unknown(KeyFlag... flags) {
     return new KeySpec(new Begin.Unknown(), new Find.Unknown(), inOrder(flags));
   }
 
-  /** One key behind a word. */
-  public static KeySpec behind(String word, int from, KeyFlag... flags) {
-    return new KeySpec(new Begin.Keyword(word, from), new Find.Range(0, 1, 0), inOrder(flags));
+  /** One key after a keyword. */
+  public static KeySpec afterKeyword(String token, int from, KeyFlag... flags) {
+    return new KeySpec(new Begin.Keyword(token, from), new Find.Range(0, 1, 0), inOrder(flags));
   }
 
-  /** The first half of what stands behind a word. */
-  public static KeySpec halfBehind(String word, int from, KeyFlag... flags) {
-    return new KeySpec(new Begin.Keyword(word, from), new Find.Range(-1, 1, 2), inOrder(flags));
+  /** The first half of the arguments after a keyword. */
+  public static KeySpec halfAfterKeyword(String token, int from, KeyFlag... flags) {
+    return new KeySpec(new Begin.Keyword(token, from), new Find.Range(-1, 1, 2), inOrder(flags));
   }
 
-  /** The flags in the order in which {@code COMMAND INFO} shows them, the same in every process. */
+  /**
+   * Returns the flags in the order that {@code COMMAND INFO} shows, which is the same in every
+   * process.
+   */
   static Set<KeyFlag> inOrder(KeyFlag... flags) {
     EnumSet<KeyFlag> ordered = EnumSet.noneOf(KeyFlag.class);
     Collections.addAll(ordered, flags);
@@ -111,18 +113,17 @@ public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
   }
 
   /**
-   * Adds the places of the keys among the arguments; false if the arguments do not fit the
-   * specification.
+   * Adds the argument indexes of the keys. Returns false if the arguments do not match the spec.
    */
-  boolean find(byte[][] argv, PlaceList places) {
+  boolean find(byte[][] argv, IndexList indexes) {
     int first =
         switch (begin) {
-          case Begin.Index index -> index.place();
-          case Begin.Keyword keyword -> placeBehind(argv, keyword);
+          case Begin.Index index -> index.argIndex();
+          case Begin.Keyword keyword -> indexAfterKeyword(argv, keyword);
           case Begin.Unknown unknown -> -1;
         };
     if (first < 0) {
-      return true; // an optional word that is not there
+      return true; // the optional keyword is absent
     }
     if (first >= argv.length) {
       return false;
@@ -136,40 +137,40 @@ public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
         if (last >= argv.length || last < first) {
           yield false;
         }
-        for (int place = first; place <= last; place += range.step()) {
-          places.add(place);
+        for (int argIndex = first; argIndex <= last; argIndex += range.step()) {
+          indexes.add(argIndex);
         }
         yield true;
       }
       case Find.Unknown unknown -> true;
       case Find.Number number -> {
-        int countPlace = first + number.count();
-        if (countPlace >= argv.length) {
+        int countIndex = first + number.count();
+        if (countIndex >= argv.length) {
           yield false;
         }
-        long keys = smallNumber(argv[countPlace]);
+        long keys = smallNumber(argv[countIndex]);
         long end = first + number.first() + (keys - 1) * number.step();
         if (keys < 0 || end >= argv.length) {
           yield false;
         }
         for (int i = 0; i < keys; i++) {
-          places.add(first + number.first() + i * number.step());
+          indexes.add(first + number.first() + i * number.step());
         }
         yield true;
       }
     };
   }
 
-  private static int placeBehind(byte[][] argv, Begin.Keyword keyword) {
+  private static int indexAfterKeyword(byte[][] argv, Begin.Keyword keyword) {
     if (keyword.from() >= 0) {
       for (int i = keyword.from(); i < argv.length - 1; i++) {
-        if (Ascii.spells(argv[i], keyword.word())) {
+        if (Ascii.equalsIgnoreCase(argv[i], keyword.token())) {
           return i + 1;
         }
       }
     } else {
       for (int i = argv.length + keyword.from(); i > 0; i--) {
-        if (i < argv.length - 1 && Ascii.spells(argv[i], keyword.word())) {
+        if (i < argv.length - 1 && Ascii.equalsIgnoreCase(argv[i], keyword.token())) {
           return i + 1;
         }
       }
@@ -181,22 +182,22 @@ public record KeySpec(Begin begin, Find find, Set<KeyFlag> flags) {
     return Integers.isStrict(bytes) && bytes.length < 10 ? Integers.parseStrict(bytes) : -1;
   }
 
-  /** Places of keys, in the order of the specifications. */
-  public static final class PlaceList {
-    private int[] places = new int[8];
+  /** Argument indexes of keys, in the order of the key specs. */
+  public static final class IndexList {
+    private int[] indexes = new int[8];
     private int count;
 
-    /** Adds a place. */
-    public void add(int place) {
-      if (count == places.length) {
-        places = Arrays.copyOf(places, count * 2);
+    /** Adds an index. */
+    public void add(int argIndex) {
+      if (count == indexes.length) {
+        indexes = Arrays.copyOf(indexes, count * 2);
       }
-      places[count++] = place;
+      indexes[count++] = argIndex;
     }
 
-    /** The places, in a new array. */
+    /** Returns the indexes in a new array. */
     public int[] toArray() {
-      return Arrays.copyOf(places, count);
+      return Arrays.copyOf(indexes, count);
     }
   }
 }

@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What a call does with each of its keys: for COMMAND GETKEYSANDFLAGS, and for access rules. */
+/**
+ * Determines how a command accesses each of its keys, for COMMAND GETKEYSANDFLAGS and ACL checks.
+ */
 public final class KeyUses {
   private static final Set<KeyFlag> READS = KeySpec.inOrder(KeyFlag.RO, KeyFlag.ACCESS);
   private static final Set<KeyFlag> OVERWRITES = KeySpec.inOrder(KeyFlag.OW, KeyFlag.UPDATE);
@@ -16,47 +18,47 @@ public final class KeyUses {
   private static final Set<KeyFlag> READS_AND_CHANGES =
       KeySpec.inOrder(KeyFlag.RW, KeyFlag.ACCESS, KeyFlag.UPDATE);
 
-  /** The key at this place among the arguments, and what is done with it. */
-  public record Use(int place, Set<KeyFlag> flags) {}
+  /** A key's argument index and access flags. */
+  public record Use(int argIndex, Set<KeyFlag> flags) {}
 
   private KeyUses() {}
 
   /**
-   * Null as for {@link Command#keyPlaces}. A key that only the command's own finder knows is of its
-   * last spec.
+   * Returns null when {@link Command#keyIndexes} does. A key that only the command's key finder
+   * locates gets the flags of the last spec.
    */
   public static @Nullable List<Use> of(Command command, byte[][] argv) {
-    int[] places = command.keyPlaces(argv);
-    if (places == null) {
+    int[] keyIndexes = command.keyIndexes(argv);
+    if (keyIndexes == null) {
       return null;
     }
     List<KeySpec> specs = command.keySpecs();
     int[][] found = new int[Math.max(0, specs.size() - 1)][];
-    Arrays.setAll(found, i -> command.keyPlaces(argv, specs.get(i)));
-    List<Use> uses = new ArrayList<>(places.length);
-    for (int place : places) {
+    Arrays.setAll(found, i -> command.keyIndexes(argv, specs.get(i)));
+    List<Use> uses = new ArrayList<>(keyIndexes.length);
+    for (int argIndex : keyIndexes) {
       int spec = 0;
-      while (spec < found.length && Arrays.binarySearch(found[spec], place) < 0) {
+      while (spec < found.length && Arrays.binarySearch(found[spec], argIndex) < 0) {
         spec++;
       }
-      uses.add(new Use(place, flags(command, argv, specs.get(spec))));
+      uses.add(new Use(argIndex, flags(command, argv, specs.get(spec))));
     }
     return uses;
   }
 
-  /** Of two commands the options decide. */
+  /** For two commands the flags depend on the options. */
   private static Set<KeyFlag> flags(Command command, byte[][] argv, KeySpec spec) {
     return switch (command.fullName()) {
-      case "set" -> hasWord(argv, 3, "GET") ? READS_AND_CHANGES : OVERWRITES;
+      case "set" -> hasKeyword(argv, 3, "GET") ? READS_AND_CHANGES : OVERWRITES;
       case "bitfield" ->
-          hasWord(argv, 2, "SET") || hasWord(argv, 2, "INCRBY") ? READS_AND_CHANGES : READS;
+          hasKeyword(argv, 2, "SET") || hasKeyword(argv, 2, "INCRBY") ? READS_AND_CHANGES : READS;
       default -> spec.flags();
     };
   }
 
-  private static boolean hasWord(byte[][] argv, int from, String upperCaseWord) {
+  private static boolean hasKeyword(byte[][] argv, int from, String upperCaseKeyword) {
     for (int i = from; i < argv.length; i++) {
-      if (Ascii.spells(argv[i], upperCaseWord)) {
+      if (Ascii.equalsIgnoreCase(argv[i], upperCaseKeyword)) {
         return true;
       }
     }

@@ -4,13 +4,13 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 
 /**
- * Holds one item (a command, a script or a transaction) to its limits on stored bytes, reply bytes
- * and work.
+ * Enforces the limits of one item (a command, a script or a transaction) on stored bytes, reply
+ * bytes and work.
  *
  * <p>A command reserves what it needs <em>before</em> it allocates or changes anything. A
  * reservation that does not fit throws {@link CommandException}, so the command has no effect. A
  * command whose cost is proportional to its arguments reserves nothing: the arguments are charged
- * before it runs, and its reply afterwards.
+ * before it runs, and its reply afterward.
  *
  * <pre>{@code
  * context.meter().store(newLength - oldLength);     // SETRANGE
@@ -18,15 +18,15 @@ import io.flotilla.statemachine.reply.ReplySize;
  * context.meter().work(rows * columns);             // LCS
  * }</pre>
  *
- * <p>Every amount must follow from the command and the logical content of the keyspace. One that
- * depends on the layout of a value in memory would make a restored replica diverge. To change an
- * amount is a new feature level.
+ * <p>Every amount must depend only on the command and the logical content of the keyspace. One that
+ * depends on the memory layout of a value would make a restored replica diverge. Changing an amount
+ * requires a new feature level.
  */
 public final class Meter {
   /** The steps for looking up, copying or storing one element. A step is about 10 ns. */
   public static final int ELEMENT_STEPS = 8;
 
-  /** How many bytes are copied or compared in one step. */
+  /** Bytes copied or compared per step. */
   public static final int BYTES_PER_STEP = 64;
 
   /** Redis's reply to a write for which there is no memory. */
@@ -36,7 +36,7 @@ public final class Meter {
   /** The name of the cluster setting that limits an item's work. */
   public static final String MAX_STEPS_SETTING = "command-max-steps";
 
-  /** The default of {@link #MAX_STEPS_SETTING}. To change it is a new feature level. */
+  /** The default of {@link #MAX_STEPS_SETTING}. Changing it requires a new feature level. */
   public static final long DEFAULT_MAX_STEPS = 250_000_000;
 
   /** The lowest value of {@link #MAX_STEPS_SETTING}: ordinary commands would fail below it. */
@@ -45,19 +45,19 @@ public final class Meter {
   /** The highest value of {@link #MAX_STEPS_SETTING}: some hours of work. */
   public static final long HIGHEST_MAX_STEPS = 1_000_000_000_000L;
 
-  /** A refused reservation is charged at most this part of the item's work. */
-  private static final int REFUSAL_STEPS_FRACTION = 64;
+  /** A rejected reservation is charged at most this fraction of the item's step limit. */
+  private static final int REJECTION_STEPS_FRACTION = 64;
 
-  /** No single amount counts for more, so that sums cannot overflow. */
+  /** Cap on any single amount, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
   /**
    * The limits of one item.
    *
-   * @param freeBytes what it may add to the dataset at all
-   * @param growthBytes what it may add beyond its own arguments
-   * @param replyBytes what its replies and temporary results may take
-   * @param steps how much work it may do
+   * @param freeBytes the total that it may add to the dataset
+   * @param growthBytes the bytes that it may add beyond its own arguments
+   * @param replyBytes the memory for its replies and temporary results
+   * @param steps the work that it may do
    */
   public record Limits(long freeBytes, long growthBytes, long replyBytes, long steps) {
     /** For entries below feature level 3, which must replay as they first ran. */
@@ -68,7 +68,7 @@ public final class Meter {
   private Limits limits = Limits.NONE;
   private boolean replyNeeded = true;
 
-  // Of the item.
+  // Per item.
   private long argumentBytes;
   private long grownBytes;
   private long createdBytes;
@@ -77,7 +77,7 @@ public final class Meter {
   private long steps;
   private long scriptHeapBytes;
 
-  // Of the running command.
+  // Per command.
   private long reservedBytes;
   private long commandCopiedBytes;
   private long commandSharedBytes;
@@ -97,7 +97,7 @@ public final class Meter {
     reservedBytes = wanted;
   }
 
-  /** Reserves a reply, or a part of one, of this many elements with this many bytes in all. */
+  /** Reserves all or part of a reply, with this many elements and total bytes. */
   public void reply(long elements, long bytes) {
     long more = product(elements, ReplySize.ELEMENT_BYTES) + Math.min(bytes, MAX_AMOUNT);
     checkReply(more);
@@ -107,8 +107,8 @@ public final class Meter {
   }
 
   /**
-   * Notes bytes of the reply that are the keyspace's own immutable arrays. They take no memory, but
-   * count toward the end of the entry. Their elements are reserved by {@link #reply}.
+   * Records reply bytes that are shared with the keyspace's immutable arrays. They use no memory,
+   * but count against the entry's budget. Their elements are reserved by {@link #reply}.
    */
   public void sharedReply(long bytes) {
     commandSharedBytes += Math.min(bytes, MAX_AMOUNT);
@@ -116,8 +116,8 @@ public final class Meter {
   }
 
   /**
-   * Charges a reply of one stored value, of which this many bytes are copied. It is never refused,
-   * so that whatever is stored can be read; it can fail the rest of the transaction.
+   * Charges a reply of one stored value, of which this many bytes are copied. It is never rejected,
+   * so that any stored value can be read, but it can fail the rest of the transaction.
    */
   public void valueReply(long bytes) {
     commandCopiedBytes += ReplySize.ELEMENT_BYTES + bytes;
@@ -125,7 +125,7 @@ public final class Meter {
     worked(bytes / BYTES_PER_STEP);
   }
 
-  /** Reserves temporary memory, which is free again when the command ends. */
+  /** Reserves temporary memory, which is released when the command ends. */
   public void scratch(long bytes) {
     long more = Math.clamp(bytes, 0, MAX_AMOUNT);
     checkReply(more);
@@ -143,16 +143,16 @@ public final class Meter {
 
   /**
    * Charges work of at most one pass over the data, before or after it is done. This never fails
-   * the running command; it can end the script or fail the rest of the transaction.
+   * the running command, but can abort the script or fail the rest of the transaction.
    */
   public void worked(long count) {
     steps = Math.min(steps + Math.clamp(count, 0, MAX_AMOUNT), MAX_AMOUNT);
   }
 
   /**
-   * Whether anybody reads the running command's reply. If not, a command that has reserved its
+   * Whether any client reads the running command's reply. If not, a command that has reserved its
    * whole reply may skip building it and return {@link Reply#NIL}. Nothing else may depend on this,
-   * for it differs between replicas.
+   * because it differs between replicas.
    */
   public boolean isReplyNeeded() {
     return replyNeeded || scriptDepth > 0;
@@ -168,7 +168,7 @@ public final class Meter {
     return limits;
   }
 
-  /** The product of two counts, limited so that sums of such products cannot overflow. */
+  /** The product of two counts, capped so that sums of such products cannot overflow. */
   public static long product(long a, long b) {
     return Math.multiplyHigh(a, b) != 0 || a * b < 0 ? MAX_AMOUNT : Math.min(a * b, MAX_AMOUNT);
   }
@@ -190,7 +190,9 @@ public final class Meter {
     resetCommand();
   }
 
-  /** Notes the size of arguments that came with the request, and so are in the heap already. */
+  /**
+   * Records the size of arguments that came with the request and are therefore already on the heap.
+   */
   public void received(long bytes) {
     argumentBytes += bytes;
   }
@@ -198,8 +200,8 @@ public final class Meter {
   /**
    * Starts a command.
    *
-   * @param storedArgumentBytes the size of its arguments if it may store them, else 0
-   * @throws CommandException if the item has no room for them, or has passed a limit already
+   * @param storedArgumentBytes the size of its arguments if it may store them, otherwise 0
+   * @throws CommandException if they do not fit, or the item has already exceeded a limit
    */
   public void beginCommand(long storedArgumentBytes, long baseSteps) {
     resetCommand();
@@ -217,9 +219,9 @@ public final class Meter {
 
   /**
    * Ends a command. A reply that the command did not reserve is charged by its size. The reply to a
-   * script's call is not kept: the script pays for what it makes of it.
+   * script's call is not retained; the script is charged for the Lua values built from it.
    *
-   * @param netBytes by how much the command changed the size of the dataset
+   * @param netBytes the command's net change to the size of the dataset
    */
   public void endCommand(Reply reply, long netBytes) {
     grownBytes += netBytes;
@@ -239,10 +241,10 @@ public final class Meter {
     resetCommand();
   }
 
-  /** The commands from here to {@link #endScript} are a script's. */
+  /** Starts a script. Commands until {@link #endScript} belong to it. */
   public void beginScript() {
     scriptDepth++;
-    scratchBytes = 0; // of its compilation
+    scratchBytes = 0; // used by its compilation
   }
 
   /** Sets the size of the running script's heap, which shares the limit on reply bytes. */
@@ -255,23 +257,26 @@ public final class Meter {
     copiedBytes += bytes;
   }
 
-  /** The script has ended, and its heap is free. */
+  /** Ends a script and releases its heap. */
   public void endScript() {
     scriptDepth--;
     scriptHeapBytes = 0;
   }
 
-  /** What the item's earlier commands have left of the limit on reply bytes. */
+  /** The part of the reply limit that the item's earlier commands have not used. */
   public long replyBytesLeft() {
     return Math.max(0, limits.replyBytes - copiedBytes);
   }
 
-  /** What the item has added to the dataset beyond its arguments, or keeps alive by its replies. */
+  /**
+   * The bytes that the item has added to the dataset beyond its arguments, or keeps alive through
+   * its replies.
+   */
   public long usedGrowthBytes() {
     return Math.max(0, grownBytes + pinnedBytes() - argumentBytes);
   }
 
-  /** By how much the item has changed the size of the dataset. */
+  /** The item's net change to the size of the dataset. */
   public long grownBytes() {
     return grownBytes;
   }
@@ -304,19 +309,19 @@ public final class Meter {
     return Math.min(sharedBytes, createdBytes);
   }
 
-  /** Many commands learn the size of an element by copying it, so a refusal is not free. */
-  private void chargeRefusal(long bytes) {
-    worked(Math.min(bytes / BYTES_PER_STEP, limits.steps / REFUSAL_STEPS_FRACTION));
+  /** Many commands copy an element to learn its size, so a rejection is not free. */
+  private void chargeRejection(long bytes) {
+    worked(Math.min(bytes / BYTES_PER_STEP, limits.steps / REJECTION_STEPS_FRACTION));
   }
 
   private void checkGrowth(long moreBytes) {
     long total = grownBytes + pinnedBytes() + moreBytes;
     if (total > limits.freeBytes) {
-      chargeRefusal(moreBytes);
+      chargeRejection(moreBytes);
       throw new CommandException(OUT_OF_MEMORY);
     }
     if (total - argumentBytes > limits.growthBytes) {
-      chargeRefusal(moreBytes);
+      chargeRejection(moreBytes);
       throw new CommandException(
           "OOM command not allowed: one command, script or transaction may store "
               + limits.growthBytes
@@ -327,17 +332,17 @@ public final class Meter {
   private void checkReply(long moreBytes) {
     long held = copiedBytes + scriptHeapBytes + commandCopiedBytes + scratchBytes;
     if (held + moreBytes > limits.replyBytes) {
-      chargeRefusal(moreBytes);
+      chargeRejection(moreBytes);
       throw new CommandException(replyTooLarge());
     }
   }
 
-  /** The error for passing the limit on reply bytes. */
+  /** The error for exceeding the limit on reply bytes. */
   public Reply.Error replyTooLarge() {
     return replyTooLarge(limits.replyBytes);
   }
 
-  /** The error for passing this limit on reply bytes. */
+  /** The error for exceeding this limit on reply bytes. */
   public static Reply.Error replyTooLarge(long limitBytes) {
     return new Reply.Error(
         "OOM command not allowed: the replies and temporary results of one command, script or"
@@ -346,12 +351,12 @@ public final class Meter {
             + " bytes with the memory that is free now (-Xmx)");
   }
 
-  /** The error for passing the limit on work. */
+  /** The error for exceeding the limit on work. */
   public Reply.Error tooMuchWork() {
     return tooMuchWork(limits.steps);
   }
 
-  /** The error for passing this limit on work. */
+  /** The error for exceeding this limit on work. */
   public static Reply.Error tooMuchWork(long limitSteps) {
     return new Reply.Error(
         "ERR one command, script or transaction may run for "

@@ -9,37 +9,44 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a reading command may touch: values that it must not change, the time, and dice.
+ * Execution context of a read command: read-only access to values, the time, and the PRNG.
  *
- * <p>A wrong type ends the command by itself with Redis's WRONGTYPE. Values given out belong to the
- * keyspace and are valid until the command ends; what goes into a reply must be bytes that no later
- * command changes in place.
+ * <p>A type mismatch automatically aborts the command with Redis's WRONGTYPE. Returned values
+ * belong to the keyspace and are valid until the command ends. A reply must contain only bytes that
+ * no later command modifies in place.
  */
 public sealed class ReadContext permits WriteContext {
   private static final int EXPIRED_FIELD_STEPS = 64;
 
   final Keyspace keyspace;
   private final EncodingLimits limits;
-  private final Dice dice;
+  private final DeterministicRandom random;
   private final int featureLevel;
-  private final Scripts scripts;
+  private final ScriptRunner scripts;
   private final Meter meter = new Meter();
   private boolean inScript;
-  private @Nullable FanOut fanOut;
+  private @Nullable SharedStreamReplies sharedStreamReplies;
 
-  /** A context for commands on this keyspace, whose time the caller sets before each. */
+  /**
+   * Creates a context for commands on this keyspace. The caller sets the keyspace's time before
+   * each command.
+   */
   public ReadContext(
-      Keyspace keyspace, EncodingLimits limits, Dice dice, int featureLevel, Scripts scripts) {
+      Keyspace keyspace,
+      EncodingLimits limits,
+      DeterministicRandom random,
+      int featureLevel,
+      ScriptRunner scripts) {
     this.keyspace = keyspace;
     this.limits = limits;
-    this.dice = dice;
+    this.random = random;
     this.featureLevel = featureLevel;
     this.scripts = scripts;
   }
 
   /**
-   * The value of a key, not to be changed, or null where there is none; WRONGTYPE if it is of
-   * another type.
+   * Returns the value of a key, which must not be modified, or null if it does not exist. Fails
+   * with WRONGTYPE if it has another type.
    */
   public final <T extends Value> @Nullable T read(byte[] key, DataType<T> type) {
     long skippedBefore = keyspace.expiredSkipped();
@@ -50,7 +57,10 @@ public sealed class ReadContext permits WriteContext {
     }
   }
 
-  /** The value of a key whatever its type, not to be changed, or null where there is none. */
+  /**
+   * Returns the value of a key of any type, which must not be modified, or null if it does not
+   * exist.
+   */
   public final @Nullable Value readAny(byte[] key) {
     long skippedBefore = keyspace.expiredSkipped();
     Value value = keyspace.readAny(key);
@@ -58,7 +68,7 @@ public sealed class ReadContext permits WriteContext {
     return value;
   }
 
-  /** The same for a look that does not count as a use of the key. */
+  /** Like {@link #readAny}, but does not count as an access to the key. */
   public final @Nullable Value inspect(byte[] key) {
     long skippedBefore = keyspace.expiredSkipped();
     Value value = keyspace.inspect(key);
@@ -80,11 +90,11 @@ public sealed class ReadContext permits WriteContext {
   }
 
   /**
-   * The deadline of a key in Unix milliseconds; {@link
+   * The expiration time of a key in Unix milliseconds; {@link
    * io.flotilla.statemachine.expiry.Expirable#NEVER} if none.
    */
-  public final long deadlineMillis(byte[] key) {
-    return keyspace.deadlineMillis(key);
+  public final long expiresAtMillis(byte[] key) {
+    return keyspace.expiresAtMillis(key);
   }
 
   /** The time of this command, Unix milliseconds; it does not advance while the command runs. */
@@ -97,78 +107,79 @@ public sealed class ReadContext permits WriteContext {
     return keyspace.hash();
   }
 
-  /** Up to which sizes values stay compact. */
+  /** The size limits of the compact encodings. */
   public final EncodingLimits limits() {
     return limits;
   }
 
-  /** Chance, alike on all replicas where the command writes. */
-  public final Dice dice() {
-    return dice;
+  /** The PRNG. For write commands it gives the same results on all replicas. */
+  public final DeterministicRandom random() {
+    return random;
   }
 
   /**
-   * The {@link FeatureLevel} of the shard: a command that changes data, and means more than it once
-   * did, must mean the old thing below the level that brought the new one.
+   * The shard's {@link FeatureLevel}. A write command whose behavior has changed must keep the old
+   * behavior below the level that introduced the new one.
    */
   public final int featureLevel() {
     return featureLevel;
   }
 
-  /** Where a command reserves memory and work before it uses them. */
+  /** The meter with which a command reserves memory and work before using them. */
   public final Meter meter() {
     return meter;
   }
 
-  /** What blocked clients share while they are being served; null at any other time. */
-  public final @Nullable FanOut fanOut() {
-    return fanOut;
+  /** The replies that blocked clients share while they are being served; null at any other time. */
+  public final @Nullable SharedStreamReplies sharedStreamReplies() {
+    return sharedStreamReplies;
   }
 
-  /** A pass over the blocked clients begins, or with null ends. */
-  public final void fanOut(@Nullable FanOut pass) {
-    fanOut = pass;
+  /** Starts a pass over the blocked clients, or ends it if the argument is null. */
+  public final void sharedStreamReplies(@Nullable SharedStreamReplies pass) {
+    sharedStreamReplies = pass;
   }
 
-  /** What runs scripts. */
-  public final Scripts scripts() {
+  /** The script runner. */
+  public final ScriptRunner scripts() {
     return scripts;
   }
 
-  /** Whether every replica runs the command, so that it must not tell what only this one knows. */
+  /**
+   * Whether every replica runs the command, in which case it must not expose replica-local
+   * information.
+   */
   public final boolean isLogged() {
     return this instanceof WriteContext;
   }
 
-  /** The command runs others from now on, or has ended that. */
+  /** Sets whether a script is running. */
   public final void inScript(boolean on) {
     inScript = on;
   }
 
   /**
-   * Whether the command is one of a transaction or a script: there a command that would block does
-   * not.
+   * Whether the command is part of a transaction or a script, where blocking commands do not block.
    */
   public boolean isInTransaction() {
     return inScript;
   }
 
   /**
-   * The end of a command that found nothing and lets its client wait: it is run again when there is
-   * something, and until then must have left the keys as they were. Within a transaction it is as
-   * if the time were over.
+   * Blocks the client of a command that found nothing. The command runs again when a key is ready,
+   * and must not have modified any key. In a transaction, returns the timeout reply instead.
    *
-   * @throws CommandException outside of the log, for whoever waits is replicated state
+   * @throws CommandException outside the log, because blocked clients are replicated state
    */
-  public Reply await(Wait wait) {
+  public Reply await(BlockingCondition condition) {
     if (inScript) {
-      return wait.otherwise();
+      return condition.timeoutReply();
     }
     throw new CommandException(
         new Reply.Error("ERR this read would wait, which only a leader lets"));
   }
 
-  /** All keys, for the commands that look at many (KEYS, SCAN, DBSIZE); reading only. */
+  /** The keyspace, for commands that read many keys (KEYS, SCAN, DBSIZE). Must not be modified. */
   public final Keyspace keyspace() {
     return keyspace;
   }

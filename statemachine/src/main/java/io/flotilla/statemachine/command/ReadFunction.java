@@ -3,11 +3,11 @@ package io.flotilla.statemachine.command;
 import io.flotilla.statemachine.reply.Reply;
 
 /**
- * A command that changes nothing: what it is given cannot write, so a writing command registered as
- * a read does not compile.
+ * Implementation of a read command. Its context cannot write, so a write command registered as a
+ * read does not compile.
  */
 @FunctionalInterface
 public interface ReadFunction {
-  /** Answers the command. */
-  Reply answer(ReadContext context, Arguments arguments);
+  /** Executes the command and returns its reply. */
+  Reply execute(ReadContext context, Arguments arguments);
 }

@@ -5,16 +5,16 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The elements of a read's reply whose size is not known in advance. Each is reserved as it is
- * added, so the command fails as soon as the reply outgrows its limit. Where nobody reads the
- * reply, elements are charged but not kept.
+ * Collects the elements of a read's reply whose size is not known in advance. Each is reserved as
+ * it is added, so the command fails as soon as the reply exceeds its limit. If no client reads the
+ * reply, elements are charged but not retained.
  */
 public final class ReplyElements {
   private final Meter meter;
   private final List<Reply> elements = new ArrayList<>();
   private long count;
 
-  /** Starts a reply without elements. */
+  /** Starts an empty reply. */
   public ReplyElements(Meter meter) {
     this.meter = meter;
   }
@@ -33,12 +33,12 @@ public final class ReplyElements {
     }
   }
 
-  /** How many elements were added, kept or not. */
+  /** The number of elements added, whether or not they were retained. */
   public long count() {
     return count;
   }
 
-  /** The elements; none if nobody reads the reply. */
+  /** The elements; empty if no client reads the reply. */
   public List<Reply> list() {
     return elements;
   }

@@ -7,17 +7,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What HSCAN, SSCAN and ZSCAN are asked: {@code [MATCH pattern] [COUNT count]}, and how they
- * answer.
+ * The {@code [MATCH pattern] [COUNT count]} options of HSCAN, SSCAN and ZSCAN, and helpers for
+ * their cursor and reply.
  *
- * @param pattern what elements must match; null if anything goes
- * @param count about how many elements to look at
+ * @param pattern the pattern that elements must match; null to match all
+ * @param count the approximate number of elements to examine
  */
 public record ScanOptions(@Nullable Glob pattern, long count) {
   private static final Reply.Error INVALID_CURSOR = new Reply.Error("ERR invalid cursor");
   private static final long DEFAULT_COUNT = 10;
 
-  /** The options from this place to the end of the arguments. */
+  /** Parses the options from this index to the end of the arguments. */
   public static ScanOptions of(Arguments arguments, int from) {
     Glob pattern = null;
     long count = DEFAULT_COUNT;
@@ -31,9 +31,9 @@ public record ScanOptions(@Nullable Glob pattern, long count) {
           throw arguments.syntaxError();
         }
       } else if (arguments.is(i, "MATCH")) {
-        // a star alone takes anything in, even what is empty, which as a pattern it does not
-        Glob given = new Glob(arguments.at(i + 1));
-        pattern = given.isEverything() ? null : given;
+        // a lone star matches everything here, including the empty string, unlike the glob
+        Glob glob = new Glob(arguments.at(i + 1));
+        pattern = glob.isEverything() ? null : glob;
       } else {
         throw arguments.syntaxError();
       }
@@ -42,11 +42,11 @@ public record ScanOptions(@Nullable Glob pattern, long count) {
   }
 
   /**
-   * The cursor at this place, by the rules of C's {@code strtoul}: an unsigned 64-bit number, so
-   * that one from 2⁶³ on shows as negative.
+   * Parses the cursor at this index like C's {@code strtoul}. It is an unsigned 64-bit number, so
+   * values from 2⁶³ on are negative.
    */
-  public static long cursor(Arguments arguments, int place) {
-    String text = Ascii.text(arguments.at(place));
+  public static long cursor(Arguments arguments, int index) {
+    String text = Ascii.text(arguments.at(index));
     boolean signed = !text.isEmpty() && (text.charAt(0) == '-' || text.charAt(0) == '+');
     String digits = signed ? text.substring(1) : text;
     if (text.isEmpty()) {
@@ -63,13 +63,13 @@ public record ScanOptions(@Nullable Glob pattern, long count) {
     }
   }
 
-  /** Whether an element is wanted; reserves the work of copying and matching it. */
+  /** Whether an element matches. Reserves the work of copying and matching it. */
   public boolean matches(byte[] element, Meter meter) {
     meter.work(Meter.ELEMENT_STEPS / 2 + element.length / Meter.BYTES_PER_STEP);
     return pattern == null || pattern.matches(element, meter::work);
   }
 
-  /** The reply: the cursor to go on with, 0 at the end, and what was found. */
+  /** Builds the reply: the next cursor, or 0 at the end, and the elements found. */
   public static Reply reply(long nextCursor, List<Reply> found) {
     return Reply.array(Reply.bulk(Long.toUnsignedString(nextCursor)), Reply.array(found));
   }

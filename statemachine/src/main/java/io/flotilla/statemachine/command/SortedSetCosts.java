@@ -4,18 +4,18 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import org.jspecify.annotations.Nullable;
 
-/** What the operations on sorted sets cost, in the steps and bytes of a {@link Meter}. */
+/** Costs of sorted set operations, in the steps and bytes of a {@link Meter}. */
 public final class SortedSetCosts {
   /** Finding a member, a score or a rank in a large set. */
   public static final int LOOKUP_STEPS = 32;
 
-  /** Adding, moving or removing a member takes as long as so many lookups. */
+  /** Adding, moving or removing a member costs this many lookups. */
   public static final int LOOKUPS_PER_UPDATE = 4;
 
   /** Hashing and comparing a member is slower than copying it. */
   public static final int HASHED_BYTES_PER_STEP = 16;
 
-  /** What a member of a large set takes beside its two copies. */
+  /** Overhead of a member of a large set, beyond its two copies. */
   private static final int MEMBER_BYTES = 40;
 
   private SortedSetCosts() {}
@@ -25,21 +25,21 @@ public final class SortedSetCosts {
     return set == null ? 0 : set.isLarge() ? LOOKUP_STEPS : 4 + set.size() / 2;
   }
 
-  /** The steps for adding so many members, of so many bytes in all, to a large set. */
+  /** The steps for adding this many members, with this total size, to a large set. */
   public static long buildSteps(long members, long bytes) {
     return members * LOOKUP_STEPS * LOOKUPS_PER_UPDATE + 2 * bytes / HASHED_BYTES_PER_STEP;
   }
 
-  /** The memory that so many members, of so many bytes in all, take in a large set. */
+  /** The memory that this many members, with this total size, use in a large set. */
   public static long storedBytes(long members, long bytes) {
     return members * MEMBER_BYTES + bytes * 9 / 4;
   }
 
   /**
-   * Reserves room for the members among the arguments, and returns the set under the first argument
-   * in the encoding that fits them. Returns null if there is none and none may be created.
+   * Reserves memory for the members in the arguments, and returns the set at the first argument's
+   * key in an encoding that fits them. Returns null if it does not exist and may not be created.
    *
-   * @param first the place of the first member
+   * @param first the index of the first member
    * @param stride the distance from one member to the next
    */
   public static @Nullable SortedSetValue prepareToAdd(
@@ -58,12 +58,12 @@ public final class SortedSetCosts {
     context.meter().store(creates ? storedBytes(members, bytes) : 0);
     if (set == null) {
       set =
-          SortedSetValue.beginning(
+          SortedSetValue.sizedFor(
               context.hash(), members, arguments.at(first).length, context.limits());
     } else if (!set.isLarge()) {
-      set.expect(members, context.limits());
+      set.prepareAdd(members, context.limits());
       if (set.isLarge()) {
-        context.reencoded(key); // also if no member changes in the end
+        context.reencoded(key); // even if no member ends up changing
       }
     }
     long lookupSteps = lookupSteps(set) + (set.isLarge() ? 0 : members / 4);

@@ -11,23 +11,24 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a writing command may touch: all that a reading one may, and the keyspace's changes.
+ * Execution context of a write command: everything that a read may access, plus keyspace
+ * modifications.
  *
- * <p>The manner: check everything, then change anything. An error after the first change would be a
- * half-done command.
+ * <p>Validate everything before changing anything. An error after the first change would leave the
+ * command half applied.
  *
  * <pre>{@code
- * ListValue list = context.modify(key, DataType.LIST);      // null: no such key; WRONGTYPE by itself
+ * ListValue list = context.modify(key, DataType.LIST);      // null if missing; throws WRONGTYPE
  * if (list == null) list = new ListValue(context.limits());
  * list.pushRight(element);
- * context.changed(key, list, EventClass.LIST, "rpush");     // stores, versions, tells, removes what became empty
+ * context.changed(key, list, EventClass.LIST, "rpush");     // stores, versions, notifies; deletes if empty
  * }</pre>
  */
 public final class WriteContext extends ReadContext {
   /**
-   * What one command, or one transaction, may add to strings that it does not bring along: the
-   * zeros before SETRANGE's offset. Else a MULTI of some KB could fill the heap of every replica,
-   * and again at every replay.
+   * Maximum padding, such as the zeros before SETRANGE's offset, that one command or transaction
+   * may add to strings. Otherwise a MULTI of a few KB could fill the heap of every replica, and
+   * again on every replay.
    */
   private static final long MAX_PADDING_BYTES = StringValue.MAX_LENGTH;
 
@@ -35,15 +36,19 @@ public final class WriteContext extends ReadContext {
 
   private long padding;
   private boolean inTransaction;
-  private @Nullable Wait wait;
+  private @Nullable BlockingCondition pendingCondition;
 
-  /** A context for one command of an entry that is being applied. */
+  /** Creates a context for the commands of an entry that is being applied. */
   public WriteContext(
-      Keyspace keyspace, EncodingLimits limits, Dice dice, int featureLevel, Scripts scripts) {
-    super(keyspace, limits, dice, featureLevel, scripts);
+      Keyspace keyspace,
+      EncodingLimits limits,
+      DeterministicRandom random,
+      int featureLevel,
+      ScriptRunner scripts) {
+    super(keyspace, limits, random, featureLevel, scripts);
   }
 
-  /** A command or a transaction begins. */
+  /** Starts a command or a transaction. */
   public void begin(boolean transaction) {
     padding = 0;
     inTransaction = transaction;
@@ -55,104 +60,110 @@ public final class WriteContext extends ReadContext {
   }
 
   @Override
-  public Reply await(Wait wished) {
+  public Reply await(BlockingCondition condition) {
     if (isInTransaction()) {
-      return wished.otherwise();
+      return condition.timeoutReply();
     }
-    wait = wished;
+    pendingCondition = condition;
     return WAITS;
   }
 
-  /** What the command that has just answered {@link Reply.Waits} waits for. */
-  public Wait awaited() {
-    Wait last = wait;
+  /** Returns the blocking condition of the command that just returned {@link Reply.Waits}. */
+  public BlockingCondition blockingCondition() {
+    BlockingCondition last = pendingCondition;
     if (last == null) {
-      throw new IllegalStateException("nobody waits");
+      throw new IllegalStateException("no command has blocked");
     }
-    wait = null;
+    pendingCondition = null;
     return last;
   }
 
   /**
-   * A string is about to grow by this many bytes that stand in no command.
+   * Records that a string is about to grow by this many bytes of padding.
    *
-   * @throws CommandException if this is too much for one command or transaction
+   * @throws CommandException if this exceeds the limit for one command or transaction
    */
   public void pad(long bytes) {
     padding += Math.max(0, bytes);
     if (padding > MAX_PADDING_BYTES) {
-      throw new CommandException(Errors.STRING_TOO_LONG);
+      throw new CommandException(RedisErrors.STRING_TOO_LONG);
     }
   }
 
   /**
-   * Reserves what a write needs that ends at byte {@code end} of a string. A string that must move
-   * to a new array exists twice for a moment, so all of it is reserved then.
+   * Reserves memory for a write that ends at byte {@code end} of a string. A string that must move
+   * to a new array briefly exists twice, so its whole length is reserved in that case.
    */
   public void reserveString(StringValue string, long end) {
     long length = Math.max(end, string.length());
-    meter().store(string.movesWhenGrownTo(length) ? length : length - string.length());
+    meter().store(string.reallocatesWhenGrownTo(length) ? length : length - string.length());
   }
 
-  /** Recounts the size of a value whose encoding has changed, but not its content or version. */
+  /** Recomputes the size of a value whose encoding has changed, but not its content or version. */
   public void reencoded(byte[] key) {
-    keyspace.reweigh(key);
+    keyspace.recomputeSize(key);
   }
 
   /**
-   * The value of a key, to be changed in place and then told of by {@link #changed}; null where
-   * there is none.
+   * Returns the value of a key for in-place modification, or null if it does not exist. Call {@link
+   * #changed} afterward.
    */
   public <T extends Value> @Nullable T modify(byte[] key, DataType<T> type) {
     return keyspace.modify(key, type);
   }
 
-  /** Stores a changed or new value; a deadline stays; an empty collection goes. */
+  /** Stores a changed or new value and keeps the TTL. Deletes an empty collection. */
   public void changed(byte[] key, Value value, EventClass eventClass, String event) {
     keyspace.changed(key, value, eventClass, event);
   }
 
-  /** Stores a changed or new value that is not empty, of which nobody hears. */
-  public void changedUnheard(byte[] key, Value value) {
+  /** Stores a changed or new non-empty value without a notification. */
+  public void changedSilently(byte[] key, Value value) {
     keyspace.changed(key, value);
   }
 
-  /** Puts a value in place of whatever was there; a deadline goes. */
+  /** Replaces any existing value and clears the TTL. */
   public void put(byte[] key, Value value, EventClass eventClass, String event) {
     keyspace.put(key, value, eventClass, event);
   }
 
   /**
-   * Puts a value in place of whatever was there, with this deadline in Unix milliseconds or {@link
-   * Expirable#NEVER}. One event, as of the value; a command that tells of the deadline too says
-   * {@link #happened}.
+   * Replaces any existing value and sets this expiration time, in Unix milliseconds or {@link
+   * Expirable#NEVER}. Emits one event, for the value; a command that also reports the TTL calls
+   * {@link #notifyEvent}.
    */
   public void put(
-      byte[] key, Value value, long deadlineMillis, EventClass eventClass, String event) {
-    keyspace.put(key, value, deadlineMillis, eventClass, event);
+      byte[] key, Value value, long expiresAtMillis, EventClass eventClass, String event) {
+    keyspace.put(key, value, expiresAtMillis, eventClass, event);
   }
 
-  /** Tells of something that happened to a key and is no change of its own. */
-  public void happened(EventClass eventClass, String event, byte[] key) {
-    keyspace.happened(eventClass, event, key);
+  /** Emits a keyspace event without changing the key. */
+  public void notifyEvent(EventClass eventClass, String event, byte[] key) {
+    keyspace.notifyEvent(eventClass, event, key);
   }
 
-  /** Removes a key, event {@code del}; whether it was there. */
+  /** Removes a key with the event {@code del}; returns whether it existed. */
   public boolean remove(byte[] key) {
     return keyspace.remove(key, EventClass.GENERIC, "del");
   }
 
-  /** Gives a key a deadline, Unix milliseconds, event {@code expire}; whether the key is there. */
-  public boolean expireAt(byte[] key, long deadlineMillis) {
-    return keyspace.deadline(key, deadlineMillis, "expire");
+  /**
+   * Sets a key's expiration time in Unix milliseconds, with the event {@code expire}; returns
+   * whether the key exists.
+   */
+  public boolean expireAt(byte[] key, long expiresAtMillis) {
+    return keyspace.setExpiresAt(key, expiresAtMillis, "expire");
   }
 
-  /** Takes a key's deadline away, event {@code persist}; whether the key is there. */
+  /** Clears a key's TTL with the event {@code persist}; returns whether the key exists. */
   public boolean persist(byte[] key) {
-    return keyspace.deadline(key, Expirable.NEVER, "persist");
+    return keyspace.setExpiresAt(key, Expirable.NEVER, "persist");
   }
 
-  /** Takes a value out of a key without an event, as RENAME does; null where there is none. */
+  /**
+   * Removes a key without an event, as RENAME does, and returns its value, or null if it does not
+   * exist.
+   */
   public @Nullable Value take(byte[] key) {
     return keyspace.take(key);
   }

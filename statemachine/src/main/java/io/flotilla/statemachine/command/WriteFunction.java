@@ -2,9 +2,14 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.reply.Reply;
 
-/** A command that may change the keyspace: a pure function of the state and its entry. */
+/**
+ * Implementation of a command that may change the keyspace. It must be a pure function of the state
+ * and its entry.
+ */
 @FunctionalInterface
 public interface WriteFunction {
-  /** Checks everything, then changes anything, and answers. */
-  Reply answer(WriteContext context, Arguments arguments);
+  /**
+   * Executes the command and returns its reply. Must validate everything before changing anything.
+   */
+  Reply execute(WriteContext context, Arguments arguments);
 }

@@ -1,4 +1,6 @@
-/** The kernel: what a command is, how its arguments are read, and what it may touch. */
+/**
+ * Command framework: command definitions, argument parsing, and the contexts that commands run in.
+ */
 @NullMarked
 package io.flotilla.statemachine.command;
 

@@ -1,4 +1,4 @@
-/** All families of data commands, side by side; none knows another. */
+/** The data command groups. No group depends on another. */
 @NullMarked
 package io.flotilla.statemachine.commands;
 

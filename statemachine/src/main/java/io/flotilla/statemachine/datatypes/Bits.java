@@ -5,15 +5,15 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * A byte string seen as bits.
+ * Bit-level access to a byte string.
  *
  * <pre>
  *   bit     0 1 2 3 4 5 6 7   8 9 …
  *   byte   [     0         ] [    1        ] …      the highest bit of a byte comes first
  * </pre>
  *
- * <p>Behind the end all bits are 0. Integers of 1 to 64 bits stand at any bit, their highest bit
- * first. Counting and searching go eight bytes at a time.
+ * <p>Bits past the end read as 0. Integers of 1 to 64 bits can start at any bit offset, most
+ * significant bit first. Counting and searching process eight bytes at a time.
  */
 public final class Bits {
   private static final VarHandle LONG =
@@ -21,13 +21,15 @@ public final class Bits {
 
   private Bits() {}
 
-  /** The bit at this place: 0 or 1. */
+  /** Returns the bit at the given offset: 0 or 1. */
   public static int get(byte[] array, int length, long bit) {
     long at = bit >>> 3;
     return at < length ? (array[(int) at] >>> (7 - (bit & 7))) & 1 : 0;
   }
 
-  /** How many bits from {@code from} to {@code to}, exclusive, are 1; both within the array. */
+  /**
+   * Counts the 1 bits from {@code from} to {@code to}, exclusive. Both must be within the array.
+   */
   public static long count(byte[] array, long from, long to) {
     long count = 0;
     long at = from;
@@ -43,7 +45,10 @@ public final class Bits {
     return count;
   }
 
-  /** The first place from {@code from} to {@code to}, exclusive, of a bit that is this; or −1. */
+  /**
+   * Returns the first offset from {@code from} to {@code to}, exclusive, that holds the given bit,
+   * or −1.
+   */
   public static long find(byte[] array, int bit, long from, long to) {
     long skipped = bit == 1 ? 0 : -1;
     long at = from;
@@ -61,7 +66,7 @@ public final class Bits {
     return -1;
   }
 
-  /** The unsigned integer of so many bits, 1 to 64, from this bit on. */
+  /** Reads an unsigned integer of 1 to 64 bits at the given bit offset. */
   public static long unsigned(byte[] array, int length, long bit, int bits) {
     long value = 0;
     for (int i = 0; i < bits; i++) {
@@ -70,13 +75,13 @@ public final class Bits {
     return value;
   }
 
-  /** The two's complement integer of so many bits, 1 to 64, from this bit on. */
+  /** Reads a two's complement integer of 1 to 64 bits at the given bit offset. */
   public static long signed(byte[] array, int length, long bit, int bits) {
     int free = Long.SIZE - bits;
     return unsigned(array, length, bit, bits) << free >> free;
   }
 
-  /** Writes the low bits of a value from this bit on; the string grows with zeros if it must. */
+  /** Writes the low bits of a value at the given bit offset, zero-padding the string if needed. */
   public static void write(StringValue string, long bit, int bits, long value) {
     int first = (int) (bit >>> 3);
     int last = (int) ((bit + bits - 1) >>> 3);

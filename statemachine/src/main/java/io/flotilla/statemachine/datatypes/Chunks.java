@@ -1,46 +1,46 @@
 package io.flotilla.statemachine.datatypes;
 
 /**
- * The elements of a value as they were at one instant, in pieces of some KB, in order: what a
- * snapshot encodes at its leisure while the value changes.
+ * Point-in-time capture of a value's elements, in order, in chunks of a few KB. A snapshot encodes
+ * it incrementally while the value keeps changing.
  *
- * <p>Made in time proportional to the number of pieces; the pieces are shared with the value, which
- * copies one before it changes it. So the extra memory is what is written meanwhile.
+ * <p>Creation takes time proportional to the number of chunks. The chunks are shared with the value
+ * and copied on write, so the extra memory is proportional to the writes made in the meantime.
  *
- * <p>Shown once, from the first piece to the last, on the thread of the value; whoever stops before
- * says {@link #close}.
+ * <p>Read it once, from the first chunk to the last, on the value's thread. A caller that stops
+ * early must call {@link #close}.
  */
 public interface Chunks {
-  /** The number of pieces, none of which is empty. */
+  /** The number of chunks. No chunk is empty. */
   int count();
 
-  /** Shows the elements of one piece, 0 to {@link #count} − 1, in their order. */
-  void show(int chunk, ElementVisitor visitor);
+  /** Emits the elements of one chunk, 0 to {@link #count} − 1, in order. */
+  void emit(int chunk, ElementVisitor visitor);
 
-  /** Lets go of a capture that is not shown to its end: the value need not keep it any more. */
+  /** Releases a capture that was not read to the end, so the value no longer has to preserve it. */
   void close();
 
-  /** Shows the elements of all pieces in their order. */
-  default void showAll(ElementVisitor visitor) {
+  /** Emits the elements of all chunks in order. */
+  default void emitAll(ElementVisitor visitor) {
     for (int chunk = 0; chunk < count(); chunk++) {
-      show(chunk, visitor);
+      emit(chunk, visitor);
     }
   }
 
-  /** The pieces of one, then those of the other. */
-  record Both(Chunks first, Chunks second) implements Chunks {
+  /** Concatenation of two captures. */
+  record Concatenated(Chunks first, Chunks second) implements Chunks {
     @Override
     public int count() {
       return first.count() + second.count();
     }
 
     @Override
-    public void show(int chunk, ElementVisitor visitor) {
-      int ofFirst = first.count();
-      if (chunk < ofFirst) {
-        first.show(chunk, visitor);
+    public void emit(int chunk, ElementVisitor visitor) {
+      int firstCount = first.count();
+      if (chunk < firstCount) {
+        first.emit(chunk, visitor);
       } else {
-        second.show(chunk - ofFirst, visitor);
+        second.emit(chunk - firstCount, visitor);
       }
     }
 
@@ -51,24 +51,24 @@ public interface Chunks {
     }
   }
 
-  /** Leaves that their value copies before it changes them. */
+  /** Capture backed by leaves that the value copies on write. */
   final class Leaves implements Chunks {
     private final Leaf[] leaves;
-    private final Form form;
+    private final Decoder decoder;
 
-    /** How elements stand in a leaf. */
-    interface Form {
-      void show(Leaf leaf, ElementVisitor visitor);
+    /** Decodes the elements of a leaf. */
+    interface Decoder {
+      void emit(Leaf leaf, ElementVisitor visitor);
     }
 
-    Leaves(Leaf[] leaves, Form form) {
+    Leaves(Leaf[] leaves, Decoder decoder) {
       this.leaves = leaves;
-      this.form = form;
+      this.decoder = decoder;
     }
 
-    /** One leaf that nobody else has. */
-    static Leaves of(Leaf leaf, Form form) {
-      return new Leaves(new Leaf[] {leaf}, form);
+    /** Wraps a single unshared leaf. */
+    static Leaves of(Leaf leaf, Decoder decoder) {
+      return new Leaves(new Leaf[] {leaf}, decoder);
     }
 
     @Override
@@ -77,13 +77,13 @@ public interface Chunks {
     }
 
     @Override
-    public void show(int chunk, ElementVisitor visitor) {
-      form.show(leaves[chunk], visitor);
+    public void emit(int chunk, ElementVisitor visitor) {
+      decoder.emit(leaves[chunk], visitor);
     }
 
     @Override
     public void close() {
-      // the value owns none of these leaves since the capture, and needs not be told
+      // the capture already revoked the value's ownership of these leaves; nothing to release
     }
   }
 }

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 /**
- * The type of a value, by the name that {@code TYPE} answers.
+ * Data type of a value, named as {@code TYPE} reports it.
  *
  * @param <T> the structure that holds such a value
  */
@@ -9,7 +9,7 @@ public final class DataType<T extends Value> {
   /** Byte strings, also read as integers, floats and bitmaps. */
   public static final DataType<StringValue> STRING = new DataType<>("string", StringValue.class);
 
-  /** Fields with a value each. */
+  /** Field-value pairs. */
   public static final DataType<HashValue> HASH = new DataType<>("hash", HashValue.class);
 
   /** Elements in the order in which they were pushed. */
@@ -18,11 +18,11 @@ public final class DataType<T extends Value> {
   /** Distinct members. */
   public static final DataType<SetValue> SET = new DataType<>("set", SetValue.class);
 
-  /** Distinct members in the order of their scores. */
+  /** Distinct members ordered by score. */
   public static final DataType<SortedSetValue> SORTED_SET =
       new DataType<>("zset", SortedSetValue.class);
 
-  /** Entries of fields and values in the order of their ids, and groups that consume them. */
+  /** Field-value entries ordered by ID, and their consumer groups. */
   public static final DataType<StreamValue> STREAM = new DataType<>("stream", StreamValue.class);
 
   private final String name;
@@ -33,7 +33,7 @@ public final class DataType<T extends Value> {
     this.structure = structure;
   }
 
-  /** The name, as {@code TYPE} answers it. */
+  /** The name that {@code TYPE} returns. */
   @Override
   public String toString() {
     return name;
@@ -44,7 +44,7 @@ public final class DataType<T extends Value> {
     return structure.isInstance(value);
   }
 
-  /** The value as its structure; the caller has asked {@link #holds}. */
+  /** Casts the value to this type's structure. The caller must have checked {@link #holds}. */
   public T cast(Value value) {
     return structure.cast(value);
   }

@@ -1,20 +1,20 @@
 package io.flotilla.statemachine.datatypes;
 
 /**
- * Sees the elements of a value in their order: members, elements, fields each followed by its
- * value. What digests and snapshots are made by.
+ * Receives a value's elements in order: members, list elements, or fields each followed by its
+ * value. Used to build digests and snapshots.
  *
- * <p>Bytes are shown where they lie, without a copy, and must not be changed. They are valid during
- * the call; those that come from a capture ({@link Chunks}) stay what they are, but for {@link
- * #piece}.
+ * <p>Bytes are passed without copying and must not be modified. They are valid only during the
+ * call, except that bytes from a capture ({@link Chunks}) stay valid unless they are passed to
+ * {@link #stringChunk}.
  */
 public interface ElementVisitor {
-  /** Sees an element of {@code length} bytes from {@code from}. */
+  /** Receives an element of {@code length} bytes starting at {@code from}. */
   void element(byte[] array, int from, int length);
 
-  /** Sees the score of the member before. */
+  /** Receives the score of the preceding member. */
   void score(double score);
 
-  /** Sees the next bytes of a string. */
-  void piece(byte[] array, int from, int length);
+  /** Receives the next bytes of a string. */
+  void stringChunk(byte[] array, int from, int length);
 }

@@ -5,15 +5,15 @@ import io.flotilla.statemachine.bytes.Integers;
 import java.util.Map;
 
 /**
- * The sizes up to which a value keeps its compact encoding, by Redis's setting names and defaults.
- * Replicated: they decide what {@code OBJECT ENCODING} answers, and an encoding never shrinks back
- * by itself.
+ * Size limits of the compact encodings, with Redis's setting names and defaults. They are
+ * replicated, because they determine the reply of {@code OBJECT ENCODING} and an encoding never
+ * converts back automatically.
  *
  * @param hashMaxListpackEntries {@code hash-max-listpack-entries}
  * @param hashMaxListpackValue {@code hash-max-listpack-value}, bytes
- * @param listMaxListpackSize {@code list-max-listpack-size}: positive, elements a node; −1 to −5, 4
- *     to 64 KiB a node
- * @param listCompressDepth {@code list-compress-depth}; kept for the asking, Flotilla does not
+ * @param listMaxListpackSize {@code list-max-listpack-size}: if positive, elements per node; −1 to
+ *     −5 mean 4 to 64 KiB per node
+ * @param listCompressDepth {@code list-compress-depth}; only reported, since Flotilla does not
  *     compress
  * @param setMaxIntsetEntries {@code set-max-intset-entries}
  * @param setMaxListpackEntries {@code set-max-listpack-entries}
@@ -46,7 +46,7 @@ public record EncodingLimits(
     return featureLevel < 2 ? 128 : DEFAULT.hashMaxListpackEntries;
   }
 
-  /** The limits that these settings name, by Redis's names; what is not named keeps its default. */
+  /** Reads the limits from settings with Redis's names. Missing settings keep their defaults. */
   public static EncodingLimits of(Map<String, String> settings, int featureLevel) {
     return new EncodingLimits(
         number(settings, "hash-max-listpack-entries", defaultHashEntries(featureLevel)),
@@ -64,13 +64,13 @@ public record EncodingLimits(
   }
 
   /**
-   * A setting that is no number keeps its default: every replica must make the same of an entry,
-   * whatever stands in it.
+   * A non-numeric setting keeps its default: every replica must interpret a log entry the same way,
+   * whatever it contains.
    */
-  private static int number(Map<String, String> settings, String name, int otherwise) {
+  private static int number(Map<String, String> settings, String name, int defaultValue) {
     String text = settings.get(name);
     if (text == null || text.length() > 10 || !Integers.isStrict(Ascii.bytes(text))) {
-      return otherwise;
+      return defaultValue;
     }
     long value = Integers.parseStrict(Ascii.bytes(text));
     return (int) Math.max(Integer.MIN_VALUE, Math.min(Integer.MAX_VALUE, value));

@@ -5,105 +5,106 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The deadlines of a hash's fields, in Unix milliseconds: a sorted set of field names by deadline.
+ * Expiration times of a hash's fields in Unix milliseconds, stored as a sorted set of field names
+ * scored by time.
  *
- * <p>A snapshot does not keep the encoding of that set, so the footprint is computed from the names
- * alone.
+ * <p>A snapshot does not preserve the encoding of that set, so the footprint is computed from the
+ * names alone.
  */
 final class FieldExpirations {
-  /** Above this many fields the set has certainly left its compact encoding. */
+  /** Above this many fields, the set is always in the large encoding. */
   private static final int COMPACT_FIELDS = EncodingLimits.DEFAULT.zsetMaxListpackEntries();
 
-  /** What one field takes in a compact set beside its name: a tag and the score. */
+  /** Overhead per field in a compact set: a tag and the score. */
   private static final int FIELD_BYTES = 11;
 
-  private final SortedSetValue byDeadline;
+  private final SortedSetValue byExpiry;
   private long nameBytes;
 
   FieldExpirations(SipHash hash) {
     this(SortedSetValue.empty(hash, false), 0);
   }
 
-  private FieldExpirations(SortedSetValue byDeadline, long nameBytes) {
-    this.byDeadline = byDeadline;
+  private FieldExpirations(SortedSetValue byExpiry, long nameBytes) {
+    this.byExpiry = byExpiry;
     this.nameBytes = nameBytes;
   }
 
   long size() {
-    return byDeadline.size();
+    return byExpiry.size();
   }
 
-  /** The deadline of a field, or −1. */
+  /** The expiration time of a field, or −1. */
   long of(byte[] field) {
-    double deadline = byDeadline.score(field);
-    return Double.isNaN(deadline) ? -1 : (long) deadline;
+    double expiresAt = byExpiry.score(field);
+    return Double.isNaN(expiresAt) ? -1 : (long) expiresAt;
   }
 
-  /** The earliest deadline, or −1. */
+  /** The earliest expiration time, or −1. */
   long first() {
     long[] first = {-1};
     if (size() > 0) {
-      byDeadline.visitRange(0, 1, false, (field, deadline) -> first[0] = (long) deadline);
+      byExpiry.visitRange(0, 1, false, (field, expiresAt) -> first[0] = (long) expiresAt);
     }
     return first[0];
   }
 
-  /** How many fields have a deadline at or before this time. */
-  long due(long nowMillis) {
-    return byDeadline.membersBelow((double) nowMillis, true);
+  /** Counts the fields that expire at or before this time. */
+  long expiredCount(long nowMillis) {
+    return byExpiry.membersBelow((double) nowMillis, true);
   }
 
-  void put(byte[] field, long deadlineMillis) {
+  void put(byte[] field, long expiresAtMillis) {
     long before = size();
-    byDeadline.put(field, (double) deadlineMillis, EncodingLimits.DEFAULT);
+    byExpiry.put(field, (double) expiresAtMillis, EncodingLimits.DEFAULT);
     nameBytes += (size() - before) * field.length;
   }
 
-  /** Removes a field's deadline; returns whether it had one. */
+  /** Removes a field's expiration time; returns whether it had one. */
   boolean remove(byte[] field) {
-    boolean removed = byDeadline.remove(field);
+    boolean removed = byExpiry.remove(field);
     nameBytes -= removed ? field.length : 0;
     return removed;
   }
 
-  /** Removes the earliest deadlines and returns their fields. */
+  /** Removes the earliest expiration times and returns their fields. */
   List<byte[]> removeFirst(long count) {
     List<byte[]> fields = new ArrayList<>();
-    byDeadline.visitRange(0, count, false, (field, deadline) -> fields.add(field));
-    byDeadline.removeRange(0, count);
+    byExpiry.visitRange(0, count, false, (field, expiresAt) -> fields.add(field));
+    byExpiry.removeRange(0, count);
     for (byte[] field : fields) {
       nameBytes -= field.length;
     }
     return fields;
   }
 
-  /** See {@link Value#footprint}. A large set holds each name twice, in leaves with room. */
+  /** See {@link Value#footprint}. A large set stores each name twice, in leaves with free space. */
   long footprint() {
     if (size() == 0) {
-      return 0; // commands that change nothing may create an empty table, and nobody recounts then
+      return 0; // a no-op command may create an empty table without triggering a recount
     }
     long bytes = contentBytes();
-    return Leaf.AROUND_BYTES + (size() <= COMPACT_FIELDS ? bytes : bytes * 9 / 4);
+    return Leaf.OVERHEAD_BYTES + (size() <= COMPACT_FIELDS ? bytes : bytes * 9 / 4);
   }
 
-  /** The bytes of the names and deadlines, whatever the encoding. */
+  /** The bytes of the names and expiration times, independent of the encoding. */
   long contentBytes() {
     return nameBytes + FIELD_BYTES * size();
   }
 
   long bytesUpTo(long limit) {
-    return byDeadline.bytesUpTo(limit);
+    return byExpiry.bytesUpTo(limit);
   }
 
   Chunks capture() {
-    return byDeadline.capture();
+    return byExpiry.capture();
   }
 
-  void show(ElementVisitor visitor) {
-    byDeadline.show(visitor);
+  void emit(ElementVisitor visitor) {
+    byExpiry.emit(visitor);
   }
 
   FieldExpirations copy() {
-    return new FieldExpirations(byDeadline.copy(), nameBytes);
+    return new FieldExpirations(byExpiry.copy(), nameBytes);
   }
 }

@@ -5,31 +5,31 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A hash: fields with a value each.
+ * Redis hash: a map from fields to values.
  *
  * <pre>
- *   small   one leaf:   field value field value …      in the order in which the fields came
- *   large   {@link HashedRecords}: records of (hash, field, value) in the order of their keyed hashes
+ *   small   one leaf:   field value field value …      in insertion order
+ *   large   {@link HashedRecords}: records of (hash, field, value) ordered by keyed hash
  * </pre>
  *
- * <p>Small means: at most {@code hash-max-listpack-entries} fields, none of them and no value
- * longer than {@code hash-max-listpack-value} bytes. A small hash is searched from its beginning,
- * which for some KB in one array is faster than any index. What has become large stays so (as in
- * Redis).
+ * <p>A hash is small while it has at most {@code hash-max-listpack-entries} fields and no field or
+ * value is longer than {@code hash-max-listpack-value} bytes. A small hash is searched linearly,
+ * which beats any index for a few KB in one array. As in Redis, a large hash never converts back.
  *
- * <p>Both orders are functions of what is visible: the small one of the operations, and it is the
- * order of a snapshot, so that a restored hash has it too; the large one of the fields alone. That
- * is also why HRANDFIELD can draw a rank and every replica finds the same field there.
+ * <p>Both orders are deterministic. The small order depends on the operations and is preserved by
+ * snapshots; the large order depends only on the fields. HRANDFIELD can therefore pick a rank and
+ * get the same field on every replica.
  *
- * <p>Fields are distinct byte strings of any length, values too.
+ * <p>Fields are distinct. Fields and values are byte strings of any length.
  *
- * <p>A field may have a deadline. Those are few, and stand beside the fields: in a sorted set by
- * deadline and name, so that what is due first, and how much is due at a time, is found at once,
- * and a hash without them pays nothing. Time is told; fields that are due stay until {@link
- * #removeDue}, and whoever gives the hash out before sees to it that nobody sees them.
+ * <p>A field may have an expiration time. These are rare and are stored separately, in a sorted set
+ * ordered by time and name. That makes the next expiration and the number of expired fields quick
+ * to find, and costs nothing for a hash without TTLs. The caller supplies the current time. Expired
+ * fields remain until {@link #removeExpired}; a caller that exposes the hash before then must hide
+ * them.
  */
 public final class HashValue implements Value {
-  /** Over this a hash is not small whatever the limits say: a byte array has to hold it. */
+  /** Maximum size of a small hash regardless of the limits, because it must fit in a byte array. */
   private static final int MAX_SMALL_BYTES = 1 << 28;
 
   private final SipHash hash;
@@ -37,33 +37,30 @@ public final class HashValue implements Value {
   /** A {@link Leaf} while it is small, then {@link HashedRecords}. */
   private Object form;
 
-  /** Null until a field had a deadline. */
-  private @Nullable FieldExpirations deadlines;
+  /** Null until a field is given a TTL. */
+  private @Nullable FieldExpirations expiringFields;
 
   private HashValue(SipHash hash, Object form) {
     this.hash = hash;
     this.form = form;
   }
 
-  /** A hash without fields, whose fields are ordered by this hash function once they are many. */
+  /** Creates an empty hash. The hash function orders its fields once it becomes large. */
   public static HashValue empty(SipHash hash) {
     return new HashValue(hash, Leaf.empty());
   }
 
-  /**
-   * A hash without fields that is to be filled by {@link #restore} in the order of {@link
-   * #capture}.
-   */
+  /** Creates an empty hash to be filled by {@link #restore} in the order of {@link #capture}. */
   public static HashValue restoring(SipHash hash, boolean large) {
     return large
         ? new HashValue(hash, new HashedRecords(hash, HashedRecords.ELEMENT))
         : empty(hash);
   }
 
-  /** Sees a field with its value; both may be kept, and are never changed. */
+  /** Receives a field and its value. Both arrays may be retained and are never modified. */
   @FunctionalInterface
   public interface Visitor {
-    /** Sees a field with its value. */
+    /** Receives a field and its value. */
     void visit(byte[] field, byte[] value);
   }
 
@@ -72,7 +69,7 @@ public final class HashValue implements Value {
     return form instanceof Leaf leaf ? leaf.count : large().size();
   }
 
-  /** Whether it has left the compact encoding. */
+  /** Whether it uses the large encoding. */
   public boolean isLarge() {
     return !(form instanceof Leaf);
   }
@@ -87,7 +84,7 @@ public final class HashValue implements Value {
 
   // ---------------------------------------------------------------- reading
 
-  /** The value of a field, or null where there is none. */
+  /** The value of a field, or null if it does not exist. */
   public byte @Nullable [] get(byte[] field) {
     Leaf small = small();
     if (small != null) {
@@ -100,13 +97,13 @@ public final class HashValue implements Value {
         : null;
   }
 
-  /** Whether the field is there. */
+  /** Whether the field exists. */
   public boolean contains(byte[] field) {
     Leaf small = small();
     return small != null ? find(small, PackedElement.of(field)) >= 0 : large().contains(field);
   }
 
-  /** The length of a field's value in bytes; 0 where there is none. */
+  /** The length of a field's value in bytes, or 0 if it does not exist. */
   public int valueLength(byte[] field) {
     Leaf small = small();
     if (small != null) {
@@ -119,7 +116,7 @@ public final class HashValue implements Value {
     return length[0];
   }
 
-  /** Shows all fields in their order. */
+  /** Visits all fields in order. */
   public void forEach(Visitor visitor) {
     Leaf small = small();
     if (small != null) {
@@ -129,12 +126,12 @@ public final class HashValue implements Value {
     }
   }
 
-  /** Shows the names of all fields in their order, without copying any value. */
+  /** Visits all field names in order, without copying any value. */
   public void forEachField(Consumer<byte[]> visitor) {
     visitAll((array, field, value) -> visitor.accept(PackedElement.bytes(array, field)));
   }
 
-  /** Shows all values in their order, without copying any name. */
+  /** Visits all values in order, without copying any name. */
   public void forEachValue(Consumer<byte[]> visitor) {
     visitAll((array, field, value) -> visitor.accept(PackedElement.bytes(array, value)));
   }
@@ -156,12 +153,12 @@ public final class HashValue implements Value {
     return small != null ? small.length() : large().bytesUpTo(Long.MAX_VALUE);
   }
 
-  /** The same with the deadlines. Unlike {@link #bytesUpTo}, it is the same after a restore. */
+  /** Packed bytes including expiration times. Unlike {@link #bytesUpTo}, unchanged by a restore. */
   public long contentBytes() {
-    return packedBytes() + (deadlines == null ? 0 : deadlines.contentBytes());
+    return packedBytes() + (expiringFields == null ? 0 : expiringFields.contentBytes());
   }
 
-  /** Shows the field of this rank, 0 to {@link #size} − 1. */
+  /** Visits the field at the given rank, 0 to {@link #size} − 1. */
   public void visitRank(long rank, Visitor visitor) {
     visitPacked(rank, unpacking(visitor));
   }
@@ -180,16 +177,16 @@ public final class HashValue implements Value {
       return;
     }
     int at = small.start;
-    for (long left = rank; left > 0; left--) {
+    for (long remaining = rank; remaining > 0; remaining--) {
       at = next(small, at);
     }
     visitor.visit(small.array, at, valueAt(small, at));
   }
 
   /**
-   * Goes on with a scan: shows about {@code count} fields from the cursor on (0 to begin), and
-   * tells the next cursor, 0 at the end. A small hash is shown whole. A field that is there
-   * throughout is shown at least once, whoever answers.
+   * Visits about {@code count} fields from the cursor (0 to start) and returns the next cursor, or
+   * 0 at the end. A small hash is visited whole. A field that exists for the whole scan is visited
+   * at least once, whichever replica serves each call.
    */
   public long scan(long cursor, long count, Visitor visitor) {
     Leaf small = small();
@@ -205,36 +202,36 @@ public final class HashValue implements Value {
         visitor.visit(PackedElement.bytes(array, field), PackedElement.bytes(array, value));
   }
 
-  // ---------------------------------------------------------------- changing
+  // ---------------------------------------------------------------- writing
 
   /**
-   * Leaves the compact encoding at once if what is about to come will not fit it: so many pairs in
-   * one command, or a field or value so long.
+   * Converts to the large encoding up front if a command's number of pairs, or its longest field or
+   * value, exceeds the compact limits.
    */
-  public void expect(int pairs, int longestBytes, EncodingLimits limits) {
+  public void prepareAdd(int pairs, int longestBytes, EncodingLimits limits) {
     if (pairs > limits.hashMaxListpackEntries() || longestBytes > limits.hashMaxListpackValue()) {
-      enlarge();
+      convertToLarge();
     }
   }
 
-  /** Gives a field a value and takes its deadline away; whether the field is new. */
+  /** Sets a field and clears its TTL. Returns whether the field is new. */
   public boolean set(byte[] field, byte[] value, EncodingLimits limits) {
-    if (deadlines != null) {
-      deadlines.remove(field);
+    if (expiringFields != null) {
+      expiringFields.remove(field);
     }
-    return setKeepingDeadline(field, value, limits);
+    return setKeepingTtl(field, value, limits);
   }
 
-  /** Gives a field a value; a deadline stays. Whether the field is new. */
-  public boolean setKeepingDeadline(byte[] field, byte[] value, EncodingLimits limits) {
-    expect(1, Math.max(field.length, value.length), limits);
+  /** Sets a field and keeps its TTL. Returns whether the field is new. */
+  public boolean setKeepingTtl(byte[] field, byte[] value, EncodingLimits limits) {
+    prepareAdd(1, Math.max(field.length, value.length), limits);
     Leaf small = small();
     if (small == null) {
       return large().put(field, PackedElement.of(value));
     }
     boolean added = setSmall(small, PackedElement.of(field), PackedElement.of(value));
     if (small.count > limits.hashMaxListpackEntries() || small.length() > MAX_SMALL_BYTES) {
-      enlarge();
+      convertToLarge();
     }
     return added;
   }
@@ -258,10 +255,10 @@ public final class HashValue implements Value {
     leaf.count++;
   }
 
-  /** Removes a field; whether it was there. */
+  /** Removes a field. Returns whether it existed. */
   public boolean remove(byte[] field) {
-    if (deadlines != null) {
-      deadlines.remove(field);
+    if (expiringFields != null) {
+      expiringFields.remove(field);
     }
     Leaf small = small();
     if (small == null) {
@@ -275,7 +272,7 @@ public final class HashValue implements Value {
     return true;
   }
 
-  /** Adds a field that a snapshot holds, in its order; it must not be there yet. */
+  /** Adds a field from a snapshot, in snapshot order. The field must not exist yet. */
   public void restore(byte[] field, byte[] value) {
     Leaf small = small();
     if (small != null) {
@@ -285,7 +282,7 @@ public final class HashValue implements Value {
     }
   }
 
-  private void enlarge() {
+  private void convertToLarge() {
     Leaf small = small();
     if (small != null) {
       HashedRecords records = new HashedRecords(hash, HashedRecords.ELEMENT);
@@ -294,63 +291,63 @@ public final class HashValue implements Value {
     }
   }
 
-  // ---------------------------------------------------------------- deadlines
+  // ---------------------------------------------------------------- field expiration
 
-  /** Whether a field has, or ever had, a deadline. */
-  public boolean hasDeadlines() {
-    return deadlines != null;
+  /** Whether any field has, or ever had, a TTL. */
+  public boolean hasFieldExpiry() {
+    return expiringFields != null;
   }
 
-  /** The number of fields with a deadline. */
-  public long deadlines() {
-    return deadlines == null ? 0 : deadlines.size();
+  /** The number of fields with a TTL. */
+  public long expiringFields() {
+    return expiringFields == null ? 0 : expiringFields.size();
   }
 
-  /** From now on it shows as one whose fields may have deadlines. */
-  public void allowDeadlines() {
-    if (deadlines == null) {
-      deadlines = new FieldExpirations(hash);
+  /** Marks the hash as supporting field TTLs, which shows in its reported encoding. */
+  public void enableFieldExpiry() {
+    if (expiringFields == null) {
+      expiringFields = new FieldExpirations(hash);
     }
   }
 
-  /** The deadline of a field in Unix milliseconds, −1 where it has none. */
-  public long deadlineMillis(byte[] field) {
-    return deadlines == null ? -1 : deadlines.of(field);
+  /** The expiration time of a field in Unix milliseconds, or −1 if it has none. */
+  public long expiresAtMillis(byte[] field) {
+    return expiringFields == null ? -1 : expiringFields.of(field);
   }
 
-  /** The first deadline of any field in Unix milliseconds, −1 where none has one. */
-  public long firstDeadlineMillis() {
-    return deadlines == null ? -1 : deadlines.first();
+  /** The earliest expiration time of any field in Unix milliseconds, or −1 if there is none. */
+  public long firstExpiresAtMillis() {
+    return expiringFields == null ? -1 : expiringFields.first();
   }
 
-  /** How many fields have a deadline at or before this time. */
-  public long due(long nowMillis) {
-    return deadlines == null ? 0 : deadlines.due(nowMillis);
+  /** Counts the fields that expire at or before this time. */
+  public long expiredCount(long nowMillis) {
+    return expiringFields == null ? 0 : expiringFields.expiredCount(nowMillis);
   }
 
-  /** Gives a field that is here a deadline, less than 2⁵³. */
-  public void deadline(byte[] field, long deadlineMillis) {
-    allowDeadlines();
-    if (deadlines != null) {
-      deadlines.put(field, deadlineMillis);
+  /** Sets the expiration time of an existing field. The time must be less than 2⁵³. */
+  public void expireAt(byte[] field, long expiresAtMillis) {
+    enableFieldExpiry();
+    if (expiringFields != null) {
+      expiringFields.put(field, expiresAtMillis);
     }
   }
 
-  /** Takes a field's deadline away; whether it had one. */
+  /** Clears a field's TTL. Returns whether it had one. */
   public boolean persist(byte[] field) {
-    return deadlines != null && deadlines.remove(field);
+    return expiringFields != null && expiringFields.remove(field);
   }
 
-  /** Removes fields that are due, the earliest first, at most so many. */
-  public void removeDue(long nowMillis, long limit) {
-    if (deadlines != null) {
-      deadlines.removeFirst(Math.min(limit, due(nowMillis))).forEach(this::remove);
+  /** Removes up to {@code limit} expired fields, earliest first. */
+  public void removeExpired(long nowMillis, long limit) {
+    if (expiringFields != null) {
+      expiringFields.removeFirst(Math.min(limit, expiredCount(nowMillis))).forEach(this::remove);
     }
   }
 
-  // ---------------------------------------------------------------- the small form
+  // ---------------------------------------------------------------- small encoding
 
-  /** Where the field begins, or −1. */
+  /** Returns the field's offset, or −1. */
   private static int find(Leaf leaf, byte[] packedField) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf, at)) {
       if (PackedElement.is(leaf.array, at, packedField)) {
@@ -376,35 +373,35 @@ public final class HashValue implements Value {
     }
   }
 
-  // ---------------------------------------------------------------- as a value
+  // ---------------------------------------------------------------- Value methods
 
   @Override
   public Chunks capture() {
     Leaf small = small();
     Chunks fields =
-        small != null ? Chunks.Leaves.of(small.copy(null), HashValue::show) : large().capture();
-    return deadlines == null || deadlines.size() == 0
+        small != null ? Chunks.Leaves.of(small.copy(null), HashValue::emit) : large().capture();
+    return expiringFields == null || expiringFields.size() == 0
         ? fields
-        : new Chunks.Both(fields, deadlines.capture());
+        : new Chunks.Concatenated(fields, expiringFields.capture());
   }
 
   @Override
-  public void show(ElementVisitor visitor) {
+  public void emit(ElementVisitor visitor) {
     Leaf small = small();
     if (small != null) {
-      show(small, visitor);
+      emit(small, visitor);
     } else {
-      large().show(visitor);
+      large().emit(visitor);
     }
-    if (deadlines != null) {
-      deadlines.show(visitor);
+    if (expiringFields != null) {
+      expiringFields.emit(visitor);
     }
   }
 
-  private static void show(Leaf leaf, ElementVisitor visitor) {
+  private static void emit(Leaf leaf, ElementVisitor visitor) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf, at)) {
-      PackedElement.show(leaf.array, at, visitor);
-      PackedElement.show(leaf.array, valueAt(leaf, at), visitor);
+      PackedElement.emit(leaf.array, at, visitor);
+      PackedElement.emit(leaf.array, valueAt(leaf, at), visitor);
     }
   }
 
@@ -412,14 +409,16 @@ public final class HashValue implements Value {
   public long footprint() {
     Leaf small = small();
     long bytes = small != null ? small.footprint() : large().footprint();
-    return deadlines == null ? bytes : bytes + deadlines.footprint();
+    return expiringFields == null ? bytes : bytes + expiringFields.footprint();
   }
 
   @Override
   public long bytesUpTo(long limit) {
     Leaf small = small();
     long bytes = small != null ? small.length() : large().bytesUpTo(limit);
-    return deadlines == null || bytes > limit ? bytes : bytes + deadlines.bytesUpTo(limit);
+    return expiringFields == null || bytes > limit
+        ? bytes
+        : bytes + expiringFields.bytesUpTo(limit);
   }
 
   @Override
@@ -436,14 +435,14 @@ public final class HashValue implements Value {
   public HashValue copy() {
     Leaf small = small();
     HashValue copy = new HashValue(hash, small != null ? small.copy(null) : large().copy());
-    copy.deadlines = deadlines == null ? null : deadlines.copy();
+    copy.expiringFields = expiringFields == null ? null : expiringFields.copy();
     return copy;
   }
 
   @Override
   public String encoding() {
     Leaf small = small();
-    return small == null ? "hashtable" : deadlines == null ? "listpack" : "listpackex";
+    return small == null ? "hashtable" : expiringFields == null ? "listpack" : "listpackex";
   }
 
   @Override
@@ -463,7 +462,7 @@ public final class HashValue implements Value {
     for (; at < small.end; at = next(small, at)) {
       count++;
     }
-    LeafSequence.check(at == small.end, "a pair ends behind its leaf");
-    LeafSequence.check(count == small.count, "a small hash has another number of fields");
+    LeafSequence.check(at == small.end, "pair extends past the end of its leaf");
+    LeafSequence.check(count == small.count, "small hash field count mismatch");
   }
 }

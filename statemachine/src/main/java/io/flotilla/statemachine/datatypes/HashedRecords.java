@@ -7,8 +7,7 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
- * Distinct members of a large hash, set or sorted set, each with a payload, in the order of their
- * keyed hashes.
+ * Distinct members of a large hash, set or sorted set, each with a payload, ordered by keyed hash.
  *
  * <pre>
  *   record   hash (4 bytes) | member (packed) | payload
@@ -16,34 +15,34 @@ import java.util.Arrays;
  *   payload  hash: the value, packed      set: nothing      sorted set: the score, 8 bytes
  * </pre>
  *
- * <p><b>Why not a hash table.</b> A table's order depends on its capacity and its history, and
- * three things must not: what a cursor means after a failover, what a script sees, and what a
- * replica restored from a snapshot answers. The order here is that of the upper 32 bits of a
- * SipHash under the cluster's key, and of the packed bytes where two are equal: a function of the
- * members alone. So a cursor is a place in the space of hashes, and no growing, shrinking,
- * restoring or copying can make a scan lose a member ({@link #scan}). The key is the cluster's
- * secret, so that no client can aim at one leaf.
+ * <p><b>Why not a hash table.</b> A hash table's order depends on its capacity and history, but
+ * three things must not: the meaning of a cursor after a failover, what a script sees, and the
+ * replies of a replica restored from a snapshot. Records are ordered by the upper 32 bits of a
+ * SipHash under the cluster's key, then by packed bytes, so the order depends only on the members.
+ * A cursor is a position in the hash space, and no growing, shrinking, restoring or copying can
+ * make a scan miss a member ({@link #scan}). The key is a cluster secret, so clients cannot flood a
+ * single leaf.
  *
- * <p><b>Cost.</b> Records stand side by side in {@link Leaf leaves} of at most {@value #LEAF_BYTES}
- * bytes and {@value #LEAF_RECORDS} records, so a member costs about 8 bytes beyond its own: 4 of
- * hash, 1 or 2 of tags, and its share of the leaf's headers and room. Redis's table spends 56 and
- * more. A search finds the leaf in the branches, then skips from record to record comparing hashes.
- * A record larger than a leaf stands alone in one.
+ * <p><b>Cost.</b> Records are stored contiguously in {@link Leaf leaves} of at most {@value
+ * #LEAF_BYTES} bytes and {@value #LEAF_RECORDS} records. The overhead is about 8 bytes per member:
+ * 4 for the hash, 1 or 2 for tags, and a share of the leaf's headers and free space. Redis's table
+ * uses 56 or more. A search finds the leaf through the branches, then scans its records comparing
+ * hashes. A record larger than a leaf gets its own leaf.
  *
- * <p>Invariants: records ascend by (hash, member); members of equal hash stand in one leaf, so that
- * the leaf of a hash is known from the branches alone.
+ * <p>Invariants: records ascend by (hash, member); members with equal hashes are in the same leaf,
+ * so the branches alone determine the leaf for a hash.
  */
 final class HashedRecords {
   /** The payload is a packed element. */
   static final int ELEMENT = -1;
 
-  /** What a search skips through and an insert moves: well under a microsecond. */
+  /** Limits the bytes that a search scans and an insert moves: well under a microsecond. */
   static final int LEAF_BYTES = 2048;
 
-  /** Keeps the skipping short where records are tiny. */
+  /** Keeps scans short when records are tiny. */
   static final int LEAF_RECORDS = 64;
 
-  /** A longer record never enters a leaf with others: splitting that again would copy it twice. */
+  /** A longer record never shares a leaf, because splitting that leaf would copy it twice. */
   private static final int HUGE_BYTES = 4 * LEAF_BYTES;
 
   private static final int HASH_BYTES = 4;
@@ -54,7 +53,7 @@ final class HashedRecords {
   private final int payloadBytes;
   private final LeafSequence leaves;
 
-  /** No members yet; a payload of this many bytes, or {@link #ELEMENT}. */
+  /** Creates an empty collection. The payload size is a byte count or {@link #ELEMENT}. */
   HashedRecords(SipHash hash, int payloadBytes) {
     this(hash, payloadBytes, new LeafSequence());
   }
@@ -65,7 +64,7 @@ final class HashedRecords {
     this.leaves = leaves;
   }
 
-  /** Visits a record where it stands: the packed member and the payload at these offsets. */
+  /** Visits a record in place, given the offsets of its packed member and payload. */
   @FunctionalInterface
   interface Visitor {
     void visit(byte[] array, int memberAt, int payloadAt);
@@ -77,26 +76,27 @@ final class HashedRecords {
   }
 
   /**
-   * Where a member's record is: its leaf's place above, its offset from the leaf's start in the low
-   * 32 bits. Negative where there is none: the complement of where it belongs.
+   * Locates a member's record: the leaf position in the high 32 bits and the offset from the leaf's
+   * start in the low 32. If absent, returns the complement of the insertion point, which is
+   * negative.
    */
-  private long find(int hashOfMember, byte[] packed) {
+  private long find(int memberHash, byte[] packed) {
     if (leaves.isEmpty()) {
       return ~0L;
     }
-    int place = leaves.floor(Integer.toUnsignedLong(hashOfMember), leaf -> 0);
-    Leaf leaf = leaves.leaf(place);
+    int position = leaves.floor(Integer.toUnsignedLong(memberHash), leaf -> 0);
+    Leaf leaf = leaves.leaf(position);
     byte[] array = leaf.array;
     int at = leaf.start;
     while (at < leaf.end) {
-      int order = Integer.compareUnsigned((int) INT.get(array, at), hashOfMember);
+      int order = Integer.compareUnsigned((int) INT.get(array, at), memberHash);
       if (order == 0) {
         int length = PackedElement.length(array, at + HASH_BYTES);
         order =
             Arrays.compareUnsigned(
                 array, at + HASH_BYTES, at + HASH_BYTES + length, packed, 0, packed.length);
         if (order == 0) {
-          return (long) place << 32 | (at - leaf.start);
+          return (long) position << 32 | (at - leaf.start);
         }
       }
       if (order > 0) {
@@ -104,7 +104,7 @@ final class HashedRecords {
       }
       at = next(array, at);
     }
-    return ~((long) place << 32 | (at - leaf.start));
+    return ~((long) position << 32 | (at - leaf.start));
   }
 
   private int hashOf(byte[] member) {
@@ -124,7 +124,7 @@ final class HashedRecords {
     return Integer.toUnsignedLong((int) INT.get(leaf.array, leaf.start));
   }
 
-  /** Lets the visitor see the member's record; whether there is one. */
+  /** Visits the member's record. Returns whether it exists. */
   boolean visit(byte[] member, Visitor visitor) {
     long found = find(hashOf(member), PackedElement.of(member));
     if (found < 0) {
@@ -140,21 +140,21 @@ final class HashedRecords {
     visitor.visit(leaf.array, memberAt, memberAt + PackedElement.length(leaf.array, memberAt));
   }
 
-  /** Whether the member is here. */
+  /** Whether the member exists. */
   boolean contains(byte[] member) {
     return find(hashOf(member), PackedElement.of(member)) >= 0;
   }
 
-  /** Adds a member, or replaces its payload; whether it is new. */
+  /** Adds a member or replaces its payload. Returns whether it is new. */
   boolean put(byte[] member, byte[] payload) {
     return put(hashOf(member), PackedElement.of(member), payload);
   }
 
-  private boolean put(int hashOfMember, byte[] packed, byte[] payload) {
-    long found = find(hashOfMember, packed);
+  private boolean put(int memberHash, byte[] packed, byte[] payload) {
+    long found = find(memberHash, packed);
     if (found >= 0 && payload.length > HUGE_BYTES) {
       removeAt(found);
-      put(hashOfMember, packed, payload);
+      put(memberHash, packed, payload);
       return false;
     }
     if (found >= 0) {
@@ -162,7 +162,7 @@ final class HashedRecords {
       return false;
     }
     byte[] record = new byte[HASH_BYTES + packed.length + payload.length];
-    INT.set(record, 0, hashOfMember);
+    INT.set(record, 0, memberHash);
     System.arraycopy(packed, 0, record, HASH_BYTES, packed.length);
     System.arraycopy(payload, 0, record, HASH_BYTES + packed.length, payload.length);
     if (leaves.isEmpty()) {
@@ -170,108 +170,107 @@ final class HashedRecords {
       leaves.insertAfter(LeafSequence.NONE, only, keyOf(only));
       return true;
     }
-    int place = (int) (~found >>> 32);
-    Leaf neighbour = leaves.leaf(place);
-    if (Math.max(record.length, neighbour.length()) > HUGE_BYTES && !has(neighbour, hashOfMember)) {
-      insertAlone(place, (int) ~found, Leaf.of(record));
+    int position = (int) (~found >>> 32);
+    Leaf neighbor = leaves.leaf(position);
+    if (Math.max(record.length, neighbor.length()) > HUGE_BYTES && !has(neighbor, memberHash)) {
+      insertAlone(position, (int) ~found, Leaf.of(record));
       return true;
     }
-    Leaf leaf = leaves.writable(place);
+    Leaf leaf = leaves.writable(position);
     int at = leaf.start + (int) ~found;
-    boolean atTheEnd = at == leaf.end && place == leaves.last();
+    boolean atTheEnd = at == leaf.end && position == leaves.last();
     leaf.insert(at, record);
-    leaves.changed(place, keyOf(leaf));
-    maybeSplit(place, atTheEnd ? record.length : 0);
+    leaves.changed(position, keyOf(leaf));
+    maybeSplit(position, atTheEnd ? record.length : 0);
     return true;
   }
 
-  private boolean has(Leaf leaf, int hashOfMember) {
+  private boolean has(Leaf leaf, int memberHash) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf.array, at)) {
-      if ((int) INT.get(leaf.array, at) == hashOfMember) {
+      if ((int) INT.get(leaf.array, at) == memberHash) {
         return true;
       }
     }
     return false;
   }
 
-  /** Puts the leaf of a single record at an offset of another leaf, which is split there. */
-  private void insertAlone(int place, int offset, Leaf single) {
+  /** Inserts a single-record leaf at an offset within another leaf, splitting that leaf there. */
+  private void insertAlone(int position, int offset, Leaf single) {
     long key = keyOf(single);
     if (offset == 0) {
-      leaves.insertAfter(leaves.previous(place), single, key);
+      leaves.insertAfter(leaves.previous(position), single, key);
       return;
     }
-    if (offset < leaves.leaf(place).length()) {
-      Leaf left = leaves.writable(place);
-      int behind = 0;
+    if (offset < leaves.leaf(position).length()) {
+      Leaf left = leaves.writable(position);
+      int countAfter = 0;
       for (int at = left.start + offset; at < left.end; at = next(left.array, at)) {
-        behind++;
+        countAfter++;
       }
-      Leaf right = left.split(left.start + offset, behind);
-      leaves.changed(place, keyOf(left));
-      leaves.insertAfter(place, right, keyOf(right));
+      Leaf right = left.split(left.start + offset, countAfter);
+      leaves.changed(position, keyOf(left));
+      leaves.insertAfter(position, right, keyOf(right));
     }
     leaves.insertAfter(leaves.floor(key, first -> 0), single, key);
   }
 
-  private void replace(int place, int offset, byte[] payload) {
-    Leaf leaf = leaves.writable(place);
+  private void replace(int position, int offset, byte[] payload) {
+    Leaf leaf = leaves.writable(position);
     int at = leaf.start + offset;
     int gap = leaf.gap(at, payloadLength(leaf.array, at), payload.length);
     System.arraycopy(payload, 0, leaf.array, gap, payload.length);
     leaves.resized(leaf);
-    maybeSplit(place, 0);
-    maybeJoin(place, leaf);
+    maybeSplit(position, 0);
+    maybeJoin(position, leaf);
   }
 
-  private void maybeJoin(int place, Leaf leaf) {
+  private void maybeJoin(int position, Leaf leaf) {
     if (leaf.count < LEAF_RECORDS / 4 && leaf.length() < LEAF_BYTES / 4) {
-      leaves.maybeJoin(place, LEAF_BYTES / 2, LEAF_RECORDS / 2);
+      leaves.maybeJoin(position, LEAF_BYTES / 2, LEAF_RECORDS / 2);
     }
   }
 
   /**
-   * Splits a leaf that has grown over its bounds, near its middle, or before what was just added at
-   * the very end ({@code added} bytes): records that arrive in order, as from a snapshot, fill
-   * their leaves.
+   * Splits an oversized leaf near its middle, or before the {@code added} bytes just appended at
+   * the very end, so that records arriving in order (as from a snapshot) fill their leaves.
    */
-  private void maybeSplit(int place, int added) {
-    Leaf leaf = leaves.leaf(place);
+  private void maybeSplit(int position, int added) {
+    Leaf leaf = leaves.leaf(position);
     if (leaf.count == 1 || (leaf.count <= LEAF_RECORDS && leaf.length() <= LEAF_BYTES)) {
       return;
     }
-    int wanted = added > 0 ? leaf.end - added : leaf.start + leaf.length() / 2;
-    int cut = -1;
+    int target = added > 0 ? leaf.end - added : leaf.start + leaf.length() / 2;
+    int splitAt = -1;
     int countBefore = 0;
     int lastHash = (int) INT.get(leaf.array, leaf.start);
     int count = 1;
     for (int at = next(leaf.array, leaf.start); at < leaf.end; at = next(leaf.array, at)) {
-      int hashHere = (int) INT.get(leaf.array, at);
-      if (hashHere != lastHash) {
-        cut = at;
+      int currentHash = (int) INT.get(leaf.array, at);
+      if (currentHash != lastHash) {
+        splitAt = at;
         countBefore = count;
-        if (at >= wanted) {
+        if (at >= target) {
           break;
         }
       }
-      lastHash = hashHere;
+      lastHash = currentHash;
       count++;
     }
-    if (cut < 0) {
-      return; // all of one hash: the leaf stays large
+    if (splitAt < 0) {
+      return; // all hashes are equal: the leaf stays oversized
     }
     long leftKey = keyOf(leaf);
-    int offset = cut - leaf.start;
-    Leaf left = leaves.writable(place);
+    int offset = splitAt - leaf.start;
+    Leaf left = leaves.writable(position);
     Leaf right = left.split(left.start + offset, left.count - countBefore);
     long rightKey = keyOf(right);
-    leaves.changed(place, leftKey);
-    leaves.insertAfter(place, right, rightKey);
+    leaves.changed(position, leftKey);
+    leaves.insertAfter(position, right, rightKey);
     maybeSplit(leaves.floor(rightKey, first -> 0), 0);
     maybeSplit(leaves.floor(leftKey, first -> 0), 0);
   }
 
-  /** Removes a member; whether it was here. */
+  /** Removes a member. Returns whether it existed. */
   boolean remove(byte[] member) {
     long found = find(hashOf(member), PackedElement.of(member));
     if (found >= 0) {
@@ -281,48 +280,50 @@ final class HashedRecords {
   }
 
   private void removeAt(long found) {
-    int place = (int) (found >>> 32);
-    if (leaves.leaf(place).count == 1) {
-      leaves.remove(place);
+    int position = (int) (found >>> 32);
+    if (leaves.leaf(position).count == 1) {
+      leaves.remove(position);
       return;
     }
-    Leaf leaf = leaves.writable(place);
+    Leaf leaf = leaves.writable(position);
     int at = leaf.start + (int) found;
     leaf.remove(at, next(leaf.array, at) - at);
-    leaves.changed(place, keyOf(leaf));
-    maybeJoin(place, leaf);
+    leaves.changed(position, keyOf(leaf));
+    maybeJoin(position, leaf);
   }
 
-  /** Lets the visitor see the record of this rank, from 0 to {@link #size} − 1. */
+  /** Visits the record at the given rank, 0 to {@link #size} − 1. */
   void visitRank(long rank, Visitor visitor) {
     visitRanks(rank, 1, visitor);
   }
 
-  /** Lets the visitor see {@code count} records from a rank on; there must be so many. */
+  /** Visits {@code count} records starting at a rank. The records must exist. */
   void visitRanks(long from, long count, Visitor visitor) {
     if (count <= 0) {
       return;
     }
     long located = leaves.locate(from);
     int skipped = (int) located;
-    long left = count;
-    for (int place = (int) (located >>> 32); left > 0; place = leaves.next(place)) {
-      Leaf leaf = leaves.leaf(place);
-      for (int at = leaf.start; at < leaf.end && left > 0; at = next(leaf.array, at)) {
+    long remaining = count;
+    for (int position = (int) (located >>> 32); remaining > 0; position = leaves.next(position)) {
+      Leaf leaf = leaves.leaf(position);
+      for (int at = leaf.start; at < leaf.end && remaining > 0; at = next(leaf.array, at)) {
         if (skipped > 0) {
           skipped--;
         } else {
           visitAt(leaf, at, visitor);
-          left--;
+          remaining--;
         }
       }
     }
   }
 
-  /** Lets the visitor see all records in order. */
+  /** Visits all records in order. */
   void forEach(Visitor visitor) {
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      forEach(leaves.leaf(place), visitor);
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      forEach(leaves.leaf(position), visitor);
     }
   }
 
@@ -333,11 +334,11 @@ final class HashedRecords {
   }
 
   /**
-   * Goes on with a scan: visits at least {@code count} records from the cursor on, where there are
-   * so many, and all members of a hash together. The next cursor, or 0 at the end.
+   * Visits at least {@code count} records from the cursor, if that many remain, keeping members
+   * with equal hashes together. Returns the next cursor, or 0 at the end.
    *
-   * <p>A cursor is 1 + the hash to go on with, 0 to begin: a place in the space of hashes, whoever
-   * answers. A member that is there throughout is visited exactly once.
+   * <p>A cursor is 1 + the next hash, or 0 to start, so it is valid on every replica. A member that
+   * exists for the whole scan is visited exactly once.
    */
   long scan(long cursor, long count, Visitor visitor) {
     long from = Math.max(0, cursor - 1);
@@ -346,27 +347,27 @@ final class HashedRecords {
     }
     long visited = 0;
     long lastHash = -1;
-    for (int place = leaves.floor(from, leaf -> 0);
-        place != LeafSequence.NONE;
-        place = leaves.next(place)) {
-      Leaf leaf = leaves.leaf(place);
+    for (int position = leaves.floor(from, leaf -> 0);
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      Leaf leaf = leaves.leaf(position);
       for (int at = leaf.start; at < leaf.end; at = next(leaf.array, at)) {
-        long hashHere = Integer.toUnsignedLong((int) INT.get(leaf.array, at));
-        if (hashHere < from) {
+        long currentHash = Integer.toUnsignedLong((int) INT.get(leaf.array, at));
+        if (currentHash < from) {
           continue;
         }
-        if (visited >= count && hashHere != lastHash) {
-          return 1 + hashHere;
+        if (visited >= count && currentHash != lastHash) {
+          return 1 + currentHash;
         }
         visitAt(leaf, at, visitor);
-        lastHash = hashHere;
+        lastHash = currentHash;
         visited++;
       }
     }
     return 0;
   }
 
-  /** The same members, which change by themselves from now on; leaves are shared until then. */
+  /** Returns an independent copy. Leaves are shared and copied on write. */
   HashedRecords copy() {
     return new HashedRecords(hash, payloadBytes, leaves.copy());
   }
@@ -380,25 +381,25 @@ final class HashedRecords {
     return leaves.footprint();
   }
 
-  /** Shows the members in order, each with its payload where that is an element. */
-  void show(ElementVisitor visitor) {
-    leaves.show(this::show, visitor);
+  /** Emits the members in order, each followed by its payload if that is an element. */
+  void emit(ElementVisitor visitor) {
+    leaves.emit(this::emit, visitor);
   }
 
-  private void show(Leaf leaf, ElementVisitor visitor) {
+  private void emit(Leaf leaf, ElementVisitor visitor) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf.array, at)) {
       int memberAt = at + HASH_BYTES;
-      PackedElement.show(leaf.array, memberAt, visitor);
+      PackedElement.emit(leaf.array, memberAt, visitor);
       if (payloadBytes == ELEMENT) {
-        PackedElement.show(
+        PackedElement.emit(
             leaf.array, memberAt + PackedElement.length(leaf.array, memberAt), visitor);
       }
     }
   }
 
-  /** The records as they are now, leaf by leaf, whatever happens to these. */
+  /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
   Chunks capture() {
-    return new Chunks.Leaves(leaves.capture(), this::show);
+    return new Chunks.Leaves(leaves.capture(), this::emit);
   }
 
   /** Bytes of the leaves' arrays. */
@@ -411,28 +412,32 @@ final class HashedRecords {
     leaves.validate();
     long lastHash = -1;
     byte[] lastMember = {};
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      Leaf leaf = leaves.leaf(place);
-      LeafSequence.check(leaves.key(place) == keyOf(leaf), "a key is not its leaf's first");
-      LeafSequence.check(lastHash != keyOf(leaf), "members of equal hash stand in two leaves");
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      Leaf leaf = leaves.leaf(position);
+      LeafSequence.check(
+          leaves.key(position) == keyOf(leaf), "leaf key does not match its first record");
+      LeafSequence.check(lastHash != keyOf(leaf), "members with equal hashes span two leaves");
       int count = 0;
       int at = leaf.start;
       for (; at < leaf.end; at = next(leaf.array, at)) {
-        long hashHere = Integer.toUnsignedLong((int) INT.get(leaf.array, at));
+        long currentHash = Integer.toUnsignedLong((int) INT.get(leaf.array, at));
         int memberAt = at + HASH_BYTES;
         byte[] member = PackedElement.bytes(leaf.array, memberAt);
-        LeafSequence.check((int) hashHere == hashOf(member), "a hash is not its member's");
+        LeafSequence.check(
+            (int) currentHash == hashOf(member), "stored hash does not match its member");
         byte[] packed = PackedElement.of(member);
         LeafSequence.check(
-            hashHere > lastHash
-                || (hashHere == lastHash && Arrays.compareUnsigned(packed, lastMember) > 0),
-            "members do not ascend");
-        lastHash = hashHere;
+            currentHash > lastHash
+                || (currentHash == lastHash && Arrays.compareUnsigned(packed, lastMember) > 0),
+            "members are not in ascending order");
+        lastHash = currentHash;
         lastMember = packed;
         count++;
       }
-      LeafSequence.check(at == leaf.end, "a record ends behind its leaf");
-      LeafSequence.check(count == leaf.count, "a leaf has another number of records");
+      LeafSequence.check(at == leaf.end, "record extends past the end of its leaf");
+      LeafSequence.check(count == leaf.count, "leaf record count mismatch");
     }
   }
 }

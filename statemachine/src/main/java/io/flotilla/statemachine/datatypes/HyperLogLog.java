@@ -3,12 +3,13 @@ package io.flotilla.statemachine.datatypes;
 import java.util.Arrays;
 
 /**
- * A count of distinct elements that are not kept: a string of at most 12 KB, right to 0.8 %.
+ * HyperLogLog: estimates the number of distinct elements with 0.8% error, in a string of at most 12
+ * KB.
  *
- * <p>An element's hash chooses one of {@value #REGISTERS} registers by its low 14 bits; the
- * register keeps the longest run of zeros, plus one, that the other 50 bits of its elements began
- * with. Many distinct elements make long runs likely, and how the registers are distributed tells
- * how many there were. The greatest registers of two such strings are those of the union.
+ * <p>The low 14 bits of an element's hash select one of {@value #REGISTERS} registers. The register
+ * stores the longest initial run of zeros, plus one, seen in the other 50 bits. More distinct
+ * elements make long runs more likely, so the distribution of the registers gives the estimate. The
+ * register-wise maximum of two HyperLogLogCommands represents their union.
  *
  * <pre>
  *   "HYLL" | encoding | 3 × 0 | count, 8 bytes little-endian | registers
@@ -19,28 +20,29 @@ import java.util.Arrays;
  *                   1vvvvvnn           n + 1 registers of v + 1
  * </pre>
  *
- * <p>The bytes are Redis's, operation by operation, so that they can be exchanged: which runs stand
- * there after a change depends on how the change was made. A sparse one becomes dense for good when
- * a register exceeds 32 or the string would exceed {@code hll-sparse-max-bytes}.
+ * <p>The bytes match Redis's after every operation, so values can be exchanged; the run layout
+ * depends on how each change is made. A sparse HyperLogLog becomes permanently dense when a
+ * register exceeds 32 or the string would exceed {@code hll-sparse-max-bytes}.
  *
- * <p><b>The count in the header.</b> Redis writes the last count there when it is asked for one,
- * and marks it as stale by its highest bit at the next change. Here a question changes nothing, so
- * what PFADD and PFMERGE leave is always stale, and a count is computed each time, in some
- * microseconds; a valid one, as a string brings along that Redis has written, is believed. So the
- * bytes are Redis's as long as nobody has asked it to count.
+ * <p><b>Cached count.</b> Redis caches the count in the header when queried, and sets its highest
+ * bit on the next change to mark it stale. In Flotilla reads never write, so PFADD and PFMERGE
+ * always leave it stale and each count is recomputed, in a few microseconds. A valid cached count
+ * in a string written by Redis is trusted. The bytes therefore match Redis's as long as Redis has
+ * not been asked for a count.
  *
  * <p>Sources: Flajolet, Fusy, Gandouet, Meunier, "HyperLogLog: the analysis of a near-optimal
  * cardinality estimation algorithm", 2007; O. Ertl, "New cardinality estimation algorithms for
  * HyperLogLog sketches", arXiv:1702.01284; A. Appleby's MurmurHash2, 64 bits; Redis for the format.
  *
- * <p>Whoever is given bytes must have asked {@link #isOne} and, of sparse ones, {@link #isSound}.
+ * <p>Callers must check untrusted bytes with {@link #isHyperLogLog} and, if sparse, {@link
+ * #isValid}.
  */
 public final class HyperLogLog {
   /** The number of registers. */
   public static final int REGISTERS = 1 << 14;
 
-  /** The most that an element makes of its register: its 50 bits are all zero. */
-  private static final int MOST = 51;
+  /** Maximum register value, reached when all 50 bits are zero. */
+  private static final int MAX_REGISTER_VALUE = 51;
 
   private static final int HEADER = 16;
   private static final int ENCODING_AT = 4;
@@ -52,17 +54,17 @@ public final class HyperLogLog {
   private static final int REGISTER_BITS = 6;
   private static final int REGISTER_MASK = (1 << REGISTER_BITS) - 1;
 
-  /** A dense one's length. */
+  /** The length of the dense encoding. */
   public static final int DENSE_BYTES = HEADER + REGISTERS * REGISTER_BITS / 8;
 
-  /** No sound one is longer: a run of two bytes for each register. */
-  public static final int MAX_SOUND_BYTES = HEADER + 2 * REGISTERS;
+  /** Maximum length of a valid HyperLogLog: one two-byte run per register. */
+  public static final int MAX_VALID_BYTES = HEADER + 2 * REGISTERS;
 
-  private static final int LONGEST_ZERO = 64;
-  private static final int LONGEST_VALUE = 4;
-  private static final int GREATEST_VALUE = 32;
+  private static final int MAX_ZERO_RUN = 64;
+  private static final int MAX_VALUE_RUN = 4;
+  private static final int MAX_SPARSE_VALUE = 32;
 
-  /** How many runs are looked at for a merge after a change. */
+  /** Number of runs examined for merging after a change. */
   private static final int MERGE_STEPS = 5;
 
   private static final long SEED = 0xadc83b19L;
@@ -80,7 +82,7 @@ public final class HyperLogLog {
     this.length = length;
   }
 
-  /** One without elements, sparse. */
+  /** Creates an empty, sparse HyperLogLog. */
   public static HyperLogLog empty() {
     byte[] bytes = new byte[HEADER + 2];
     bytes[0] = 'H';
@@ -93,13 +95,13 @@ public final class HyperLogLog {
     return new HyperLogLog(bytes, bytes.length);
   }
 
-  /** The one that a string holds, copied; the string is not touched. */
+  /** Copies the HyperLogLog from a string, leaving the string unchanged. */
   public static HyperLogLog of(StringValue string) {
     return new HyperLogLog(string.range(0, string.length()), string.length());
   }
 
-  /** Whether a string looks like one. */
-  public static boolean isOne(StringValue string) {
+  /** Whether a string has a HyperLogLog header and, if dense, the right length. */
+  public static boolean isHyperLogLog(StringValue string) {
     byte[] array = string.array();
     if (string.length() < HEADER
         || array[0] != 'H'
@@ -112,19 +114,21 @@ public final class HyperLogLog {
         || (array[ENCODING_AT] == DENSE && string.length() == DENSE_BYTES);
   }
 
-  /** As a string, which takes the bytes: this one must not be changed any more. */
+  /**
+   * Returns a string that takes ownership of the bytes. This object must not be modified afterward.
+   */
   public StringValue string() {
     return StringValue.changedInPlace(
         bytes.length == length ? bytes : Arrays.copyOf(bytes, length));
   }
 
-  /** Whether it has left the compact form. */
+  /** Whether it uses the dense encoding. */
   public boolean isDense() {
     return bytes[ENCODING_AT] == DENSE;
   }
 
-  /** Whether its runs are those of all registers, and no more. */
-  public boolean isSound() {
+  /** Whether its runs cover exactly all registers. */
+  public boolean isValid() {
     if (isDense()) {
       return true;
     }
@@ -144,9 +148,9 @@ public final class HyperLogLog {
   // ---------------------------------------------------------------- elements
 
   /**
-   * Adds an element; whether a register has changed.
+   * Adds an element. Returns whether a register changed.
    *
-   * @param sparseMaxBytes the most bytes of a sparse one
+   * @param sparseMaxBytes the maximum size of the sparse encoding
    */
   public boolean add(byte[] element, int sparseMaxBytes) {
     long hash = hash(element);
@@ -154,7 +158,10 @@ public final class HyperLogLog {
     return raise((int) hash & (REGISTERS - 1), run, sparseMaxBytes);
   }
 
-  /** Raises a register to this value, 1 or more; whether it was lower. The count is not touched. */
+  /**
+   * Raises a register to a value of 1 or more. Returns whether it was lower. Does not invalidate
+   * the cached count.
+   */
   public boolean raise(int register, int value, int sparseMaxBytes) {
     if (isDense()) {
       return raiseDense(register, value);
@@ -163,11 +170,11 @@ public final class HyperLogLog {
   }
 
   /** Marks the count in the header as stale. */
-  public void touch() {
+  public void invalidateCount() {
     bytes[STALE_AT] |= STALE;
   }
 
-  /** MurmurHash2 in its form of 64 bits. */
+  /** 64-bit MurmurHash2. */
   private static long hash(byte[] element) {
     int whole = element.length & ~7;
     long h = SEED ^ (element.length * MURMUR);
@@ -220,7 +227,7 @@ public final class HyperLogLog {
     return true;
   }
 
-  /** Becomes dense; the count stays as it is. */
+  /** Converts to the dense encoding, leaving the cached count unchanged. */
   public void toDense() {
     if (isDense()) {
       return;
@@ -269,7 +276,7 @@ public final class HyperLogLog {
   }
 
   private boolean raiseSparse(int register, int value, int maxBytes) {
-    if (value > GREATEST_VALUE) {
+    if (value > MAX_SPARSE_VALUE) {
       toDense();
       return raiseDense(register, value);
     }
@@ -301,15 +308,15 @@ public final class HyperLogLog {
     return true;
   }
 
-  /** The runs of registers of an old value, one of a new value, and again of the old one. */
-  private static byte[] split(int old, int before, int value, int behind) {
+  /** Splits a run into three: the old value, one register with the new value, and the old value. */
+  private static byte[] split(int old, int before, int value, int after) {
     byte[] runs = new byte[5];
     int at = run(runs, 0, old, before);
     runs[at] = valueRun(value, 1);
-    return Arrays.copyOf(runs, run(runs, at + 1, old, behind));
+    return Arrays.copyOf(runs, run(runs, at + 1, old, after));
   }
 
-  /** Writes a run, if it is not empty; the place behind it. */
+  /** Writes a run unless it is empty. Returns the offset after it. */
   private static int run(byte[] runs, int at, int value, int count) {
     if (count == 0) {
       return at;
@@ -318,7 +325,7 @@ public final class HyperLogLog {
       runs[at] = valueRun(value, count);
       return at + 1;
     }
-    if (count <= LONGEST_ZERO) {
+    if (count <= MAX_ZERO_RUN) {
       runs[at] = (byte) (count - 1);
       return at + 1;
     }
@@ -327,32 +334,32 @@ public final class HyperLogLog {
     return at + 2;
   }
 
-  private void replace(int at, int oldBytes, byte[] with) {
-    int longer = with.length - oldBytes;
-    if (length + longer > bytes.length) {
-      bytes = Arrays.copyOf(bytes, length + longer + Math.min(length, 300));
+  private void replace(int at, int oldBytes, byte[] replacement) {
+    int growth = replacement.length - oldBytes;
+    if (length + growth > bytes.length) {
+      bytes = Arrays.copyOf(bytes, length + growth + Math.min(length, 300));
     }
-    System.arraycopy(bytes, at + oldBytes, bytes, at + with.length, length - at - oldBytes);
-    System.arraycopy(with, 0, bytes, at, with.length);
-    length += longer;
+    System.arraycopy(bytes, at + oldBytes, bytes, at + replacement.length, length - at - oldBytes);
+    System.arraycopy(replacement, 0, bytes, at, replacement.length);
+    length += growth;
   }
 
-  /** Joins runs of one value that have come to stand side by side, from here on. */
+  /** Merges adjacent runs with equal values, starting at the given offset. */
   private void merge(int from) {
     int at = from;
     for (int left = MERGE_STEPS; left > 0 && at < length; left--) {
       if (isValue(at) && at + 1 < length && isValue(at + 1) && runValue(at) == runValue(at + 1)) {
-        int together = runLength(at) + runLength(at + 1);
-        if (together <= LONGEST_VALUE) {
-          replace(at, 2, new byte[] {valueRun(runValue(at), together)});
-          continue; // perhaps with the next one too
+        int combined = runLength(at) + runLength(at + 1);
+        if (combined <= MAX_VALUE_RUN) {
+          replace(at, 2, new byte[] {valueRun(runValue(at), combined)});
+          continue; // it may also merge with the next run
         }
       }
       at += runBytes(at);
     }
   }
 
-  /** The runs of a sparse one in words: {@code z} and {@code Z} of zeros, {@code v} of a value. */
+  /** Formats the sparse runs as text: {@code z} and {@code Z} for zeros, {@code v} for a value. */
   public String runs() {
     StringBuilder text = new StringBuilder();
     for (int at = HEADER; at < length; at += runBytes(at)) {
@@ -379,7 +386,7 @@ public final class HyperLogLog {
 
   // ---------------------------------------------------------------- counting
 
-  /** Raises each of these registers, as many as {@link #REGISTERS}, to at least its own. */
+  /** Raises each of the given {@link #REGISTERS} registers to at least this HyperLogLog's value. */
   public void mergeInto(byte[] registers) {
     if (isDense()) {
       for (int register = 0, at = HEADER; register < REGISTERS; at += 3) { // four in three bytes
@@ -404,7 +411,7 @@ public final class HyperLogLog {
     return length;
   }
 
-  /** How many distinct elements there were, about. */
+  /** Estimates the number of distinct elements. */
   public long count() {
     if (bytes[STALE_AT] >= 0) {
       return littleEndian(bytes, COUNT_AT, 8);
@@ -419,7 +426,7 @@ public final class HyperLogLog {
     return count(registers);
   }
 
-  /** How many distinct elements these registers stand for, about. Source: Ertl, algorithm 6. */
+  /** Estimates the number of distinct elements from these registers. Source: Ertl, algorithm 6. */
   public static long count(byte[] registers) {
     int[] histogram = new int[REGISTER_MASK + 1];
     for (byte register : registers) {
@@ -430,21 +437,21 @@ public final class HyperLogLog {
 
   private static long estimate(int[] histogram) {
     double m = REGISTERS;
-    double z = m * tau((m - histogram[MOST]) / m);
-    for (int value = MOST - 1; value >= 1; value--) {
+    double z = m * tau((m - histogram[MAX_REGISTER_VALUE]) / m);
+    for (int value = MAX_REGISTER_VALUE - 1; value >= 1; value--) {
       z = (z + histogram[value]) * 0.5;
     }
     z += m * sigma(histogram[0] / m);
     return StrictMath.round(ALPHA * m * m / z);
   }
 
-  private static double sigma(double share) {
-    if (share == 1) {
+  private static double sigma(double fraction) {
+    if (fraction == 1) {
       return Double.POSITIVE_INFINITY;
     }
-    double x = share;
+    double x = fraction;
     double y = 1;
-    double z = share;
+    double z = fraction;
     double before;
     do {
       x *= x;
@@ -455,13 +462,13 @@ public final class HyperLogLog {
     return z;
   }
 
-  private static double tau(double share) {
-    if (share == 0 || share == 1) {
+  private static double tau(double fraction) {
+    if (fraction == 0 || fraction == 1) {
       return 0;
     }
-    double x = share;
+    double x = fraction;
     double y = 1;
-    double z = 1 - share;
+    double z = 1 - fraction;
     double before;
     do {
       x = StrictMath.sqrt(x);

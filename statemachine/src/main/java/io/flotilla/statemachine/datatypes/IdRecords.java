@@ -5,27 +5,27 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * Distinct stream ids in order, each with a payload of a fixed length: the lists of pending entries
+ * Ordered set of stream IDs, each with a fixed-length payload. Implements the pending entries lists
  * of groups and consumers.
  *
  * <pre>
  *   record   ms(8) seq(8) payload
  * </pre>
  *
- * <p>Records stand side by side in the leaves of a {@link LeafSequence} and are found by halving,
- * first among leaves, then within one; so an id costs its 16 bytes and one or two more. A list that
- * is filled in order, as groups do, has full leaves.
+ * <p>Records are stored contiguously in the leaves of a {@link LeafSequence} and found by binary
+ * search, first among leaves and then within one. An ID costs 16 bytes plus one or two of overhead.
+ * A list filled in order, as groups do, has full leaves.
  *
- * <p>A <i>location</i> is a leaf's place above, the record's rank within the leaf in the low 32
- * bits; it is valid until records are added or removed.
+ * <p>A <i>location</i> has the leaf position in the high 32 bits and the record's rank within the
+ * leaf in the low 32. It is valid until records are added or removed.
  */
 final class IdRecords {
   /** No location. */
-  static final long NOWHERE = -1;
+  static final long NO_LOCATION = -1;
 
   static final int ID_BYTES = 16;
 
-  /** What an insert moves: well under a microsecond. */
+  /** Limits the bytes that an insert moves: well under a microsecond. */
   private static final int LEAF_BYTES = 2048;
 
   private static final VarHandle LONG =
@@ -34,7 +34,7 @@ final class IdRecords {
   private final int width;
   private final LeafSequence leaves;
 
-  /** No ids yet; so many bytes of payload with each. */
+  /** Creates an empty set with the given payload size per ID. */
   IdRecords(int payloadBytes) {
     this(ID_BYTES + payloadBytes, new LeafSequence());
   }
@@ -66,13 +66,13 @@ final class IdRecords {
         key(id.ms()), first -> Long.compareUnsigned(id.seq(), seq(first, first.start)));
   }
 
-  /** The location of an id; the complement of where it belongs if it is not here. */
+  /** The location of an ID, or the complement of its insertion point if it is absent. */
   private long search(StreamId id) {
     if (leaves.isEmpty()) {
       return ~0L;
     }
-    int place = floor(id);
-    Leaf leaf = leaves.leaf(place);
+    int position = floor(id);
+    Leaf leaf = leaves.leaf(position);
     int low = 0;
     int high = leaf.count - 1;
     while (low <= high) {
@@ -80,7 +80,7 @@ final class IdRecords {
       int at = leaf.start + middle * width;
       int order = StreamId.compare(ms(leaf, at), seq(leaf, at), id.ms(), id.seq());
       if (order == 0) {
-        return (long) place << 32 | middle;
+        return (long) position << 32 | middle;
       }
       if (order < 0) {
         low = middle + 1;
@@ -88,64 +88,64 @@ final class IdRecords {
         high = middle - 1;
       }
     }
-    return ~((long) place << 32 | low);
+    return ~((long) position << 32 | low);
   }
 
-  /** The location of an id, or {@link #NOWHERE}. */
+  /** The location of an id, or {@link #NO_LOCATION}. */
   long find(StreamId id) {
-    return Math.max(NOWHERE, search(id));
+    return Math.max(NO_LOCATION, search(id));
   }
 
-  /** The location of the first id that is no earlier, or {@link #NOWHERE}. */
-  long atLeast(StreamId id) {
+  /** The location of the first ID greater than or equal to this one, or {@link #NO_LOCATION}. */
+  long ceiling(StreamId id) {
     if (leaves.isEmpty()) {
-      return NOWHERE;
+      return NO_LOCATION;
     }
     long found = search(id);
     return found >= 0 ? found : existing(~found);
   }
 
-  /** The location of the first id, or {@link #NOWHERE}. */
+  /** The location of the first id, or {@link #NO_LOCATION}. */
   long first() {
-    return leaves.isEmpty() ? NOWHERE : 0;
+    return leaves.isEmpty() ? NO_LOCATION : 0;
   }
 
-  /** The location of the last id, or {@link #NOWHERE}. */
+  /** The location of the last id, or {@link #NO_LOCATION}. */
   long last() {
-    int place = leaves.last();
-    return place == LeafSequence.NONE
-        ? NOWHERE
-        : (long) place << 32 | (leaves.leaf(place).count - 1);
+    int position = leaves.last();
+    return position == LeafSequence.NONE
+        ? NO_LOCATION
+        : (long) position << 32 | (leaves.leaf(position).count - 1);
   }
 
-  /** The location that follows, or {@link #NOWHERE}. */
+  /** The location that follows, or {@link #NO_LOCATION}. */
   long next(long location) {
     return existing(location + 1);
   }
 
-  /** A location that may be just behind its leaf. */
+  /** Normalizes a location that may be just past the end of its leaf. */
   private long existing(long location) {
-    int place = (int) (location >>> 32);
-    if ((int) location < leaves.leaf(place).count) {
+    int position = (int) (location >>> 32);
+    if ((int) location < leaves.leaf(position).count) {
       return location;
     }
-    int next = leaves.next(place);
-    return next == LeafSequence.NONE ? NOWHERE : (long) next << 32;
+    int next = leaves.next(position);
+    return next == LeafSequence.NONE ? NO_LOCATION : (long) next << 32;
   }
 
-  /** The id there. */
+  /** The ID at a location. */
   StreamId id(long location) {
     Leaf leaf = leaf(location);
     int at = at(leaf, location);
     return new StreamId(ms(leaf, at), seq(leaf, at));
   }
 
-  /** The leaf of a location, not to be changed. */
+  /** The leaf of a location. It must not be modified. */
   Leaf leaf(long location) {
     return leaves.leaf((int) (location >>> 32));
   }
 
-  /** Where in its leaf's array the payload begins. */
+  /** The payload's offset in the leaf's array. */
   int payloadAt(Leaf leaf, long location) {
     return at(leaf, location) + ID_BYTES;
   }
@@ -170,16 +170,16 @@ final class IdRecords {
       leaves.insertAfter(LeafSequence.NONE, Leaf.of(record), key(id.ms()));
       return;
     }
-    int place = (int) (~found >>> 32);
-    Leaf leaf = leaves.writable(place);
-    boolean atTheEnd = (int) ~found == leaf.count && place == leaves.last();
+    int position = (int) (~found >>> 32);
+    Leaf leaf = leaves.writable(position);
+    boolean atTheEnd = (int) ~found == leaf.count && position == leaves.last();
     leaf.insert(at(leaf, ~found), record);
-    leaves.changed(place, keyOf(leaf));
+    leaves.changed(position, keyOf(leaf));
     if (leaf.length() > LEAF_BYTES) {
       int left = atTheEnd ? leaf.count - 1 : leaf.count / 2;
-      Leaf behind = leaf.split(leaf.start + left * width, leaf.count - left);
-      leaves.changed(place, keyOf(leaf));
-      leaves.insertAfter(place, behind, keyOf(behind));
+      Leaf right = leaf.split(leaf.start + left * width, leaf.count - left);
+      leaves.changed(position, keyOf(leaf));
+      leaves.insertAfter(position, right, keyOf(right));
     }
   }
 
@@ -187,27 +187,27 @@ final class IdRecords {
     return key(ms(leaf, leaf.start));
   }
 
-  /** Removes an id; whether it was here. */
+  /** Removes an ID. Returns whether it existed. */
   boolean remove(StreamId id) {
     long found = search(id);
     if (found < 0) {
       return false;
     }
-    int place = (int) (found >>> 32);
-    Leaf leaf = leaves.writable(place);
+    int position = (int) (found >>> 32);
+    Leaf leaf = leaves.writable(position);
     leaf.remove(at(leaf, found), width);
     if (leaf.count == 0) {
-      leaves.remove(place);
+      leaves.remove(position);
       return true;
     }
-    leaves.changed(place, keyOf(leaf));
+    leaves.changed(position, keyOf(leaf));
     if (leaf.length() < LEAF_BYTES / 4) {
-      leaves.maybeJoin(place, LEAF_BYTES / 2, Integer.MAX_VALUE);
+      leaves.maybeJoin(position, LEAF_BYTES / 2, Integer.MAX_VALUE);
     }
     return true;
   }
 
-  /** The same ids, which change by themselves from now on; leaves are shared until then. */
+  /** Returns an independent copy. Leaves are shared and copied on write. */
   IdRecords copy() {
     return new IdRecords(width, leaves.copy());
   }
@@ -221,15 +221,19 @@ final class IdRecords {
   void validate() {
     leaves.validate();
     StreamId last = null;
-    for (long location = first(); location != NOWHERE; location = next(location)) {
+    for (long location = first(); location != NO_LOCATION; location = next(location)) {
       StreamId id = id(location);
-      LeafSequence.check(last == null || id.isAfter(last), "ids do not ascend");
+      LeafSequence.check(last == null || id.isAfter(last), "IDs are not in ascending order");
       last = id;
     }
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      Leaf leaf = leaves.leaf(place);
-      LeafSequence.check(leaf.length() == leaf.count * width, "a leaf has another length");
-      LeafSequence.check(leaves.key(place) == keyOf(leaf), "a key is not its leaf's first");
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      Leaf leaf = leaves.leaf(position);
+      LeafSequence.check(
+          leaf.length() == leaf.count * width, "leaf length does not match its record count");
+      LeafSequence.check(
+          leaves.key(position) == keyOf(leaf), "leaf key does not match its first record");
     }
   }
 }

@@ -7,11 +7,11 @@ import java.nio.ByteOrder;
 import java.util.function.LongConsumer;
 
 /**
- * Distinct 64-bit integers in ascending order, all in as many bytes (2, 4 or 8) as the widest
- * needs.
+ * Redis's intset: distinct 64-bit integers in ascending order, all stored at the width (2, 4 or 8
+ * bytes) that the widest needs.
  *
- * <p>Found by halving, inserted by moving what is behind: for some hundred integers both are
- * nothing. The width grows when it must and does not shrink. It is Redis's intset.
+ * <p>Lookups use binary search and inserts shift the following elements; both are cheap for a few
+ * hundred integers. The width grows as needed and never shrinks.
  */
 final class IntSet {
   private static final VarHandle SHORT =
@@ -21,7 +21,7 @@ final class IntSet {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
-  /** The integers that a capture shows at a time: some KB of digits. */
+  /** Integers per chunk of a capture: a few KB of digits. */
   private static final int CHUNK_INTEGERS = 512;
 
   private final Leaf leaf;
@@ -40,7 +40,7 @@ final class IntSet {
     return leaf.count;
   }
 
-  /** The integer at this place in ascending order. */
+  /** The integer at the given index in ascending order. */
   long at(int index) {
     int at = leaf.start + index * width;
     return switch (width) {
@@ -54,16 +54,16 @@ final class IntSet {
     return find(value) >= 0;
   }
 
-  /** The place of the integer, or the complement of where it belongs. */
+  /** The index of the integer, or the complement of its insertion point. */
   private int find(long value) {
     int low = 0;
     int high = leaf.count - 1;
     while (low <= high) {
       int middle = (low + high) >>> 1;
-      long there = at(middle);
-      if (there < value) {
+      long candidate = at(middle);
+      if (candidate < value) {
         low = middle + 1;
-      } else if (there > value) {
+      } else if (candidate > value) {
         high = middle - 1;
       } else {
         return middle;
@@ -72,7 +72,7 @@ final class IntSet {
     return ~low;
   }
 
-  /** Adds an integer; whether it is new. */
+  /** Adds an integer. Returns whether it is new. */
   boolean add(long value) {
     int index = find(value);
     if (index >= 0) {
@@ -85,7 +85,7 @@ final class IntSet {
     return true;
   }
 
-  /** Removes an integer; whether it was here. */
+  /** Removes an integer. Returns whether it existed. */
   boolean remove(long value) {
     int index = find(value);
     if (index >= 0) {
@@ -94,15 +94,15 @@ final class IntSet {
     return index >= 0;
   }
 
-  private void widen(int wanted) {
-    if (wanted > width) {
+  private void widen(int newWidth) {
+    if (newWidth > width) {
       long[] values = new long[leaf.count];
       for (int i = 0; i < values.length; i++) {
         values[i] = at(i);
       }
-      int grown = values.length * wanted;
+      int grown = values.length * newWidth;
       leaf.gap(leaf.start, leaf.length(), grown);
-      width = wanted;
+      width = newWidth;
       for (int i = 0; i < values.length; i++) {
         write(leaf.array, leaf.start + i * width, values[i]);
       }
@@ -128,25 +128,25 @@ final class IntSet {
   }
 
   /**
-   * The bytes that the integers need: the same on a replica that has them from a snapshot, and
-   * never had wider ones.
+   * The minimum bytes that the integers need. This is the same on a replica restored from a
+   * snapshot, which never held wider ones.
    */
   int bytes() {
     return size() == 0 ? 0 : size() * Math.max(widthOf(at(0)), widthOf(at(size() - 1)));
   }
 
-  void show(ElementVisitor visitor) {
-    show(0, size(), visitor);
+  void emit(ElementVisitor visitor) {
+    emit(0, size(), visitor);
   }
 
-  private void show(int from, int to, ElementVisitor visitor) {
+  private void emit(int from, int to, ElementVisitor visitor) {
     for (int i = from; i < to; i++) {
       byte[] digits = Integers.format(at(i));
       visitor.element(digits, 0, digits.length);
     }
   }
 
-  /** The integers as they are now. They are few unless a setting wants many: so they are copied. */
+  /** Captures the integers by copying them; there are few unless the limit has been raised. */
   Chunks capture() {
     IntSet captured = copy();
     return new Chunks() {
@@ -156,14 +156,14 @@ final class IntSet {
       }
 
       @Override
-      public void show(int chunk, ElementVisitor visitor) {
+      public void emit(int chunk, ElementVisitor visitor) {
         int from = chunk * CHUNK_INTEGERS;
-        captured.show(from, Math.min(from + CHUNK_INTEGERS, captured.size()), visitor);
+        captured.emit(from, Math.min(from + CHUNK_INTEGERS, captured.size()), visitor);
       }
 
       @Override
       public void close() {
-        // nobody else has the copy
+        // the copy is not shared
       }
     };
   }
@@ -174,9 +174,10 @@ final class IntSet {
 
   /** Checks the invariants; for tests. */
   void validate() {
-    LeafSequence.check(leaf.length() == leaf.count * width, "an int set has odd bytes");
+    LeafSequence.check(
+        leaf.length() == leaf.count * width, "intset length does not match its count");
     for (int i = 1; i < leaf.count; i++) {
-      LeafSequence.check(at(i - 1) < at(i), "integers do not ascend");
+      LeafSequence.check(at(i - 1) < at(i), "integers are not in ascending order");
     }
   }
 }

@@ -4,29 +4,28 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A run of packed records in one array, with room at both ends.
+ * Sequence of packed records in one array, with free space at both ends.
  *
  * <pre>
- *   array  [ room | record record record … | room ]
+ *   array  [ free | record record record … | free ]
  *                 start                     end
  * </pre>
  *
- * <p>All collections are made of it: a small value is one leaf, a large one a {@link LeafSequence}
- * of them. What a record looks like is its owner's affair; a leaf only makes and closes gaps, by
- * moving the shorter side. Room grows by a sixteenth of what is used, so that growing is amortised
- * and waste stays below what an allocator of size classes wastes; it is given back when half of the
- * array is empty. Room is left on the side that grows: a list that is pushed to at its head finds
- * it there, and a queue, which grows at one end and shrinks at the other, slides back in its array
- * now and then.
+ * <p>All collections are built from leaves: a small value is one leaf, and a large one is a {@link
+ * LeafSequence}. The owner defines the record format; a leaf only opens and closes gaps by moving
+ * the shorter side. The array grows by a sixteenth of the used size, which amortizes growth and
+ * wastes less than a size-class allocator, and it shrinks when half empty. Free space is left on
+ * the side that grows, so pushes at a list's head find it there. A queue, which grows at one end
+ * and shrinks at the other, occasionally slides back within its array.
  *
  * <p>Invariant: 0 ≤ start ≤ end ≤ array.length; {@code count} records fill start to end exactly.
  */
 final class Leaf {
-  /** Below this an array is never shrunk: the new one would cost more than the bytes given back. */
-  private static final int MIN_SHRUNK = 64;
+  /** Smaller arrays are never shrunk: the reallocation would cost more than it saves. */
+  private static final int MIN_SHRINK_BYTES = 64;
 
-  /** What a leaf and the value around it take beside the array. */
-  static final long AROUND_BYTES = 56;
+  /** Overhead of a leaf and its enclosing value, excluding the array. */
+  static final long OVERHEAD_BYTES = 56;
 
   byte[] array;
   int start;
@@ -35,12 +34,12 @@ final class Leaf {
   /** The number of records. */
   int count;
 
-  /** Its length as its {@link LeafSequence} has last counted it. */
+  /** The length that its {@link LeafSequence} last accounted for. */
   int countedBytes;
 
   /**
-   * Who may change this leaf in place; anyone else must copy it first ({@link
-   * LeafSequence#writable}). Null in a value that is one leaf.
+   * Token of the owner that may modify this leaf in place; all others must copy it first ({@link
+   * LeafSequence#writable}). Null in a single-leaf value.
    */
   @Nullable Object owner;
 
@@ -52,32 +51,32 @@ final class Leaf {
     this.owner = owner;
   }
 
-  /** A leaf without records. */
+  /** Creates an empty leaf. */
   static Leaf empty() {
     return new Leaf(new byte[0], 0, 0, 0, null);
   }
 
-  /** A leaf of this one record. */
+  /** Creates a leaf with one record. */
   static Leaf of(byte[] record) {
     return new Leaf(record, 0, record.length, 1, null);
   }
 
-  /** The bytes that records take. */
+  /** The bytes used by records. */
   int length() {
     return end - start;
   }
 
-  /** See {@link Value#footprint}: of a value that is this one leaf. */
+  /** The {@link Value#footprint} of a value that consists of this leaf. */
   long footprint() {
-    return AROUND_BYTES + length() + length() / 32;
+    return OVERHEAD_BYTES + length() + length() / 32;
   }
 
-  /** The bytes that the array takes. */
+  /** The size of the array in bytes. */
   int capacity() {
     return array.length;
   }
 
-  /** The same records in an array of their own. */
+  /** Copies the records into a new array. */
   Leaf copy(@Nullable Object newOwner) {
     Leaf copy = new Leaf(Arrays.copyOfRange(array, start, end), 0, length(), count, newOwner);
     copy.countedBytes = countedBytes;
@@ -85,9 +84,8 @@ final class Leaf {
   }
 
   /**
-   * Replaces {@code removed} bytes at {@code at} by a gap of {@code inserted} bytes, and tells
-   * where the gap is: the array may be another one afterwards. The caller fills the gap and keeps
-   * the count.
+   * Replaces {@code removed} bytes at {@code at} with a gap of {@code inserted} bytes and returns
+   * the gap's offset. May reallocate the array. The caller fills the gap and updates the count.
    */
   int gap(int at, int removed, int inserted) {
     int growth = inserted - removed;
@@ -95,17 +93,17 @@ final class Leaf {
       return grow(at, removed, inserted, growth);
     }
     int before = at - start;
-    int behind = end - at - removed;
+    int after = end - at - removed;
     int gap = at;
-    if (before < behind) {
+    if (before < after) {
       System.arraycopy(array, start, array, start - growth, before);
       start -= growth;
       gap -= growth;
     } else {
-      System.arraycopy(array, at + removed, array, at + inserted, behind);
+      System.arraycopy(array, at + removed, array, at + inserted, after);
       end += growth;
     }
-    if (array.length > MIN_SHRUNK && length() < array.length / 2) {
+    if (array.length > MIN_SHRINK_BYTES && length() < array.length / 2) {
       gap -= start;
       resize(length() + length() / 16, 0);
       gap += start;
@@ -115,14 +113,14 @@ final class Leaf {
 
   private int grow(int at, int removed, int inserted, int growth) {
     int before = at - start;
-    int behind = end - at - removed;
-    boolean moveBehind = behind <= before;
-    if (moveBehind && array.length - end >= growth) {
-      System.arraycopy(array, at + removed, array, at + inserted, behind);
+    int after = end - at - removed;
+    boolean moveTail = after <= before;
+    if (moveTail && array.length - end >= growth) {
+      System.arraycopy(array, at + removed, array, at + inserted, after);
       end += growth;
       return at;
     }
-    if (!moveBehind && start >= growth) {
+    if (!moveTail && start >= growth) {
       System.arraycopy(array, start, array, start - growth, before);
       start -= growth;
       return at - growth;
@@ -130,12 +128,12 @@ final class Leaf {
     int needed = length() + growth;
     boolean enough = array.length - needed >= needed >>> 5;
     byte[] target = enough ? array : new byte[capacityFor(needed)];
-    int newStart = moveBehind ? 0 : target.length - needed;
-    if (moveBehind) { // within one array, whoever moves away from the gap goes first
+    int newStart = moveTail ? 0 : target.length - needed;
+    if (moveTail) { // within one array, first copy the side that moves away from the gap
       System.arraycopy(array, start, target, newStart, before);
-      System.arraycopy(array, at + removed, target, newStart + before + inserted, behind);
+      System.arraycopy(array, at + removed, target, newStart + before + inserted, after);
     } else {
-      System.arraycopy(array, at + removed, target, newStart + before + inserted, behind);
+      System.arraycopy(array, at + removed, target, newStart + before + inserted, after);
       System.arraycopy(array, start, target, newStart, before);
     }
     array = target;
@@ -144,10 +142,10 @@ final class Leaf {
     return newStart + before;
   }
 
-  /** A sixteenth more, up to a multiple of 8 as the heap counts. */
+  /** Adds a sixteenth and rounds up to the heap's 8-byte alignment. */
   private static int capacityFor(int needed) {
-    long roomy = needed + (needed >>> 4) + 7L & ~7L;
-    return (int) Math.min(roomy, Integer.MAX_VALUE - 8);
+    long padded = needed + (needed >>> 4) + 7L & ~7L;
+    return (int) Math.min(padded, Integer.MAX_VALUE - 8);
   }
 
   private void resize(int capacity, int newStart) {
@@ -158,38 +156,36 @@ final class Leaf {
     array = resized;
   }
 
-  /** Puts a record in at {@code at}, which is between two records or at an end. */
+  /** Inserts a record at {@code at}, which must be a record boundary. */
   void insert(int at, byte[] record) {
     int gap = gap(at, 0, record.length);
     System.arraycopy(record, 0, array, gap, record.length);
     count++;
   }
 
-  /** Takes the record out that begins at {@code at} and is {@code length} bytes long. */
+  /** Removes the record of {@code length} bytes that starts at {@code at}. */
   void remove(int at, int length) {
     gap(at, length, 0);
     count--;
   }
 
-  /**
-   * Cuts the records from {@code at} on off, {@code countBehind} of them, into a leaf of their own.
-   */
-  Leaf split(int at, int countBehind) {
-    Leaf behind = new Leaf(Arrays.copyOfRange(array, at, end), 0, end - at, countBehind, owner);
+  /** Moves the {@code countAfter} records from {@code at} onward into a new leaf. */
+  Leaf split(int at, int countAfter) {
+    Leaf right = new Leaf(Arrays.copyOfRange(array, at, end), 0, end - at, countAfter, owner);
     end = at;
-    count -= countBehind;
+    count -= countAfter;
     resize(length(), 0);
-    return behind;
+    return right;
   }
 
-  /** Adds all records of another leaf behind the own ones. */
+  /** Appends all records of another leaf. */
   void append(Leaf other) {
     int gap = gap(end, 0, other.length());
     System.arraycopy(other.array, other.start, array, gap, other.length());
     count += other.count;
   }
 
-  /** Gives back what room there is. */
+  /** Releases all free space. */
   void trim() {
     if (array.length > length()) {
       resize(length(), 0);

@@ -5,50 +5,48 @@ import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leaves of a large value in order, found by rank or by key.
+ * Ordered sequence of a large value's leaves, searchable by rank or by key.
  *
  * <pre>
- *   root      branches [ b0 | b1 | … ]         with the first key and the records of each
+ *   root      branches [ b0 | b1 | … ]         with the first key and record count of each
  *   branch    leaves [ L0 | L1 | L2 | … ]      up to 512
  *             counts [ 31 | 40 | 12 | … ]      records in each leaf
- *             keys   [ k0 | k1 | k2 | … ]      what the first record of each leaf is ordered by
+ *             keys   [ k0 | k1 | k2 | … ]      sort key of each leaf's first record
  *   leaf      record record record …           up to a few KB
  * </pre>
  *
- * <p>It is a B+ tree of fixed height three, whose root may be as wide as it must: a million records
- * of 80 bytes are 30 000 leaves in some hundred branches. Counts and keys stand beside each other
- * in the branches, so that a search touches two or three arrays and the one leaf that it wants.
- * Nothing in it ever needs rebuilding as a whole: the most that one operation moves is a leaf, a
- * branch's three arrays and the root's references, which is why no command pauses for a large
- * value.
+ * <p>This is a B+ tree of fixed height three with an unbounded root: a million 80-byte records take
+ * 30,000 leaves in about a hundred branches. Counts and keys are stored contiguously in the
+ * branches, so a search touches two or three arrays and one leaf. The tree is never rebuilt. One
+ * operation moves at most a leaf, a branch's three arrays and the root's references, so no command
+ * stalls on a large value.
  *
- * <p>Where leaves begin and end depends on history, and is visible to nobody: what commands,
- * cursors and snapshots see are ranks and records, whose order the value defines.
+ * <p>Leaf boundaries depend on history and are not observable. Commands, cursors and snapshots see
+ * only ranks and records, in the order that the value defines.
  *
  * <p><b>Sharing.</b> {@link #copy} and {@link #capture} share leaves instead of copying records.
- * Each leaf names an owner, and a sequence changes in place only leaves that it owns ({@link
- * #writable}); after sharing, it owns none and copies each leaf before its first change: at most
- * some KB a command.
+ * Each leaf has an owner, and a sequence modifies only its own leaves in place ({@link #writable}).
+ * After sharing it owns none and copies each leaf on first write: at most a few KB per command.
  *
- * <p>A <i>place</i> is a leaf's position, branch and leaf in one {@code int}; it is valid until
- * leaves are added or removed.
+ * <p>A <i>position</i> packs a leaf's branch index and leaf index into one {@code int}. It is valid
+ * until leaves are added or removed.
  *
- * <p>Invariants: no branch is empty, no leaf is empty, counts and keys agree with their leaves,
- * keys ascend (equal ones may stand in a row), {@code records} is the sum of all counts and {@code
- * recordBytes} that of all lengths.
+ * <p>Invariants: no branch or leaf is empty; counts and keys match their leaves; keys are
+ * nondecreasing; {@code records} is the sum of all counts and {@code recordBytes} the sum of all
+ * lengths.
  */
 final class LeafSequence {
-  /** No place. */
+  /** No position. */
   static final int NONE = -1;
 
-  /** The most leaves in a branch: its arrays are moved within a microsecond. */
+  /** Maximum leaves per branch, so that its arrays can be moved within a microsecond. */
   static final int BRANCH_LEAVES = 512;
 
-  /** A branch with fewer joins its neighbour if both fit in half of one. */
+  /** A branch with fewer leaves merges with its neighbor if both fit in half a branch. */
   private static final int SPARSE_BRANCH = BRANCH_LEAVES / 8;
 
-  /** What the root and a first branch take. */
-  private static final int AROUND_BYTES = 256;
+  /** Overhead of the root and the first branch. */
+  private static final int OVERHEAD_BYTES = 256;
 
   private static final int LEAF_BITS = 10;
   private static final int LEAF_MASK = (1 << LEAF_BITS) - 1;
@@ -61,7 +59,7 @@ final class LeafSequence {
   private long recordBytes;
   private Object owner = new Object();
 
-  /** A sequence without leaves. */
+  /** Creates an empty sequence. */
   LeafSequence() {
     branches = new Branch[0];
     branchKeys = new long[0];
@@ -87,41 +85,42 @@ final class LeafSequence {
     int size;
     long records;
 
-    Leaf at(int place) {
-      Leaf leaf = leaves[place];
+    Leaf at(int position) {
+      Leaf leaf = leaves[position];
       if (leaf == null) {
-        throw new AssertionError("branch of " + size + " leaves has none at " + place);
+        throw new AssertionError(
+            "branch with " + size + " leaves has no leaf at index " + position);
       }
       return leaf;
     }
 
-    void insert(int place, Leaf leaf, long key) {
+    void insert(int position, Leaf leaf, long key) {
       if (size == leaves.length) {
         resize(size + size / 4 + 2);
       }
-      System.arraycopy(leaves, place, leaves, place + 1, size - place);
-      System.arraycopy(counts, place, counts, place + 1, size - place);
-      System.arraycopy(keys, place, keys, place + 1, size - place);
-      leaves[place] = leaf;
-      counts[place] = leaf.count;
-      keys[place] = key;
+      System.arraycopy(leaves, position, leaves, position + 1, size - position);
+      System.arraycopy(counts, position, counts, position + 1, size - position);
+      System.arraycopy(keys, position, keys, position + 1, size - position);
+      leaves[position] = leaf;
+      counts[position] = leaf.count;
+      keys[position] = key;
       records += leaf.count;
       size++;
     }
 
-    void remove(int place) {
-      records -= counts[place];
+    void remove(int position) {
+      records -= counts[position];
       size--;
-      System.arraycopy(leaves, place + 1, leaves, place, size - place);
-      System.arraycopy(counts, place + 1, counts, place, size - place);
-      System.arraycopy(keys, place + 1, keys, place, size - place);
+      System.arraycopy(leaves, position + 1, leaves, position, size - position);
+      System.arraycopy(counts, position + 1, counts, position, size - position);
+      System.arraycopy(keys, position + 1, keys, position, size - position);
       leaves[size] = null;
       if (leaves.length > 16 && size < leaves.length / 2) {
         resize(size + size / 4);
       }
     }
 
-    Branch half() {
+    Branch splitInHalf() {
       Branch right = new Branch();
       int middle = size / 2;
       right.leaves = Arrays.copyOfRange(leaves, middle, size);
@@ -182,118 +181,120 @@ final class LeafSequence {
   /** Bytes of the leaves' arrays. */
   long capacity() {
     long bytes = 0;
-    for (int place = first(); place != NONE; place = next(place)) {
-      bytes += leaf(place).capacity();
+    for (int position = first(); position != NONE; position = next(position)) {
+      bytes += leaf(position).capacity();
     }
     return bytes;
   }
 
-  /** The bytes of the records. They are kept as a sum, so the limit saves nothing. */
+  /** The bytes of the records. The sum is cached, so the limit is ignored. */
   long bytesUpTo(long limit) {
     return recordBytes;
   }
 
-  /** See {@link Value#footprint}. An eighth stands for the leaves' room, headers and places. */
+  /**
+   * See {@link Value#footprint}. Adds an eighth for free space, leaf headers and branch entries.
+   */
   long footprint() {
-    return AROUND_BYTES + recordBytes + recordBytes / 8;
+    return OVERHEAD_BYTES + recordBytes + recordBytes / 8;
   }
 
-  /** Shows the elements of all leaves in their order. */
-  void show(Chunks.Leaves.Form form, ElementVisitor visitor) {
-    for (int place = first(); place != NONE; place = next(place)) {
-      form.show(leaf(place), visitor);
+  /** Emits the elements of all leaves in order. */
+  void emit(Chunks.Leaves.Decoder decoder, ElementVisitor visitor) {
+    for (int position = first(); position != NONE; position = next(position)) {
+      decoder.emit(leaf(position), visitor);
     }
   }
 
-  /** Whether nothing is left. */
+  /** Whether there are no leaves. */
   boolean isEmpty() {
     return size == 0;
   }
 
-  // ---------------------------------------------------------------- going from leaf to leaf
+  // ---------------------------------------------------------------- iteration
 
-  /** The first place, or {@link #NONE}. */
+  /** The first position, or {@link #NONE}. */
   int first() {
     return size == 0 ? NONE : 0;
   }
 
-  /** The last place, or {@link #NONE}. */
+  /** The last position, or {@link #NONE}. */
   int last() {
-    return size == 0 ? NONE : place(size - 1, branches[size - 1].size - 1);
+    return size == 0 ? NONE : position(size - 1, branches[size - 1].size - 1);
   }
 
-  /** The place that follows, or {@link #NONE}. */
-  int next(int place) {
-    int branch = place >>> LEAF_BITS;
-    if ((place & LEAF_MASK) + 1 < branches[branch].size) {
-      return place + 1;
+  /** The next position, or {@link #NONE}. */
+  int next(int position) {
+    int branch = position >>> LEAF_BITS;
+    if ((position & LEAF_MASK) + 1 < branches[branch].size) {
+      return position + 1;
     }
-    return branch + 1 < size ? place(branch + 1, 0) : NONE;
+    return branch + 1 < size ? position(branch + 1, 0) : NONE;
   }
 
-  /** The place before, or {@link #NONE}. */
-  int previous(int place) {
-    int branch = place >>> LEAF_BITS;
-    if ((place & LEAF_MASK) > 0) {
-      return place - 1;
+  /** The previous position, or {@link #NONE}. */
+  int previous(int position) {
+    int branch = position >>> LEAF_BITS;
+    if ((position & LEAF_MASK) > 0) {
+      return position - 1;
     }
-    return branch > 0 ? place(branch - 1, branches[branch - 1].size - 1) : NONE;
+    return branch > 0 ? position(branch - 1, branches[branch - 1].size - 1) : NONE;
   }
 
-  /** The leaf at this place, not to be changed. */
-  Leaf leaf(int place) {
-    return branches[place >>> LEAF_BITS].at(place & LEAF_MASK);
+  /** The leaf at this position. It must not be modified. */
+  Leaf leaf(int position) {
+    return branches[position >>> LEAF_BITS].at(position & LEAF_MASK);
   }
 
-  /** What the first record of the leaf at this place is ordered by. */
-  long key(int place) {
-    return branches[place >>> LEAF_BITS].keys[place & LEAF_MASK];
+  /** The sort key of the first record in the leaf at this position. */
+  long key(int position) {
+    return branches[position >>> LEAF_BITS].keys[position & LEAF_MASK];
   }
 
-  private static int place(int branch, int leaf) {
+  private static int position(int branch, int leaf) {
     return branch << LEAF_BITS | leaf;
   }
 
-  // ---------------------------------------------------------------- finding
+  // ---------------------------------------------------------------- search
 
   /**
-   * Where the record of this rank is: the place in the high 32 bits, its rank within the leaf in
-   * the low ones. The rank is from 0 to {@link #records} − 1.
+   * Locates a rank, 0 to {@link #records} − 1. Returns the leaf position in the high 32 bits and
+   * the rank within the leaf in the low 32.
    */
   long locate(long rank) {
     int branch = 0;
-    long left = rank;
-    while (left >= branchRecords[branch]) {
-      left -= branchRecords[branch];
+    long remaining = rank;
+    while (remaining >= branchRecords[branch]) {
+      remaining -= branchRecords[branch];
       branch++;
     }
     int[] counts = branches[branch].counts;
     int leaf = 0;
-    while (left >= counts[leaf]) {
-      left -= counts[leaf];
+    while (remaining >= counts[leaf]) {
+      remaining -= counts[leaf];
       leaf++;
     }
-    return (long) place(branch, leaf) << 32 | left;
+    return (long) position(branch, leaf) << 32 | remaining;
   }
 
-  /** The number of records before the leaf at this place. */
-  long recordsBefore(int place) {
+  /** The number of records before the leaf at this position. */
+  long recordsBefore(int position) {
     long before = 0;
-    int branch = place >>> LEAF_BITS;
+    int branch = position >>> LEAF_BITS;
     for (int i = 0; i < branch; i++) {
       before += branchRecords[i];
     }
     int[] counts = branches[branch].counts;
-    for (int i = 0; i < (place & LEAF_MASK); i++) {
+    for (int i = 0; i < (position & LEAF_MASK); i++) {
       before += counts[i];
     }
     return before;
   }
 
   /**
-   * The last place whose first record is not behind the sought one: by key, and where keys are
-   * equal by {@code order}, which compares the sought record with a leaf's first one. The first
-   * place if all are behind it. There must be a leaf.
+   * Returns the last position whose first record is not greater than the target, or the first
+   * position if there is none. Compares by key and breaks ties with {@code order}, which compares
+   * the target with a leaf's first record. The sequence must not be empty.
    */
   int floor(long key, ToIntFunction<Leaf> order) {
     int low = 0;
@@ -319,70 +320,70 @@ final class LeafSequence {
         lowLeaf = middle;
       }
     }
-    return place(low, lowLeaf);
+    return position(low, lowLeaf);
   }
 
-  // ---------------------------------------------------------------- changing
+  // ---------------------------------------------------------------- writing
 
-  /** The leaf at this place, to be changed and then told of by {@link #changed}. */
-  @SuppressWarnings("ReferenceEquality") // an owner is a token
-  Leaf writable(int place) {
-    Branch branch = branches[place >>> LEAF_BITS];
-    Leaf leaf = branch.at(place & LEAF_MASK);
+  /** Returns the leaf at this position for modification. Call {@link #changed} afterward. */
+  @SuppressWarnings("ReferenceEquality") // owners are identity tokens
+  Leaf writable(int position) {
+    Branch branch = branches[position >>> LEAF_BITS];
+    Leaf leaf = branch.at(position & LEAF_MASK);
     if (leaf.owner != owner) {
       leaf = leaf.copy(owner);
-      branch.leaves[place & LEAF_MASK] = leaf;
+      branch.leaves[position & LEAF_MASK] = leaf;
     }
     return leaf;
   }
 
-  /** Notes the count of a changed leaf, and what its first record is ordered by now. */
-  void changed(int place, long key) {
-    Branch branch = branches[place >>> LEAF_BITS];
-    int leaf = place & LEAF_MASK;
+  /** Records a modified leaf's count and the sort key of its first record. */
+  void changed(int position, long key) {
+    Branch branch = branches[position >>> LEAF_BITS];
+    int leaf = position & LEAF_MASK;
     int growth = branch.at(leaf).count - branch.counts[leaf];
     branch.counts[leaf] += growth;
     branch.keys[leaf] = key;
     branch.records += growth;
     records += growth;
-    note(place >>> LEAF_BITS);
+    updateRoot(position >>> LEAF_BITS);
     resized(branch.at(leaf));
   }
 
-  /** Notes the length of a changed leaf whose count and first record are what they were. */
+  /** Records the new length of a leaf whose count and first record are unchanged. */
   void resized(Leaf leaf) {
     recordBytes += leaf.length() - leaf.countedBytes;
     leaf.countedBytes = leaf.length();
   }
 
-  /** Copies to the root what it keeps of a branch. */
-  private void note(int branch) {
+  /** Updates the root's copy of a branch's first key and record count. */
+  private void updateRoot(int branch) {
     branchKeys[branch] = branches[branch].keys[0];
     branchRecords[branch] = branches[branch].records;
   }
 
-  /** Puts a new leaf behind the one at this place, or first of all for {@link #NONE}. */
-  void insertAfter(int place, Leaf leaf, long key) {
+  /** Inserts a leaf after the given position, or at the front for {@link #NONE}. */
+  void insertAfter(int position, Leaf leaf, long key) {
     leaf.owner = owner;
-    link(place, leaf, key);
+    link(position, leaf, key);
   }
 
-  private void link(int place, Leaf leaf, long key) {
+  private void link(int position, Leaf leaf, long key) {
     records += leaf.count;
     leaf.countedBytes = leaf.length();
     recordBytes += leaf.length();
     if (size == 0) {
       insertBranch(0, new Branch());
     }
-    int inBranch = place == NONE ? 0 : place >>> LEAF_BITS;
+    int inBranch = position == NONE ? 0 : position >>> LEAF_BITS;
     Branch branch = branches[inBranch];
-    branch.insert(place == NONE ? 0 : (place & LEAF_MASK) + 1, leaf, key);
+    branch.insert(position == NONE ? 0 : (position & LEAF_MASK) + 1, leaf, key);
     if (branch.size > BRANCH_LEAVES) {
-      Branch right = branch.half();
+      Branch right = branch.splitInHalf();
       insertBranch(inBranch + 1, right);
-      note(inBranch + 1);
+      updateRoot(inBranch + 1);
     }
-    note(inBranch);
+    updateRoot(inBranch);
   }
 
   private void insertBranch(int at, Branch branch) {
@@ -402,18 +403,18 @@ final class LeafSequence {
     branchRecords = Arrays.copyOf(branchRecords, capacity);
   }
 
-  /** Takes the leaf at this place out. */
-  void remove(int place) {
-    int inBranch = place >>> LEAF_BITS;
+  /** Removes the leaf at this position. */
+  void remove(int position) {
+    int inBranch = position >>> LEAF_BITS;
     Branch branch = branches[inBranch];
-    records -= branch.counts[place & LEAF_MASK];
-    recordBytes -= branch.at(place & LEAF_MASK).countedBytes;
-    branch.remove(place & LEAF_MASK);
+    records -= branch.counts[position & LEAF_MASK];
+    recordBytes -= branch.at(position & LEAF_MASK).countedBytes;
+    branch.remove(position & LEAF_MASK);
     if (branch.size == 0) {
       removeBranch(inBranch);
       return;
     }
-    note(inBranch);
+    updateRoot(inBranch);
     if (branch.size < SPARSE_BRANCH) {
       maybeJoinBranches(inBranch > 0 ? inBranch - 1 : inBranch);
     }
@@ -422,7 +423,7 @@ final class LeafSequence {
   private void maybeJoinBranches(int left) {
     if (left + 1 < size && branches[left].size + branches[left + 1].size <= BRANCH_LEAVES / 2) {
       branches[left].append(branches[left + 1]);
-      note(left);
+      updateRoot(left);
       removeBranch(left + 1);
     }
   }
@@ -432,22 +433,22 @@ final class LeafSequence {
     System.arraycopy(branches, branch + 1, branches, branch, size - branch);
     System.arraycopy(branchKeys, branch + 1, branchKeys, branch, size - branch);
     System.arraycopy(branchRecords, branch + 1, branchRecords, branch, size - branch);
-    resizeRoot(size); // also lets go of the last reference
+    resizeRoot(size); // also drops the last reference
   }
 
   /**
-   * Joins the leaf at this place with a neighbour in its branch if both together are at most this
-   * long and this many.
+   * Merges the leaf at this position with a neighbor in its branch if the result is within both
+   * limits.
    */
-  void maybeJoin(int place, int maxBytes, int maxCount) {
-    Branch branch = branches[place >>> LEAF_BITS];
-    int leaf = place & LEAF_MASK;
-    if (!maybeJoin(place, branch, leaf, maxBytes, maxCount) && leaf > 0) {
-      maybeJoin(place - 1, branch, leaf - 1, maxBytes, maxCount);
+  void maybeJoin(int position, int maxBytes, int maxCount) {
+    Branch branch = branches[position >>> LEAF_BITS];
+    int leaf = position & LEAF_MASK;
+    if (!maybeJoin(position, branch, leaf, maxBytes, maxCount) && leaf > 0) {
+      maybeJoin(position - 1, branch, leaf - 1, maxBytes, maxCount);
     }
   }
 
-  private boolean maybeJoin(int place, Branch branch, int leaf, int maxBytes, int maxCount) {
+  private boolean maybeJoin(int position, Branch branch, int leaf, int maxBytes, int maxCount) {
     if (leaf + 1 >= branch.size) {
       return false;
     }
@@ -456,27 +457,27 @@ final class LeafSequence {
     if ((long) left.length() + right.length() > maxBytes || left.count + right.count > maxCount) {
       return false;
     }
-    writable(place).append(right);
-    changed(place, key(place));
-    remove(place + 1); // last: it may join branches, and places are void then
+    writable(position).append(right);
+    changed(position, key(position));
+    remove(position + 1); // last: it may merge branches, which invalidates positions
     return true;
   }
 
   // ---------------------------------------------------------------- sharing
 
-  /** A sequence of the same records that changes by itself. */
+  /** Returns an independent copy. Leaves are shared and copied on write. */
   LeafSequence copy() {
     owner = new Object();
     return new LeafSequence(this);
   }
 
-  /** The leaves as they are now, in order; they stay so whatever happens to this sequence. */
+  /** Captures the current leaves in order. Later changes to this sequence do not affect them. */
   Leaf[] capture() {
     owner = new Object();
     return all();
   }
 
-  /** The leaves in order, as they are until the next change. */
+  /** Returns the leaves in order, valid until the next change. */
   Leaf[] all() {
     Leaf[] all = new Leaf[leaves()];
     int next = 0;
@@ -495,30 +496,30 @@ final class LeafSequence {
     for (int i = 0; i < size; i++) {
       Branch branch = branches[i];
       long inBranch = 0;
-      check(branch.size > 0, "a branch is empty");
+      check(branch.size > 0, "empty branch");
       for (int j = 0; j < branch.size; j++) {
         Leaf leaf = branch.at(j);
-        check(leaf.count > 0, "a leaf is empty");
-        check(leaf.count == branch.counts[j], "a count is wrong");
-        check(branch.keys[j] >= lastKey, "keys do not ascend");
-        check(0 <= leaf.start && leaf.start < leaf.end, "a leaf has no bytes");
-        check(leaf.end <= leaf.array.length, "a leaf ends behind its array");
+        check(leaf.count > 0, "empty leaf");
+        check(leaf.count == branch.counts[j], "leaf count mismatch");
+        check(branch.keys[j] >= lastKey, "keys are not in ascending order");
+        check(0 <= leaf.start && leaf.start < leaf.end, "leaf has no bytes");
+        check(leaf.end <= leaf.array.length, "leaf extends past the end of its array");
         lastKey = branch.keys[j];
         inBranch += leaf.count;
         bytes += leaf.length();
       }
-      check(inBranch == branch.records, "a branch's records are wrong");
-      check(inBranch == branchRecords[i], "the root has other records for a branch");
-      check(branch.keys[0] == branchKeys[i], "the root has another key for a branch");
+      check(inBranch == branch.records, "branch record count mismatch");
+      check(inBranch == branchRecords[i], "root and branch record counts differ");
+      check(branch.keys[0] == branchKeys[i], "root and branch keys differ");
       sum += inBranch;
     }
-    check(sum == records, "the number of records is wrong");
-    check(recordBytes == bytes, "the number of bytes is wrong");
+    check(sum == records, "total record count mismatch");
+    check(recordBytes == bytes, "total byte count mismatch");
   }
 
-  static void check(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new AssertionError(otherwise);
+  static void check(boolean condition, String message) {
+    if (!condition) {
+      throw new AssertionError(message);
     }
   }
 }

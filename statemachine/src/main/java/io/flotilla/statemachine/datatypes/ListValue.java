@@ -5,31 +5,32 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A list: elements in the order in which they were pushed, quick at both ends.
+ * Redis list: elements in push order, with fast access at both ends.
  *
  * <pre>
  *   small   one leaf                                   listpack
  *   large   a {@link LeafSequence}: leaves of up to 8 KB       quicklist
  * </pre>
  *
- * <p>Elements stand packed in leaves, with their length behind them too, so that they can be walked
- * from either end ({@link PackedList}). An end grows and shrinks in place; an index is found by the
- * counts in the branches and then from the nearer end of its leaf; a leaf that grows too large in
- * the middle splits, and one that gets small joins its neighbour. A long element stands alone.
+ * <p>Elements are packed in leaves, each followed by its length so that a leaf can be traversed
+ * from either end ({@link PackedList}). The ends grow and shrink in place. An index is found
+ * through the counts in the branches, then from the nearer end of its leaf. A leaf that outgrows
+ * its limit in the middle of the list splits, and a small one merges with its neighbor. A long
+ * element gets its own leaf.
  *
- * <p>Where leaves begin and end is visible to nobody, and neither counts nor is kept in snapshots.
- * That is why the step from large back to small asks for the size of the whole list, where Redis
- * asks for that of its only node: a few short nodes left of a long list show as {@code listpack}
- * here and as {@code quicklist} there.
+ * <p>Leaf boundaries are not observable and are not preserved in snapshots. The conversion from
+ * large back to small therefore checks the size of the whole list, whereas Redis checks that of its
+ * only node. A long list reduced to a few short nodes reports {@code listpack} here and {@code
+ * quicklist} in Redis.
  */
 public final class ListValue implements Value {
-  /** Redis's node size by default; an insert in the middle moves half of it at most. */
+  /** Redis's default node size. An insert in the middle moves at most half of it. */
   private static final int LEAF_BYTES = 8192;
 
-  /** What Redis counts for a listpack beyond its elements: a header and an end mark. */
+  /** Redis's listpack overhead: the header and the end marker. */
   private static final int LISTPACK_FRAME = 7;
 
-  /** Redis's bound on a node's bytes where {@code list-max-listpack-size} counts elements. */
+  /** Redis's limit on a node's bytes when {@code list-max-listpack-size} counts elements. */
   private static final int SAFE_BYTES = 8192;
 
   /** Bytes of a node for {@code list-max-listpack-size} −1 to −5. */
@@ -43,12 +44,12 @@ public final class ListValue implements Value {
     this.large = large;
   }
 
-  /** A list without elements. */
+  /** Creates an empty list. */
   public static ListValue empty() {
     return new ListValue(Leaf.empty(), null);
   }
 
-  /** A list without elements, small or large, to be filled by {@link #restore}. */
+  /** Creates an empty list, small or large, to be filled by {@link #restore}. */
   public static ListValue restoring(boolean large) {
     return large ? new ListValue(null, new LeafSequence()) : empty();
   }
@@ -58,14 +59,14 @@ public final class ListValue implements Value {
     return small != null ? small.count : large().records();
   }
 
-  /** Whether it has left the compact encoding. */
+  /** Whether it uses the large encoding. */
   public boolean isLarge() {
     return small == null;
   }
 
   private LeafSequence large() {
     if (large == null) {
-      throw new AssertionError("a list is neither small nor large");
+      throw new AssertionError("list is neither small nor large");
     }
     return large;
   }
@@ -84,7 +85,7 @@ public final class ListValue implements Value {
     return PackedElement.bytes(leaf.array, PackedList.seek(leaf, inLeaf));
   }
 
-  /** Shows {@code count} elements from an index on, in order; there must be so many. */
+  /** Visits {@code count} elements in order, starting at an index. The elements must exist. */
   public void forEach(long from, long count, Consumer<byte[]> visitor) {
     if (count <= 0) {
       return;
@@ -95,23 +96,23 @@ public final class ListValue implements Value {
     }
     LeafSequence leaves = large();
     long located = leaves.locate(from);
-    int place = (int) (located >>> 32);
+    int position = (int) (located >>> 32);
     int inLeaf = (int) located;
     long left = count;
     while (left > 0) {
-      left -= forEach(leaves.leaf(place), inLeaf, left, visitor);
+      left -= forEach(leaves.leaf(position), inLeaf, left, visitor);
       inLeaf = 0;
-      place = leaves.next(place);
+      position = leaves.next(position);
     }
   }
 
-  /** Shows all elements in order. */
+  /** Visits all elements in order. */
   public void forEach(Consumer<byte[]> visitor) {
     forEach(0, size(), visitor);
   }
 
-  private static long forEach(Leaf leaf, int from, long most, Consumer<byte[]> visitor) {
-    long count = Math.min(most, leaf.count - from);
+  private static long forEach(Leaf leaf, int from, long max, Consumer<byte[]> visitor) {
+    long count = Math.min(max, leaf.count - from);
     int at = PackedList.seek(leaf, from);
     for (long i = 0; i < count; i++) {
       visitor.accept(PackedElement.bytes(leaf.array, at));
@@ -121,20 +122,20 @@ public final class ListValue implements Value {
   }
 
   /**
-   * Tells the indexes at which an element stands, from the head on, or from the tail backwards,
-   * among the first {@code most} elements seen, until the visitor has had enough (answers false).
+   * Passes the indexes of matching elements to the visitor until it returns false. Searches from
+   * the head or the tail and compares at most {@code max} elements.
    *
-   * @return how many elements were compared
+   * @return the number of elements compared
    */
-  public long find(byte[] element, boolean fromTail, long most, LongPredicate visitor) {
+  public long find(byte[] element, boolean fromTail, long max, LongPredicate visitor) {
     byte[] packed = PackedElement.of(element);
     long seen = 0;
     long size = size();
-    int place = small != null ? 0 : fromTail ? large().last() : large().first();
-    while (seen < Math.min(most, size)) {
-      Leaf leaf = small != null ? small : large().leaf(place);
+    int position = small != null ? 0 : fromTail ? large().last() : large().first();
+    while (seen < Math.min(max, size)) {
+      Leaf leaf = small != null ? small : large().leaf(position);
       int at = fromTail ? leaf.end : leaf.start;
-      for (int i = 0; i < leaf.count && seen < most; i++, seen++) {
+      for (int i = 0; i < leaf.count && seen < max; i++, seen++) {
         if (fromTail) {
           at = PackedList.previous(leaf.array, at);
         }
@@ -147,13 +148,13 @@ public final class ListValue implements Value {
         }
       }
       if (small == null) {
-        place = fromTail ? large().previous(place) : large().next(place);
+        position = fromTail ? large().previous(position) : large().next(position);
       }
     }
     return seen;
   }
 
-  /** The packed bytes of {@code count} elements from an index on; there must be so many. */
+  /** The packed bytes of {@code count} elements starting at an index. The elements must exist. */
   public long bytes(long from, long count) {
     if (count <= 0) {
       return 0;
@@ -167,8 +168,8 @@ public final class ListValue implements Value {
     int first = (int) located;
     long bytes = 0;
     long left = count;
-    for (int place = (int) (located >>> 32); left > 0; place = leaves.next(place)) {
-      Leaf leaf = leaves.leaf(place);
+    for (int position = (int) (located >>> 32); left > 0; position = leaves.next(position)) {
+      Leaf leaf = leaves.leaf(position);
       int here = (int) Math.min(left, leaf.count - first);
       bytes += PackedList.seek(leaf, first + here) - PackedList.seek(leaf, first);
       left -= here;
@@ -177,7 +178,7 @@ public final class ListValue implements Value {
     return bytes;
   }
 
-  /** About how many elements are passed to reach an index, whatever the leaves look like. */
+  /** Estimates the elements skipped to reach an index, independent of the leaf layout. */
   public long seekLength(long index) {
     long size = size();
     long distance = Math.max(0, Math.min(index, size - 1 - index));
@@ -186,13 +187,13 @@ public final class ListValue implements Value {
         : Math.min(distance, size * (LEAF_BYTES / 4) / large().footprint());
   }
 
-  // ---------------------------------------------------------------- changing: ends
+  // ---------------------------------------------------------------- writing: ends
 
   /**
-   * Leaves the compact encoding if elements of so many bytes in all are to be pushed that the list
-   * will not fit it.
+   * Converts to the large encoding if the elements about to be pushed, {@code bytes} in total,
+   * would exceed the compact limit.
    */
-  public void expect(int elements, long bytes, EncodingLimits limits) {
+  public void prepareAdd(int elements, long bytes, EncodingLimits limits) {
     if (small != null
         && exceeds(
             limits.listMaxListpackSize(),
@@ -220,7 +221,7 @@ public final class ListValue implements Value {
     return NODE_BYTES[Math.min(-setting, NODE_BYTES.length) - 1];
   }
 
-  /** Adds an element at the head. The caller has said {@link #expect}. */
+  /** Adds an element at the head. The caller must have called {@link #prepareAdd}. */
   public void pushLeft(byte[] element) {
     byte[] entry = PackedList.entry(element);
     if (small != null) {
@@ -230,7 +231,7 @@ public final class ListValue implements Value {
     LeafSequence leaves = large();
     int first = leaves.first();
     if (first == LeafSequence.NONE || leaves.leaf(first).length() + entry.length > LEAF_BYTES) {
-      finish(leaves, first);
+      trimLeaf(leaves, first);
       leaves.insertAfter(LeafSequence.NONE, Leaf.of(entry), 0);
     } else {
       Leaf leaf = leaves.writable(first);
@@ -239,7 +240,7 @@ public final class ListValue implements Value {
     }
   }
 
-  /** Adds an element at the tail. The caller has said {@link #expect}. */
+  /** Adds an element at the tail. The caller must have called {@link #prepareAdd}. */
   public void pushRight(byte[] element) {
     byte[] entry = PackedList.entry(element);
     if (small != null) {
@@ -249,7 +250,7 @@ public final class ListValue implements Value {
     LeafSequence leaves = large();
     int last = leaves.last();
     if (last == LeafSequence.NONE || leaves.leaf(last).length() + entry.length > LEAF_BYTES) {
-      finish(leaves, last);
+      trimLeaf(leaves, last);
       leaves.insertAfter(last, Leaf.of(entry), 0);
     } else {
       Leaf leaf = leaves.writable(last);
@@ -258,28 +259,28 @@ public final class ListValue implements Value {
     }
   }
 
-  /** A leaf at an end that is full will hardly grow any more: its room goes. */
-  private static void finish(LeafSequence leaves, int place) {
-    if (place != LeafSequence.NONE) {
-      leaves.writable(place).trim();
+  /** Releases the free space of a full end leaf, which is unlikely to grow again. */
+  private static void trimLeaf(LeafSequence leaves, int position) {
+    if (position != LeafSequence.NONE) {
+      leaves.writable(position).trim();
     }
   }
 
-  /** Takes the element at the head; there must be one. */
+  /** Pops the head element. The list must not be empty. */
   public byte[] popLeft() {
     byte[] element = get(0);
     removeLeft(1);
     return element;
   }
 
-  /** Takes the element at the tail; there must be one. */
+  /** Pops the tail element. The list must not be empty. */
   public byte[] popRight() {
     byte[] element = get(size() - 1);
     removeRight(1);
     return element;
   }
 
-  /** Removes so many elements at the head; there must be so many. */
+  /** Removes {@code count} elements from the head. The elements must exist. */
   public void removeLeft(long count) {
     if (small != null) {
       removeRange(small, 0, (int) count);
@@ -300,7 +301,7 @@ public final class ListValue implements Value {
     }
   }
 
-  /** Removes so many elements at the tail; there must be so many. */
+  /** Removes {@code count} elements from the tail. The elements must exist. */
   public void removeRight(long count) {
     if (small != null) {
       removeRange(small, small.count - (int) count, (int) count);
@@ -330,7 +331,7 @@ public final class ListValue implements Value {
     }
   }
 
-  // ---------------------------------------------------------------- changing: the middle
+  // ---------------------------------------------------------------- writing: middle
 
   /** Replaces the element at an index from 0 to {@link #size} − 1. */
   public void set(long index, byte[] element) {
@@ -341,11 +342,11 @@ public final class ListValue implements Value {
     }
     LeafSequence leaves = large();
     long located = leaves.locate(index);
-    int place = (int) (located >>> 32);
-    Leaf leaf = leaves.writable(place);
+    int position = (int) (located >>> 32);
+    Leaf leaf = leaves.writable(position);
     replace(leaf, PackedList.seek(leaf, (int) located), entry);
     leaves.resized(leaf);
-    maybeSplit(leaves, place);
+    maybeSplit(leaves, position);
   }
 
   private static void replace(Leaf leaf, int at, byte[] entry) {
@@ -354,9 +355,11 @@ public final class ListValue implements Value {
   }
 
   /**
-   * Inserts an element before or behind the first one that equals the pivot; whether there is one.
+   * Inserts an element before or after the first occurrence of the pivot. Returns whether the pivot
+   * was found.
    */
-  public boolean insertBeside(byte[] pivot, boolean before, byte[] element, EncodingLimits limits) {
+  public boolean insertAtPivot(
+      byte[] pivot, boolean before, byte[] element, EncodingLimits limits) {
     byte[] packed = PackedElement.of(pivot);
     byte[] entry = PackedList.entry(element);
     if (small != null) {
@@ -364,20 +367,22 @@ public final class ListValue implements Value {
       if (at < 0) {
         return false;
       }
-      expect(1, element.length, limits);
+      prepareAdd(1, element.length, limits);
       if (small != null) {
         small.insert(before ? at : PackedList.next(small.array, at), entry);
         return true;
       }
     }
     LeafSequence leaves = large();
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      if (find(leaves.leaf(place), packed) >= 0) {
-        Leaf leaf = leaves.writable(place);
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      if (find(leaves.leaf(position), packed) >= 0) {
+        Leaf leaf = leaves.writable(position);
         int at = find(leaf, packed);
         leaf.insert(before ? at : PackedList.next(leaf.array, at), entry);
-        leaves.changed(place, 0);
-        maybeSplit(leaves, place);
+        leaves.changed(position, 0);
+        maybeSplit(leaves, position);
         return true;
       }
     }
@@ -393,9 +398,9 @@ public final class ListValue implements Value {
     return -1;
   }
 
-  /** Splits a leaf that has grown too large near its middle. */
-  private static void maybeSplit(LeafSequence leaves, int place) {
-    Leaf leaf = leaves.leaf(place);
+  /** Splits an oversized leaf near its middle. */
+  private static void maybeSplit(LeafSequence leaves, int position) {
+    Leaf leaf = leaves.leaf(position);
     if (leaf.count == 1 || leaf.length() <= LEAF_BYTES) {
       return;
     }
@@ -406,53 +411,55 @@ public final class ListValue implements Value {
       at = PackedList.next(leaf.array, at);
       before++;
     }
-    Leaf left = leaves.writable(place);
+    Leaf left = leaves.writable(position);
     int offset = at - leaf.start;
     Leaf right = left.split(left.start + offset, left.count - before);
-    leaves.changed(place, 0);
-    long rank = leaves.recordsBefore(place) + left.count;
-    leaves.insertAfter(place, right, 0);
+    leaves.changed(position, 0);
+    long rank = leaves.recordsBefore(position) + left.count;
+    leaves.insertAfter(position, right, 0);
     maybeSplit(leaves, (int) (leaves.locate(rank) >>> 32));
     maybeSplit(leaves, (int) (leaves.locate(rank - 1) >>> 32));
   }
 
   /**
-   * Removes up to {@code most} elements that equal this one, the first ones or the last ones; how
-   * many there were to remove.
+   * Removes up to {@code max} occurrences of the element, from the head or the tail. Returns the
+   * number removed.
    */
-  public long remove(byte[] element, boolean fromTail, long most) {
+  public long remove(byte[] element, boolean fromTail, long max) {
     byte[] packed = PackedElement.of(element);
     if (small != null) {
-      return fromTail ? removeLast(small, packed, most) : removeFirst(small, packed, most);
+      return fromTail ? removeLast(small, packed, max) : removeFirst(small, packed, max);
     }
     LeafSequence leaves = large();
     long removed = 0;
-    int place = fromTail ? leaves.last() : leaves.first();
-    while (place != LeafSequence.NONE && removed < most) {
-      Leaf leaf = leaves.leaf(place);
+    int position = fromTail ? leaves.last() : leaves.first();
+    while (position != LeafSequence.NONE && removed < max) {
+      Leaf leaf = leaves.leaf(position);
       if ((fromTail ? findLast(leaf, packed) : find(leaf, packed)) >= 0) {
-        leaf = leaves.writable(place);
-        long left = most - removed;
+        leaf = leaves.writable(position);
+        long left = max - removed;
         removed += fromTail ? removeLast(leaf, packed, left) : removeFirst(leaf, packed, left);
-        leaves.changed(place, 0);
+        leaves.changed(position, 0);
         if (leaf.length() < LEAF_BYTES / 4) {
-          place = dropOrJoin(leaves, place, fromTail);
+          position = dropOrJoin(leaves, position, fromTail);
           continue;
         }
       }
-      place = fromTail ? leaves.previous(place) : leaves.next(place);
+      position = fromTail ? leaves.previous(position) : leaves.next(position);
     }
     return removed;
   }
 
-  /** Drops an empty leaf or joins a short one; returns the place of the next element to visit. */
-  private static int dropOrJoin(LeafSequence leaves, int place, boolean fromTail) {
-    int count = leaves.leaf(place).count;
-    long next = leaves.recordsBefore(place) + (fromTail ? -1 : count);
+  /**
+   * Drops an empty leaf or merges a short one; returns the position of the next element to visit.
+   */
+  private static int dropOrJoin(LeafSequence leaves, int position, boolean fromTail) {
+    int count = leaves.leaf(position).count;
+    long next = leaves.recordsBefore(position) + (fromTail ? -1 : count);
     if (count == 0) {
-      leaves.remove(place);
+      leaves.remove(position);
     } else {
-      leaves.maybeJoin(place, LEAF_BYTES / 2, Integer.MAX_VALUE);
+      leaves.maybeJoin(position, LEAF_BYTES / 2, Integer.MAX_VALUE);
     }
     return next < 0 || next >= leaves.records()
         ? LeafSequence.NONE
@@ -470,13 +477,13 @@ public final class ListValue implements Value {
     return -1;
   }
 
-  /** Removes the first matches, and looks no further than the last of them; returns how many. */
-  private static int removeFirst(Leaf leaf, byte[] packed, long most) {
+  /** Removes the first matches without scanning past the last of them. Returns their number. */
+  private static int removeFirst(Leaf leaf, byte[] packed, long max) {
     byte[] array = leaf.array;
     int removed = 0;
     int at = leaf.start;
     int hole = 0; // the bytes removed so far, which end at `at`
-    while (at < leaf.end && removed < most) {
+    while (at < leaf.end && removed < max) {
       int length = PackedList.next(array, at) - at;
       if (PackedElement.is(array, at, packed)) {
         removed++;
@@ -491,13 +498,13 @@ public final class ListValue implements Value {
     return removed;
   }
 
-  /** The same from the end of the leaf backwards. */
-  private static int removeLast(Leaf leaf, byte[] packed, long most) {
+  /** Like {@link #removeFirst}, scanning backward from the end of the leaf. */
+  private static int removeLast(Leaf leaf, byte[] packed, long max) {
     byte[] array = leaf.array;
     int removed = 0;
     int at = leaf.end;
     int hole = 0; // the bytes removed so far, which begin at `at`
-    while (at > leaf.start && removed < most) {
+    while (at > leaf.start && removed < max) {
       int length = at - PackedList.previous(array, at);
       at -= length;
       if (PackedElement.is(array, at, packed)) {
@@ -512,75 +519,79 @@ public final class ListValue implements Value {
     return removed;
   }
 
-  /** Goes back to the compact encoding if less than half of what it can hold is left. */
-  public void shrunk(EncodingLimits limits) {
+  /** Converts back to the compact encoding if the list is below half the compact limit. */
+  public void compactAfterShrink(EncodingLimits limits) {
     if (small != null) {
       return;
     }
     int setting = limits.listMaxListpackSize();
-    long mostBytes = setting < 0 ? nodeBytes(setting) / 2 : SAFE_BYTES;
-    long mostElements = setting < 0 ? Long.MAX_VALUE : Math.max(1, setting) / 2;
-    settle(mostBytes, mostElements);
+    long maxBytes = setting < 0 ? nodeBytes(setting) / 2 : SAFE_BYTES;
+    long maxElements = setting < 0 ? Long.MAX_VALUE : Math.max(1, setting) / 2;
+    compactIfFits(maxBytes, maxElements);
   }
 
-  /** Takes the encoding that a list of this size has when it was just made. */
+  /** Converts to the encoding that a newly created list of this size would have. */
   public void fit(EncodingLimits limits) {
     if (small != null) {
-      expect(0, 0, limits);
+      prepareAdd(0, 0, limits);
     } else {
       int setting = limits.listMaxListpackSize();
-      settle(
+      compactIfFits(
           setting < 0 ? nodeBytes(setting) : SAFE_BYTES,
           setting < 0 ? Long.MAX_VALUE : Math.max(1, setting));
     }
   }
 
-  private void settle(long mostBytes, long mostElements) {
+  private void compactIfFits(long maxBytes, long maxElements) {
     LeafSequence leaves = large();
     long bytes = LISTPACK_FRAME;
-    if (leaves.records() > mostElements) {
+    if (leaves.records() > maxElements) {
       return;
     }
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      bytes += leaves.leaf(place).length();
-      if (bytes > mostBytes) {
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      bytes += leaves.leaf(position).length();
+      if (bytes > maxBytes) {
         return;
       }
     }
     Leaf joined = Leaf.empty();
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      joined.append(leaves.leaf(place));
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      joined.append(leaves.leaf(position));
     }
     small = joined;
     large = null;
   }
 
-  /** Adds an element that a snapshot holds at the tail, whatever the limits say. */
+  /** Appends an element from a snapshot, ignoring the encoding limits. */
   public void restore(byte[] element) {
     pushRight(element);
   }
 
-  // ---------------------------------------------------------------- as a value
+  // ---------------------------------------------------------------- Value methods
 
   @Override
   public Chunks capture() {
     return small != null
-        ? Chunks.Leaves.of(small.copy(null), ListValue::show)
-        : new Chunks.Leaves(large().capture(), ListValue::show);
+        ? Chunks.Leaves.of(small.copy(null), ListValue::emit)
+        : new Chunks.Leaves(large().capture(), ListValue::emit);
   }
 
   @Override
-  public void show(ElementVisitor visitor) {
+  public void emit(ElementVisitor visitor) {
     if (small != null) {
-      show(small, visitor);
+      emit(small, visitor);
     } else {
-      large().show(ListValue::show, visitor);
+      large().emit(ListValue::emit, visitor);
     }
   }
 
-  private static void show(Leaf leaf, ElementVisitor visitor) {
+  private static void emit(Leaf leaf, ElementVisitor visitor) {
     for (int at = leaf.start; at < leaf.end; at = PackedList.next(leaf.array, at)) {
-      PackedElement.show(leaf.array, at, visitor);
+      PackedElement.emit(leaf.array, at, visitor);
     }
   }
 
@@ -632,15 +643,17 @@ public final class ListValue implements Value {
   /** Checks the invariants; for tests. */
   void validate() {
     if (small != null) {
-      LeafSequence.check(large == null, "a list is both small and large");
+      LeafSequence.check(large == null, "list is both small and large");
       validate(small);
       return;
     }
     large().validate();
-    for (int place = large().first(); place != LeafSequence.NONE; place = large().next(place)) {
-      Leaf leaf = large().leaf(place);
+    for (int position = large().first();
+        position != LeafSequence.NONE;
+        position = large().next(position)) {
+      Leaf leaf = large().leaf(position);
       LeafSequence.check(
-          leaf.length() <= LEAF_BYTES || leaf.count == 1, "a leaf of several is too large");
+          leaf.length() <= LEAF_BYTES || leaf.count == 1, "multi-element leaf is too large");
       validate(leaf);
     }
   }
@@ -651,11 +664,11 @@ public final class ListValue implements Value {
     while (at < leaf.end) {
       int next = PackedList.next(leaf.array, at);
       LeafSequence.check(
-          PackedList.previous(leaf.array, next) == at, "a length behind an element is wrong");
+          PackedList.previous(leaf.array, next) == at, "element has the wrong trailing length");
       at = next;
       count++;
     }
-    LeafSequence.check(at == leaf.end, "an element ends behind its leaf");
-    LeafSequence.check(count == leaf.count, "a leaf has another number of elements");
+    LeafSequence.check(at == leaf.end, "element extends past the end of its leaf");
+    LeafSequence.check(count == leaf.count, "leaf element count mismatch");
   }
 }

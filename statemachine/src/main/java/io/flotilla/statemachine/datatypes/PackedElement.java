@@ -7,8 +7,8 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
- * The packed form of one element: its bytes behind a tag that tells length and kind, so that
- * elements can stand side by side in one array without a pointer or a header each.
+ * Packed encoding of one element: a tag with the type and length, followed by the bytes. Elements
+ * can be stored contiguously in one array without per-element pointers or headers.
  *
  * <pre>
  *   0vvvvvvv                        integer 0 to 127
@@ -17,13 +17,13 @@ import java.util.Arrays;
  *   1110nnnn nnnnnnnn  bytes        string of up to 4095 bytes
  *   11110000 length(4)  bytes       longer string
  *   11110001 … 11110100             integer of 2, 3, 4 or 8 bytes, signed
- *   11110101 bits(8)                a score that is no integer (not in Redis's form)
+ *   11110101 bits(8)                non-integer score (not in Redis's format)
  * </pre>
  *
- * <p>It is the element form of Redis's listpack (its public specification; numbers of several bytes
- * are little-endian), so that compact values cost what they cost there. An element that is an
- * integer in strict notation is always kept as one, in the shortest form: equal elements have equal
- * packed forms, and as the tag tells where a form ends, comparing packed bytes compares elements.
+ * <p>This is the element format of Redis's listpack, per its public specification (multi-byte
+ * numbers are little-endian), so compact values take the same space as in Redis. An element that is
+ * a strict integer is always stored as one, in the shortest form. Equal elements therefore have
+ * equal encodings, and because the tag gives the length, comparing packed bytes compares elements.
  */
 public final class PackedElement {
   private static final VarHandle LONG =
@@ -39,15 +39,15 @@ public final class PackedElement {
   private static final int INT32_TAG = 0xf3;
   private static final int INT64_TAG = 0xf4;
 
-  /** Our own: a score that is no integer of 53 bits, as the 8 bytes of a double. */
+  /** Flotilla extension: a score that is not a 53-bit integer, stored as an 8-byte double. */
   private static final int DOUBLE_TAG = 0xf5;
 
-  /** Up to here every integer is a double. */
+  /** Every integer up to this value is exactly representable as a double. */
   private static final double EXACT_INTEGERS = 0x1p53;
 
   private PackedElement() {}
 
-  /** The packed form of these bytes, in a new array. */
+  /** Packs the bytes into a new array. */
   public static byte[] of(byte[] bytes) {
     if (Integers.isStrict(bytes)) {
       return ofInteger(Integers.parseStrict(bytes));
@@ -93,7 +93,7 @@ public final class PackedElement {
     return tagged(INT64_TAG, value, 8);
   }
 
-  /** The packed form of a score: shorter where it is an integer. */
+  /** Packs a score, using the shorter integer form if possible. */
   static byte[] ofScore(double score) {
     if (score == Math.rint(score)
         && Math.abs(score) <= EXACT_INTEGERS
@@ -106,7 +106,7 @@ public final class PackedElement {
     return packed;
   }
 
-  /** The score whose packed form begins here. */
+  /** Reads the score at the given offset. */
   static double score(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag == DOUBLE_TAG) {
@@ -115,7 +115,7 @@ public final class PackedElement {
     return tag < 0x80 ? tag : integer(array, at, tag);
   }
 
-  /** How the element that begins here compares with these bytes, as byte strings. */
+  /** Compares the element at the given offset with other bytes, as byte strings. */
   static int compare(byte[] array, int at, byte[] other) {
     int tag = array[at] & 0xff;
     if (tag >= 0x80 && tag < 0xc0) {
@@ -138,7 +138,7 @@ public final class PackedElement {
     return packed;
   }
 
-  /** The length of the packed form that begins here, tag included. */
+  /** The packed length of the element at the given offset, including the tag. */
   static int length(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag < 0x80) {
@@ -159,11 +159,11 @@ public final class PackedElement {
       case INT24_TAG -> 4;
       case INT32_TAG -> 5;
       case INT64_TAG, DOUBLE_TAG -> 9;
-      default -> throw new AssertionError("no element begins with the tag " + tag);
+      default -> throw new AssertionError("invalid element tag " + tag);
     };
   }
 
-  /** The element that begins here, in a new array. */
+  /** Unpacks the element at the given offset into a new array. */
   static byte[] bytes(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag < 0x80) {
@@ -181,8 +181,8 @@ public final class PackedElement {
     return Arrays.copyOfRange(array, at + 2, at + 2 + shortStringLength(array, at, tag));
   }
 
-  /** Shows the element that begins here: where it stands, unless it is an integer. */
-  static void show(byte[] array, int at, ElementVisitor visitor) {
+  /** Emits the element at the given offset, without copying unless it is an integer. */
+  static void emit(byte[] array, int at, ElementVisitor visitor) {
     int tag = array[at] & 0xff;
     if (tag >= 0x80 && tag < 0xc0) {
       visitor.element(array, at + 1, tag & 0x3f);
@@ -196,7 +196,7 @@ public final class PackedElement {
     }
   }
 
-  /** The number of bytes of the element that begins here, unpacked. */
+  /** The unpacked length of the element at the given offset. */
   static int unpackedLength(byte[] array, int at) {
     int tag = array[at] & 0xff;
     if (tag >= 0x80 && tag < 0xc0) {
@@ -211,16 +211,14 @@ public final class PackedElement {
     return bytes(array, at).length;
   }
 
-  /** Whether the element that begins here has this packed form. */
+  /** Whether the element at the given offset equals this packed element. */
   static boolean is(byte[] array, int at, byte[] packed) {
     return array[at] == packed[0]
         && packed.length <= array.length - at
         && Arrays.equals(array, at, at + packed.length, packed, 0, packed.length);
   }
 
-  /**
-   * Whether bytes stand here as an integer: what {@code OBJECT ENCODING} of a set of integers asks.
-   */
+  /** Whether the element is stored as an integer, for {@code OBJECT ENCODING} of integer sets. */
   static boolean isInteger(byte[] array, int at) {
     int tag = array[at] & 0xff;
     return tag < 0x80 || (tag >= 0xc0 && tag < 0xe0) || tag > LONG_STRING_TAG;

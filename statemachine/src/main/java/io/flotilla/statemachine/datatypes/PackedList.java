@@ -1,20 +1,20 @@
 package io.flotilla.statemachine.datatypes;
 
 /**
- * The form of a list's elements in a {@link Leaf}: each packed, and behind it the length of its
- * packed form, written so that it can be read backwards.
+ * Layout of list elements in a {@link Leaf}: each packed element is followed by its packed length,
+ * encoded to be read backward.
  *
  * <pre>
  *   element(packed) length   element(packed) length   …
  *                   ◄─────                   ◄─────     seven bits a byte, the last byte first
  * </pre>
  *
- * <p>So a leaf is walked from either end, as a list is. It is the form of Redis's listpack.
+ * <p>A leaf can therefore be traversed from either end. This is Redis's listpack layout.
  */
 final class PackedList {
   private PackedList() {}
 
-  /** An element with its length behind it. */
+  /** Packs an element and appends its length. */
   static byte[] entry(byte[] bytes) {
     byte[] packed = PackedElement.of(bytes);
     int length = packed.length;
@@ -33,13 +33,13 @@ final class PackedList {
         : length < 1 << 14 ? 2 : length < 1 << 21 ? 3 : length < 1 << 28 ? 4 : 5;
   }
 
-  /** Where the element behind this one begins. */
+  /** The offset of the next element. */
   static int next(byte[] array, int at) {
     int length = PackedElement.length(array, at);
     return at + length + lengthBytes(length);
   }
 
-  /** Where the element before this one begins. */
+  /** The offset of the previous element. */
   static int previous(byte[] array, int at) {
     int length = 0;
     int shift = 0;
@@ -52,7 +52,9 @@ final class PackedList {
     return i - length;
   }
 
-  /** Where the element of this index begins, 0 to {@code leaf.count} − 1: from the nearer end. */
+  /**
+   * The offset of the element at an index, 0 to {@code leaf.count} − 1. Seeks from the nearer end.
+   */
   static int seek(Leaf leaf, int index) {
     if (index <= leaf.count / 2) {
       int at = leaf.start;

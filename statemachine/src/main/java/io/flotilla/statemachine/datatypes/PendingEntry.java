@@ -1,12 +1,12 @@
 package io.flotilla.statemachine.datatypes;
 
 /**
- * An entry that was delivered to a consumer of a group and is not acknowledged.
+ * Stream entry that was delivered to a group's consumer but not yet acknowledged.
  *
- * @param id the entry's id; the entry itself may be gone from the stream
- * @param deliveredMillis when it was delivered last, Unix milliseconds
- * @param deliveries how often, as far as clients have not said otherwise
- * @param consumer whose it is
+ * @param id the entry's ID; the entry itself may have been deleted from the stream
+ * @param deliveredMillis the last delivery time, in Unix milliseconds
+ * @param deliveries the delivery count, unless a client has overridden it
+ * @param consumer the owning consumer
  */
 public record PendingEntry(
     StreamId id, long deliveredMillis, long deliveries, StreamConsumer consumer) {}

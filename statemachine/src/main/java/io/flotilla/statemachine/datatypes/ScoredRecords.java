@@ -5,26 +5,25 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * The members of a large sorted set in the order of (score, member): what ranks and ranges are
- * answered from.
+ * Members of a large sorted set ordered by (score, member). Serves rank and range queries.
  *
  * <pre>
  *   record   score (8 bytes) | member (packed)
  * </pre>
  *
- * <p>Redis walks a skip list whose links know how far they jump. Here the branches of a {@link
- * LeafSequence} hold the counts and the first scores of the leaves, so a rank, a score and a record
- * are found from each other by touching two arrays and one leaf; a range is read from records that
- * stand side by side. A member costs 10 bytes beyond its own; a skip list's node some 40.
+ * <p>Redis uses a skip list with spans. Here the branches of a {@link LeafSequence} hold each
+ * leaf's count and first score, so converting between rank, score and record touches two arrays and
+ * one leaf, and a range is read from contiguous records. The overhead is 10 bytes per member,
+ * compared with about 40 for a skip list node.
  *
- * <p>Invariant: records ascend by (score, member), where −0 and 0 are the same score, and members
- * compare as byte strings.
+ * <p>Invariant: records ascend by (score, member), where −0 equals 0 and members compare as byte
+ * strings.
  */
 final class ScoredRecords {
-  /** What a search skips through and an insert moves. */
+  /** Limits the bytes that a search scans and an insert moves. */
   private static final int LEAF_BYTES = 2048;
 
-  /** Keeps the skipping short where members are tiny. */
+  /** Keeps scans short when members are tiny. */
   private static final int LEAF_RECORDS = 64;
 
   private static final int SCORE_BYTES = 8;
@@ -41,13 +40,13 @@ final class ScoredRecords {
     this.leaves = leaves;
   }
 
-  /** Sees a record where it stands. */
+  /** Visits a record in place. */
   @FunctionalInterface
   interface Visitor {
     void visit(double score, byte[] array, int memberAt);
   }
 
-  /** A number that is ordered as the score is. */
+  /** Maps a score to a long with the same ordering. */
   static long key(double score) {
     long bits = Double.doubleToRawLongBits(score + 0.0); // −0 becomes 0
     return bits ^ (bits >> 63 & Long.MAX_VALUE);
@@ -79,14 +78,14 @@ final class ScoredRecords {
         key, leaf -> -PackedElement.compare(leaf.array, leaf.start + SCORE_BYTES, member));
   }
 
-  /** How many records stand before this score and member. */
+  /** Counts the records before this score and member. */
   long rank(long key, byte[] member) {
     if (leaves.isEmpty()) {
       return 0;
     }
-    int place = floor(key, member);
-    Leaf leaf = leaves.leaf(place);
-    long rank = leaves.recordsBefore(place);
+    int position = floor(key, member);
+    Leaf leaf = leaves.leaf(position);
+    long rank = leaves.recordsBefore(position);
     for (int at = leaf.start;
         at < leaf.end && compare(leaf.array, at, key, member) < 0;
         at = next(leaf.array, at)) {
@@ -95,7 +94,7 @@ final class ScoredRecords {
     return rank;
   }
 
-  /** Adds a record that is not here. */
+  /** Adds a record, which must not exist yet. */
   void add(double score, byte[] member) {
     byte[] packed = PackedElement.of(member);
     byte[] record = new byte[SCORE_BYTES + packed.length];
@@ -106,87 +105,88 @@ final class ScoredRecords {
       leaves.insertAfter(LeafSequence.NONE, Leaf.of(record), key);
       return;
     }
-    int place = floor(key, member);
-    if (isOversized(place)) { // it stays alone, so that it is not copied for each new neighbor
-      Leaf alone = leaves.leaf(place);
-      boolean after = compare(alone.array, alone.start, key, member) < 0;
-      int next = after ? leaves.next(place) : LeafSequence.NONE;
+    int position = floor(key, member);
+    if (isOversized(
+        position)) { // keep it in its own leaf, so that it is not copied for each new neighbor
+      Leaf oversized = leaves.leaf(position);
+      boolean after = compare(oversized.array, oversized.start, key, member) < 0;
+      int next = after ? leaves.next(position) : LeafSequence.NONE;
       if (next == LeafSequence.NONE || isOversized(next)) {
-        leaves.insertAfter(after ? place : LeafSequence.NONE, Leaf.of(record), key);
+        leaves.insertAfter(after ? position : LeafSequence.NONE, Leaf.of(record), key);
         return;
       }
-      place = next;
+      position = next;
     }
-    Leaf leaf = leaves.writable(place);
+    Leaf leaf = leaves.writable(position);
     int at = leaf.start;
     while (at < leaf.end && compare(leaf.array, at, key, member) < 0) {
       at = next(leaf.array, at);
     }
-    boolean atTheEnd = at == leaf.end && place == leaves.last();
+    boolean atTheEnd = at == leaf.end && position == leaves.last();
     leaf.insert(at, record);
-    leaves.changed(place, keyOf(leaf));
-    maybeSplit(place, atTheEnd);
+    leaves.changed(position, keyOf(leaf));
+    maybeSplit(position, atTheEnd);
   }
 
-  /** Whether the leaf is one record that is larger than a leaf should be. */
-  private boolean isOversized(int place) {
-    return leaves.leaf(place).count == 1 && leaves.leaf(place).length() > LEAF_BYTES;
+  /** Whether the leaf holds a single record that exceeds the leaf size limit. */
+  private boolean isOversized(int position) {
+    return leaves.leaf(position).count == 1 && leaves.leaf(position).length() > LEAF_BYTES;
   }
 
   /**
-   * Splits a leaf that has grown over its bounds, near its middle, or before what was just added at
-   * the very end: scores that only grow fill their leaves.
+   * Splits an oversized leaf near its middle, or before the record just appended at the very end,
+   * so that ever-increasing scores fill their leaves.
    */
-  private void maybeSplit(int place, boolean atTheEnd) {
-    Leaf leaf = leaves.leaf(place);
+  private void maybeSplit(int position, boolean atTheEnd) {
+    Leaf leaf = leaves.leaf(position);
     if (leaf.count == 1 || (leaf.count <= LEAF_RECORDS && leaf.length() <= LEAF_BYTES)) {
       return;
     }
-    int wanted = atTheEnd ? leaf.end : leaf.start + leaf.length() / 2;
+    int target = atTheEnd ? leaf.end : leaf.start + leaf.length() / 2;
     int at = next(leaf.array, leaf.start);
     int before = 1;
-    while (before < leaf.count - 1 && at < wanted) {
+    while (before < leaf.count - 1 && at < target) {
       at = next(leaf.array, at);
       before++;
     }
     int offset = at - leaf.start;
-    Leaf left = leaves.writable(place);
+    Leaf left = leaves.writable(position);
     Leaf right = left.split(left.start + offset, left.count - before);
-    leaves.changed(place, keyOf(left));
-    long rank = leaves.recordsBefore(place) + left.count;
-    leaves.insertAfter(place, right, keyOf(right));
+    leaves.changed(position, keyOf(left));
+    long rank = leaves.recordsBefore(position) + left.count;
+    leaves.insertAfter(position, right, keyOf(right));
     maybeSplit((int) (leaves.locate(rank) >>> 32), false);
     maybeSplit((int) (leaves.locate(rank - 1) >>> 32), false);
   }
 
-  /** Removes a record that is here. */
+  /** Removes a record, which must exist. */
   void remove(double score, byte[] member) {
     removeRange(rank(key(score), member), 1);
   }
 
-  /** Removes the records from a rank on; there must be so many. */
+  /** Removes {@code count} records starting at a rank. The records must exist. */
   void removeRange(long from, long count) {
-    long left = count;
-    while (left > 0) {
+    long remaining = count;
+    while (remaining > 0) {
       long located = leaves.locate(from);
-      int place = (int) (located >>> 32);
+      int position = (int) (located >>> 32);
       int inLeaf = (int) located;
-      Leaf leaf = leaves.leaf(place);
-      int here = (int) Math.min(left, leaf.count - inLeaf);
+      Leaf leaf = leaves.leaf(position);
+      int here = (int) Math.min(remaining, leaf.count - inLeaf);
       if (here == leaf.count) {
-        leaves.remove(place);
+        leaves.remove(position);
       } else {
-        leaf = leaves.writable(place);
+        leaf = leaves.writable(position);
         int at = seek(leaf, leaf.start, inLeaf);
         int end = seek(leaf, at, here);
         leaf.gap(at, end - at, 0);
         leaf.count -= here;
-        leaves.changed(place, keyOf(leaf));
+        leaves.changed(position, keyOf(leaf));
         if (leaf.count < LEAF_RECORDS / 4 && leaf.length() < LEAF_BYTES / 4) {
-          leaves.maybeJoin(place, LEAF_BYTES / 2, LEAF_RECORDS / 2);
+          leaves.maybeJoin(position, LEAF_BYTES / 2, LEAF_RECORDS / 2);
         }
       }
-      left -= here;
+      remaining -= here;
     }
   }
 
@@ -198,33 +198,33 @@ final class ScoredRecords {
     return at;
   }
 
-  /** Shows {@code count} records upwards from a rank; there must be so many. */
+  /** Visits {@code count} records in ascending order from a rank. The records must exist. */
   void ascend(long from, long count, Visitor visitor) {
-    long left = count;
-    long located = left > 0 ? leaves.locate(from) : 0;
-    int place = (int) (located >>> 32);
+    long remaining = count;
+    long located = remaining > 0 ? leaves.locate(from) : 0;
+    int position = (int) (located >>> 32);
     int inLeaf = (int) located;
-    while (left > 0) {
-      Leaf leaf = leaves.leaf(place);
+    while (remaining > 0) {
+      Leaf leaf = leaves.leaf(position);
       int at = seek(leaf, leaf.start, inLeaf);
-      for (; at < leaf.end && left > 0; at = next(leaf.array, at)) {
+      for (; at < leaf.end && remaining > 0; at = next(leaf.array, at)) {
         visitor.visit(scoreAt(leaf.array, at), leaf.array, at + SCORE_BYTES);
-        left--;
+        remaining--;
       }
       inLeaf = 0;
-      place = leaves.next(place);
+      position = leaves.next(position);
     }
   }
 
-  /** Shows {@code count} records downwards from a rank; there must be so many. */
+  /** Visits {@code count} records in descending order from a rank. The records must exist. */
   void descend(long from, long count, Visitor visitor) {
-    long left = count;
-    long located = left > 0 ? leaves.locate(from) : 0;
-    int place = (int) (located >>> 32);
+    long remaining = count;
+    long located = remaining > 0 ? leaves.locate(from) : 0;
+    int position = (int) (located >>> 32);
     int inLeaf = (int) located;
     int[] offsets = new int[LEAF_RECORDS * 2];
-    while (left > 0) {
-      Leaf leaf = leaves.leaf(place);
+    while (remaining > 0) {
+      Leaf leaf = leaves.leaf(position);
       int records = inLeaf + 1;
       if (records > offsets.length) {
         offsets = new int[records];
@@ -234,11 +234,11 @@ final class ScoredRecords {
         offsets[i] = at;
         at = next(leaf.array, at);
       }
-      for (int i = inLeaf; i >= 0 && left > 0; i--, left--) {
+      for (int i = inLeaf; i >= 0 && remaining > 0; i--, remaining--) {
         visitor.visit(scoreAt(leaf.array, offsets[i]), leaf.array, offsets[i] + SCORE_BYTES);
       }
-      place = leaves.previous(place);
-      inLeaf = place == LeafSequence.NONE ? 0 : leaves.leaf(place).count - 1;
+      position = leaves.previous(position);
+      inLeaf = position == LeafSequence.NONE ? 0 : leaves.leaf(position).count - 1;
     }
   }
 
@@ -255,21 +255,21 @@ final class ScoredRecords {
     return leaves.footprint();
   }
 
-  /** Shows the members in order, each with its score. */
-  void show(ElementVisitor visitor) {
-    leaves.show(ScoredRecords::show, visitor);
+  /** Emits the members in order, each with its score. */
+  void emit(ElementVisitor visitor) {
+    leaves.emit(ScoredRecords::emit, visitor);
   }
 
-  private static void show(Leaf leaf, ElementVisitor visitor) {
+  private static void emit(Leaf leaf, ElementVisitor visitor) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf.array, at)) {
-      PackedElement.show(leaf.array, at + SCORE_BYTES, visitor);
+      PackedElement.emit(leaf.array, at + SCORE_BYTES, visitor);
       visitor.score(scoreAt(leaf.array, at));
     }
   }
 
-  /** The records as they are now, leaf by leaf, whatever happens to these. */
+  /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
   Chunks capture() {
-    return new Chunks.Leaves(leaves.capture(), ScoredRecords::show);
+    return new Chunks.Leaves(leaves.capture(), ScoredRecords::emit);
   }
 
   /** Checks the invariants; for tests. */
@@ -278,21 +278,25 @@ final class ScoredRecords {
     long lastKey = Long.MIN_VALUE;
     byte[] lastMember = {};
     boolean first = true;
-    for (int place = leaves.first(); place != LeafSequence.NONE; place = leaves.next(place)) {
-      Leaf leaf = leaves.leaf(place);
-      LeafSequence.check(leaves.key(place) == keyOf(leaf), "a key is not its leaf's first");
+    for (int position = leaves.first();
+        position != LeafSequence.NONE;
+        position = leaves.next(position)) {
+      Leaf leaf = leaves.leaf(position);
+      LeafSequence.check(
+          leaves.key(position) == keyOf(leaf), "leaf key does not match its first record");
       int count = 0;
       int at = leaf.start;
       for (; at < leaf.end; at = next(leaf.array, at)) {
         LeafSequence.check(
-            first || compare(leaf.array, at, lastKey, lastMember) > 0, "records do not ascend");
+            first || compare(leaf.array, at, lastKey, lastMember) > 0,
+            "records are not in ascending order");
         first = false;
         lastKey = key(scoreAt(leaf.array, at));
         lastMember = PackedElement.bytes(leaf.array, at + SCORE_BYTES);
         count++;
       }
-      LeafSequence.check(at == leaf.end, "a record ends behind its leaf");
-      LeafSequence.check(count == leaf.count, "a leaf has another number of records");
+      LeafSequence.check(at == leaf.end, "record extends past the end of its leaf");
+      LeafSequence.check(count == leaf.count, "leaf record count mismatch");
     }
   }
 }

@@ -6,33 +6,34 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A set: distinct members.
+ * Redis set: distinct members.
  *
  * <pre>
- *   integers   {@link IntSet}, ascending                                             intset
- *   small      one leaf of packed members, in the order in which they came           listpack
- *   large      {@link HashedRecords} without payload, in the order of keyed hashes   hashtable
+ *   integers   {@link IntSet}, ascending                                     intset
+ *   small      one leaf of packed members, in insertion order                listpack
+ *   large      {@link HashedRecords} without payload, ordered by keyed hash  hashtable
  * </pre>
  *
- * <p>A set begins as what its first member allows, becomes small when a member is no integer, and
- * large when it is over Redis's limits; it does not go back by itself, but SPOP of most of a large
- * set leaves a new one. Each order is a function of the members, or of the operations and kept in
- * snapshots: so SPOP can draw a rank, and every replica pops the same member.
+ * <p>The first member determines the initial encoding. A set becomes small when a non-integer is
+ * added, and large when it exceeds Redis's limits. It never converts back automatically, but an
+ * SPOP of most of a large set rebuilds it. Each order depends only on the members, or on the
+ * operations and is preserved in snapshots, so SPOP can pick a rank and every replica pops the same
+ * member.
  */
 public final class SetValue implements Value {
-  /** How a set is kept. */
+  /** The encoding of a set. */
   public enum Form {
     /** Ascending integers. */
     INTEGERS,
-    /** Packed, in the order of coming. */
+    /** Packed, in insertion order. */
     SMALL,
-    /** In the order of keyed hashes. */
+    /** Ordered by keyed hash. */
     LARGE
   }
 
   private static final byte[] NO_PAYLOAD = {};
 
-  /** Redis's bound on an intset's size whatever the setting. */
+  /** Redis's limit on an intset's size, regardless of the setting. */
   private static final int MAX_INTEGERS = 1 << 28;
 
   private final SipHash hash;
@@ -51,7 +52,7 @@ public final class SetValue implements Value {
     this.large = large;
   }
 
-  /** A set without members in this form. */
+  /** Creates an empty set in the given encoding. */
   public static SetValue empty(SipHash hash, Form form) {
     return new SetValue(
         hash,
@@ -60,16 +61,15 @@ public final class SetValue implements Value {
         form == Form.LARGE ? new HashedRecords(hash, 0) : null);
   }
 
-  /** A set without members, in the form that fits so many, the first of them being this one. */
-  public static SetValue beginning(
-      SipHash hash, byte[] first, int expected, EncodingLimits limits) {
+  /** Creates an empty set in the encoding that suits the first member and the expected size. */
+  public static SetValue sizedFor(SipHash hash, byte[] first, int expected, EncodingLimits limits) {
     if (Integers.isStrict(first) && expected <= limits.setMaxIntsetEntries()) {
       return empty(hash, Form.INTEGERS);
     }
     return empty(hash, expected <= limits.setMaxListpackEntries() ? Form.SMALL : Form.LARGE);
   }
 
-  /** How it is kept. */
+  /** The current encoding. */
   public Form form() {
     return integers != null ? Form.INTEGERS : small != null ? Form.SMALL : Form.LARGE;
   }
@@ -81,14 +81,14 @@ public final class SetValue implements Value {
 
   private HashedRecords large() {
     if (large == null) {
-      throw new AssertionError("a set has no form");
+      throw new AssertionError("set has no encoding");
     }
     return large;
   }
 
   // ---------------------------------------------------------------- reading
 
-  /** Whether the member is here. */
+  /** Whether the member exists. */
   public boolean contains(byte[] member) {
     if (integers != null) {
       return Integers.isStrict(member) && integers.contains(Integers.parseStrict(member));
@@ -96,7 +96,7 @@ public final class SetValue implements Value {
     return small != null ? find(small, PackedElement.of(member)) >= 0 : large().contains(member);
   }
 
-  /** Shows all members in their order. */
+  /** Visits all members in order. */
   public void forEach(Consumer<byte[]> visitor) {
     if (integers != null) {
       integers.forEach(value -> visitor.accept(Integers.format(value)));
@@ -107,7 +107,7 @@ public final class SetValue implements Value {
     }
   }
 
-  /** Shows {@code count} members from a rank on, in their order; there must be so many. */
+  /** Visits {@code count} members in order, starting at a rank. The members must exist. */
   public void forEach(long from, long count, Consumer<byte[]> visitor) {
     if (large != null) {
       large.visitRanks(from, count, unpacking(visitor));
@@ -139,7 +139,7 @@ public final class SetValue implements Value {
     }
     if (small != null) {
       int at = small.start;
-      for (long left = rank; left > 0; left--) {
+      for (long remaining = rank; remaining > 0; remaining--) {
         at += PackedElement.length(small.array, at);
       }
       return PackedElement.bytes(small.array, at);
@@ -150,9 +150,9 @@ public final class SetValue implements Value {
   }
 
   /**
-   * Goes on with a scan, as {@link HashValue#scan}; a set that is not large is shown whole.
+   * Continues a scan like {@link HashValue#scan}. A set that is not large is visited whole.
    *
-   * @return the next cursor, 0 at the end
+   * @return the next cursor, or 0 at the end
    */
   public long scan(long cursor, long count, Consumer<byte[]> visitor) {
     if (form() != Form.LARGE) {
@@ -162,17 +162,17 @@ public final class SetValue implements Value {
     return large().scan(cursor, count, unpacking(visitor));
   }
 
-  // ---------------------------------------------------------------- changing
+  // ---------------------------------------------------------------- writing
 
-  /** Becomes large at once if so many members are to be added by one command. */
-  public void expect(int members, EncodingLimits limits) {
+  /** Converts to the large encoding up front if one command adds more members than the limit. */
+  public void prepareAdd(int members, EncodingLimits limits) {
     if ((integers != null && members > limits.setMaxIntsetEntries())
         || (small != null && members > limits.setMaxListpackEntries())) {
-      enlarge();
+      convertToLarge();
     }
   }
 
-  /** Adds a member; whether it is new. */
+  /** Adds a member. Returns whether it is new. */
   public boolean add(byte[] member, EncodingLimits limits) {
     if (integers != null) {
       return addTo(integers, member, limits);
@@ -187,7 +187,7 @@ public final class SetValue implements Value {
         small.insert(small.end, packed);
         return true;
       }
-      enlarge();
+      convertToLarge();
     }
     return large().put(member, NO_PAYLOAD);
   }
@@ -196,7 +196,7 @@ public final class SetValue implements Value {
     if (Integers.isStrict(member)) {
       boolean added = set.add(Integers.parseStrict(member));
       if (added && set.size() > Math.min(limits.setMaxIntsetEntries(), MAX_INTEGERS)) {
-        enlarge();
+        convertToLarge();
       }
       return added;
     }
@@ -210,11 +210,11 @@ public final class SetValue implements Value {
       integers = null;
       return true;
     }
-    enlarge();
+    convertToLarge();
     return large().put(member, NO_PAYLOAD);
   }
 
-  /** Digits of the longest integer, the minus included: one of the two at the ends. */
+  /** Text length of the longest integer, including the sign. It is the first or the last. */
   private static int longest(IntSet set) {
     return set.size() == 0
         ? 0
@@ -222,7 +222,7 @@ public final class SetValue implements Value {
             Integers.format(set.at(0)).length, Integers.format(set.at(set.size() - 1)).length);
   }
 
-  /** Removes a member; whether it was here. */
+  /** Removes a member. Returns whether it existed. */
   public boolean remove(byte[] member) {
     if (integers != null) {
       return Integers.isStrict(member) && integers.remove(Integers.parseStrict(member));
@@ -238,8 +238,8 @@ public final class SetValue implements Value {
     return at >= 0;
   }
 
-  /** Becomes a set of integers if that is allowed by its size; all members are integers. */
-  public void maybeBecomeIntegers(EncodingLimits limits) {
+  /** Converts to an intset if the size allows it. All members must be integers. */
+  public void maybeConvertToIntset(EncodingLimits limits) {
     if (integers == null && size() <= Math.min(limits.setMaxIntsetEntries(), MAX_INTEGERS)) {
       IntSet set = new IntSet();
       forEach(member -> set.add(Integers.parseStrict(member)));
@@ -249,7 +249,7 @@ public final class SetValue implements Value {
     }
   }
 
-  /** Adds a member that a snapshot holds, in its order, whatever the limits say. */
+  /** Adds a member from a snapshot, in snapshot order, ignoring the encoding limits. */
   public void restore(byte[] member) {
     if (integers != null) {
       integers.add(Integers.parseStrict(member));
@@ -260,7 +260,7 @@ public final class SetValue implements Value {
     }
   }
 
-  private void enlarge() {
+  private void convertToLarge() {
     HashedRecords records = new HashedRecords(hash, 0);
     forEach(member -> records.put(member, NO_PAYLOAD));
     large = records;
@@ -277,37 +277,37 @@ public final class SetValue implements Value {
     return -1;
   }
 
-  // ---------------------------------------------------------------- as a value
+  // ---------------------------------------------------------------- Value methods
 
   @Override
   public Chunks capture() {
     if (integers != null) {
       return integers.capture();
     }
-    return small != null ? Chunks.Leaves.of(small.copy(null), SetValue::show) : large().capture();
+    return small != null ? Chunks.Leaves.of(small.copy(null), SetValue::emit) : large().capture();
   }
 
   @Override
-  public void show(ElementVisitor visitor) {
+  public void emit(ElementVisitor visitor) {
     if (integers != null) {
-      integers.show(visitor);
+      integers.emit(visitor);
     } else if (small != null) {
-      show(small, visitor);
+      emit(small, visitor);
     } else {
-      large().show(visitor);
+      large().emit(visitor);
     }
   }
 
-  private static void show(Leaf leaf, ElementVisitor visitor) {
+  private static void emit(Leaf leaf, ElementVisitor visitor) {
     for (int at = leaf.start; at < leaf.end; at += PackedElement.length(leaf.array, at)) {
-      PackedElement.show(leaf.array, at, visitor);
+      PackedElement.emit(leaf.array, at, visitor);
     }
   }
 
   @Override
   public long footprint() {
     if (integers != null) {
-      return Leaf.AROUND_BYTES + integers.bytes();
+      return Leaf.OVERHEAD_BYTES + integers.bytes();
     }
     return small != null ? small.footprint() : large().footprint();
   }
@@ -357,7 +357,7 @@ public final class SetValue implements Value {
   void validate() {
     LeafSequence.check(
         (integers != null ? 1 : 0) + (small != null ? 1 : 0) + (large != null ? 1 : 0) == 1,
-        "a set has not one form");
+        "set must have exactly one encoding");
     if (integers != null) {
       integers.validate();
     } else if (small == null) {

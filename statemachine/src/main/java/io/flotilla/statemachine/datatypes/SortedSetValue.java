@@ -4,7 +4,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A sorted set: distinct members, each with a score, in the order of (score, member).
+ * Redis sorted set: distinct members with scores, ordered by (score, member).
  *
  * <pre>
  *   small   one leaf:   member score member score …       in order                    listpack
@@ -12,18 +12,17 @@ import org.jspecify.annotations.Nullable;
  *           {@link ScoredRecords}: (score, member), in order: ranks and ranges        skiplist
  * </pre>
  *
- * <p>A large one keeps each member twice, as Redis keeps two structures; both here are packed, so
- * that a member of 16 bytes costs about 60 bytes in all, where Redis's table and skip list take
- * twice that.
+ * <p>Like Redis, the large encoding stores each member in two structures. Both are packed, so a
+ * 16-byte member costs about 60 bytes in total, half as much as in Redis's table and skip list.
  *
- * <p>All ranges are ranges of ranks: a bound of scores or of members is first turned into the
- * number of members before it ({@link #membersBelow}, {@link #membersBefore}), in logarithmic time,
- * and counting, offsets and limits are arithmetic from there.
+ * <p>All ranges are rank ranges. A score or member bound is first converted, in logarithmic time,
+ * to the number of members before it ({@link #membersBelow}, {@link #membersBefore}); counts,
+ * offsets and limits are then plain arithmetic.
  *
- * <p>A score is any double but NaN; −0 orders as 0, and becomes it in a small one.
+ * <p>A score is any double except NaN. −0 sorts as 0, and the small encoding stores it as 0.
  */
 public final class SortedSetValue implements Value {
-  private static final byte[] NOTHING = {};
+  private static final byte[] EMPTY_MEMBER = {};
 
   private final SipHash hash;
   private @Nullable Leaf small;
@@ -41,7 +40,7 @@ public final class SortedSetValue implements Value {
     this.order = order;
   }
 
-  /** A sorted set without members, whose members are hashed by this once they are many. */
+  /** Creates an empty sorted set. The hash function is used once it becomes large. */
   public static SortedSetValue empty(SipHash hash, boolean large) {
     return large
         ? new SortedSetValue(
@@ -49,18 +48,18 @@ public final class SortedSetValue implements Value {
         : new SortedSetValue(hash, Leaf.empty(), null, null);
   }
 
-  /** A sorted set without members that fits so many, the first of this length. */
-  public static SortedSetValue beginning(
+  /** Creates an empty sorted set in the encoding that suits the expected size and first member. */
+  public static SortedSetValue sizedFor(
       SipHash hash, long expected, int firstBytes, EncodingLimits limits) {
     return empty(
         hash,
         expected > limits.zsetMaxListpackEntries() || firstBytes > limits.zsetMaxListpackValue());
   }
 
-  /** Sees a member with its score; the bytes may be kept, and are never changed. */
+  /** Receives a member and its score. The bytes may be retained and are never modified. */
   @FunctionalInterface
   public interface Visitor {
-    /** Sees a member with its score. */
+    /** Receives a member and its score. */
     void visit(byte[] member, double score);
   }
 
@@ -69,28 +68,28 @@ public final class SortedSetValue implements Value {
     return small != null ? small.count : order().size();
   }
 
-  /** Whether it has left the compact encoding. */
+  /** Whether it uses the large encoding. */
   public boolean isLarge() {
     return small == null;
   }
 
   private HashedRecords scores() {
     if (scores == null) {
-      throw new AssertionError("a sorted set is neither small nor large");
+      throw new AssertionError("sorted set is neither small nor large");
     }
     return scores;
   }
 
   private ScoredRecords order() {
     if (order == null) {
-      throw new AssertionError("a sorted set is neither small nor large");
+      throw new AssertionError("sorted set is neither small nor large");
     }
     return order;
   }
 
   // ---------------------------------------------------------------- reading
 
-  /** The score of a member, NaN where it is not here. */
+  /** The score of a member, or NaN if it is absent. */
   public double score(byte[] member) {
     if (small != null) {
       int at = find(small, PackedElement.of(member));
@@ -101,22 +100,22 @@ public final class SortedSetValue implements Value {
     return score[0];
   }
 
-  /** The rank of a member, from 0 for the lowest; −1 where it is not here. */
+  /** The rank of a member, 0 for the lowest, or −1 if it is absent. */
   public long rank(byte[] member) {
     double score = score(member);
     return Double.isNaN(score) ? -1 : rank(ScoredRecords.key(score), member);
   }
 
-  /** The number of members whose score is less than this one, or no greater. */
+  /** Counts the members with a score less than this one, or also equal to it if inclusive. */
   public long membersBelow(double score, boolean inclusive) {
     long key = ScoredRecords.key(score);
-    return rank(inclusive ? key + 1 : key, NOTHING);
+    return rank(inclusive ? key + 1 : key, EMPTY_MEMBER);
   }
 
   /**
-   * The number of members before the first one that is not less than this byte string, or, where it
-   * is inclusive, not less and not equal. Meant for sorted sets whose members all have one score,
-   * but the same as in Redis wherever the members ascend with their scores.
+   * Counts the members before the first one that is at least this byte string, or greater than it
+   * if inclusive. Intended for sets in which all scores are equal, but matches Redis whenever the
+   * members ascend with their scores.
    */
   public long membersBefore(byte[] member, boolean inclusive) {
     if (isEmpty()) {
@@ -147,9 +146,7 @@ public final class SortedSetValue implements Value {
     return found[0];
   }
 
-  /**
-   * A search by halves over the ranks; what it finds where members do not ascend is any such place.
-   */
+  /** Binary search over the ranks. If the members do not ascend, it finds an arbitrary boundary. */
   private long membersBeforeOfManyScores(byte[] bound, boolean inclusive) {
     long from = 0;
     long to = size();
@@ -180,7 +177,7 @@ public final class SortedSetValue implements Value {
     return rank;
   }
 
-  /** The packed size of {@code count} members from a rank on, found without copying them. */
+  /** The packed size of {@code count} members starting at a rank, without copying them. */
   public long memberBytes(long from, long count) {
     long[] bytes = {0};
     if (small == null) {
@@ -196,17 +193,17 @@ public final class SortedSetValue implements Value {
     return bytes[0];
   }
 
-  /** Shows all members in their order. */
+  /** Visits all members in order. */
   public void forEach(Visitor visitor) {
     visitRange(0, size(), false, visitor);
   }
 
-  /** Shows {@code count} members from a rank on, upwards or downwards; there must be so many. */
-  public void visitRange(long from, long count, boolean downwards, Visitor visitor) {
+  /** Visits {@code count} members from a rank, ascending or descending. The members must exist. */
+  public void visitRange(long from, long count, boolean descending, Visitor visitor) {
     if (small == null) {
       ScoredRecords.Visitor unpacking =
           (score, array, member) -> visitor.visit(PackedElement.bytes(array, member), score);
-      if (downwards) {
+      if (descending) {
         order().descend(from, count, unpacking);
       } else {
         order().ascend(from, count, unpacking);
@@ -220,7 +217,7 @@ public final class SortedSetValue implements Value {
       at = next(small, at);
     }
     for (long i = 0; i < count; i++) {
-      int offset = offsets[(int) (downwards ? from - i : from + i)];
+      int offset = offsets[(int) (descending ? from - i : from + i)];
       visitor.visit(
           PackedElement.bytes(small.array, offset),
           PackedElement.score(small.array, scoreAt(small, offset)));
@@ -228,9 +225,9 @@ public final class SortedSetValue implements Value {
   }
 
   /**
-   * Goes on with a scan, as {@link HashValue#scan}; a small sorted set is shown whole.
+   * Continues a scan like {@link HashValue#scan}. A small sorted set is visited whole.
    *
-   * @return the next cursor, 0 at the end
+   * @return the next cursor, or 0 at the end
    */
   public long scan(long cursor, long count, Visitor visitor) {
     if (small != null) {
@@ -246,16 +243,16 @@ public final class SortedSetValue implements Value {
                     PackedElement.bytes(array, member), PackedElement.score(array, score)));
   }
 
-  // ---------------------------------------------------------------- changing
+  // ---------------------------------------------------------------- writing
 
-  /** Leaves the compact encoding at once if so many members are to be added by one command. */
-  public void expect(int members, EncodingLimits limits) {
+  /** Converts to the large encoding up front if one command adds more members than the limit. */
+  public void prepareAdd(int members, EncodingLimits limits) {
     if (members > limits.zsetMaxListpackEntries()) {
-      enlarge();
+      convertToLarge();
     }
   }
 
-  /** Gives a member this score, which is no NaN; whether the member is new. */
+  /** Sets a member's score, which must not be NaN. Returns whether the member is new. */
   public boolean put(byte[] member, double score, EncodingLimits limits) {
     double old = score(member);
     boolean isNew = Double.isNaN(old);
@@ -263,7 +260,7 @@ public final class SortedSetValue implements Value {
         && isNew
         && (small.count >= limits.zsetMaxListpackEntries()
             || member.length > limits.zsetMaxListpackValue())) {
-      enlarge();
+      convertToLarge();
     }
     if (isNew) {
       add(member, score);
@@ -281,8 +278,8 @@ public final class SortedSetValue implements Value {
   }
 
   /**
-   * Gives a member of a large sorted set exactly this score, the sign of zero included, whether it
-   * is new or not.
+   * Adds or updates a member of a large sorted set with exactly this score, including the sign of
+   * zero.
    */
   public void putExactly(byte[] member, double score) {
     double old = score(member);
@@ -296,17 +293,17 @@ public final class SortedSetValue implements Value {
     order().add(score, member);
   }
 
-  /** Takes the compact encoding if that is allowed for what has been put together. */
-  public void settle(EncodingLimits limits) {
+  /** Converts to the compact encoding if the contents fit its limits. */
+  public void compactIfFits(EncodingLimits limits) {
     if (small != null || size() > limits.zsetMaxListpackEntries()) {
       return;
     }
     int[] longest = {0};
     forEach((member, score) -> longest[0] = Math.max(longest[0], member.length));
     if (longest[0] <= limits.zsetMaxListpackValue()) {
-      SortedSetValue settled = empty(hash, false);
-      forEach(settled::add);
-      small = settled.small;
+      SortedSetValue compact = empty(hash, false);
+      forEach(compact::add);
+      small = compact.small;
       scores = null;
       order = null;
     }
@@ -331,7 +328,7 @@ public final class SortedSetValue implements Value {
     small.count++;
   }
 
-  /** Removes a member; whether it was here. */
+  /** Removes a member. Returns whether it existed. */
   public boolean remove(byte[] member) {
     double score = score(member);
     if (Double.isNaN(score)) {
@@ -351,7 +348,7 @@ public final class SortedSetValue implements Value {
     }
   }
 
-  /** Removes {@code count} members from a rank on; there must be so many. */
+  /** Removes {@code count} members starting at a rank. The members must exist. */
   public void removeRange(long from, long count) {
     if (count <= 0) {
       return;
@@ -371,22 +368,22 @@ public final class SortedSetValue implements Value {
       scores = new HashedRecords(hash, HashedRecords.ELEMENT);
       order = new ScoredRecords();
     } else {
-      HashedRecords known = scores();
+      HashedRecords byMember = scores();
       order()
           .ascend(
               from,
               count,
-              (score, array, member) -> known.remove(PackedElement.bytes(array, member)));
+              (score, array, member) -> byMember.remove(PackedElement.bytes(array, member)));
       order().removeRange(from, count);
     }
   }
 
-  /** Adds a member that a snapshot holds, in its order, whatever the limits say. */
+  /** Adds a member from a snapshot, in snapshot order, ignoring the encoding limits. */
   public void restore(byte[] member, double score) {
     add(member, score);
   }
 
-  private void enlarge() {
+  private void convertToLarge() {
     if (small != null) {
       SortedSetValue enlarged = empty(hash, true);
       forEach(enlarged::add);
@@ -396,7 +393,7 @@ public final class SortedSetValue implements Value {
     }
   }
 
-  // ---------------------------------------------------------------- the small form
+  // ---------------------------------------------------------------- small encoding
 
   private static int find(Leaf leaf, byte[] packed) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf, at)) {
@@ -408,8 +405,8 @@ public final class SortedSetValue implements Value {
   }
 
   private static boolean isBefore(Leaf leaf, int at, long key, byte[] member) {
-    long there = ScoredRecords.key(PackedElement.score(leaf.array, scoreAt(leaf, at)));
-    return there < key || (there == key && PackedElement.compare(leaf.array, at, member) < 0);
+    long entryKey = ScoredRecords.key(PackedElement.score(leaf.array, scoreAt(leaf, at)));
+    return entryKey < key || (entryKey == key && PackedElement.compare(leaf.array, at, member) < 0);
   }
 
   private static int scoreAt(Leaf leaf, int at) {
@@ -421,27 +418,27 @@ public final class SortedSetValue implements Value {
     return scoreAt + PackedElement.length(leaf.array, scoreAt);
   }
 
-  // ---------------------------------------------------------------- as a value
+  // ---------------------------------------------------------------- Value methods
 
   @Override
   public Chunks capture() {
     return small != null
-        ? Chunks.Leaves.of(small.copy(null), SortedSetValue::show)
+        ? Chunks.Leaves.of(small.copy(null), SortedSetValue::emit)
         : order().capture();
   }
 
   @Override
-  public void show(ElementVisitor visitor) {
+  public void emit(ElementVisitor visitor) {
     if (small != null) {
-      show(small, visitor);
+      emit(small, visitor);
     } else {
-      order().show(visitor);
+      order().emit(visitor);
     }
   }
 
-  private static void show(Leaf leaf, ElementVisitor visitor) {
+  private static void emit(Leaf leaf, ElementVisitor visitor) {
     for (int at = leaf.start; at < leaf.end; at = next(leaf, at)) {
-      PackedElement.show(leaf.array, at, visitor);
+      PackedElement.emit(leaf.array, at, visitor);
       visitor.score(PackedElement.score(leaf.array, scoreAt(leaf, at)));
     }
   }
@@ -490,11 +487,12 @@ public final class SortedSetValue implements Value {
     if (small == null) {
       scores().validate();
       order().validate();
-      LeafSequence.check(scores().size() == order().size(), "two sizes of one sorted set");
+      LeafSequence.check(
+          scores().size() == order().size(), "hash index and score index differ in size");
     }
     forEach((member, score) ->
         LeafSequence.check(
             Double.doubleToRawLongBits(score(member)) == Double.doubleToRawLongBits(score),
-            "a member has two scores"));
+            "member's score differs between the two indexes"));
   }
 }

@@ -8,35 +8,34 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The form of a stream's entries in a {@link Leaf}: a head, the fields of the first entry, and the
- * entries in the order of their ids.
+ * Layout of stream entries in a {@link Leaf}: a header, the field names of the first entry, and the
+ * entries in ID order.
  *
  * <pre>
- *   block   id(16) newest(16) weight(4) gone(4) | pairs field field … | entry entry entry …
+ *   block   id(16) newest(16) weight(4) deleted(4) | pairs field field … | entry entry entry …
  *
  *   entry   bits(varint) [seq(varint)] value value …                          the block's fields
- *           bits(varint) [seq(varint)] pairs(varint) field value field value …  fields of its own
+ *           bits(varint) [seq(varint)] pairs(varint) field value field value …  its own fields
  *
- *   bits    milliseconds since the block's id, above two flags: fields of its own; a seq follows
+ *   bits    milliseconds since the block's ID, above two flags: has own fields; a seq follows
  * </pre>
  *
- * <p><b>What is not said again.</b> Entries of a stream mostly have the same fields, so a block
- * keeps those of its first entry once, and an entry that has the same in the same order brings only
- * its values. Ids are kept as distances from the block's own: an entry of the same millisecond its
- * distance in seq, a later one its seq, and nothing where that is 0. So an entry costs two or three
- * bytes beyond its packed values, where the listpack of Redis, whose idea this is, spends about ten
- * and one more with each value.
+ * <p><b>Compression.</b> Entries of a stream usually have the same fields, so a block stores the
+ * field names of its first entry once, and an entry with the same names in the same order stores
+ * only its values. IDs are stored as deltas from the block's ID. An entry in the same millisecond
+ * stores its seq delta, a later one stores its seq, and 0 is omitted. The overhead is two or three
+ * bytes per entry. Redis's listpack, which the idea comes from, uses about ten plus one per value.
  *
- * <p><b>What stays of the deleted.</b> An entry's bytes go at once when it is deleted, as a block
- * is small. But which entries share a block is visible: trimming with {@code ~} takes whole blocks.
- * So that a stream answers as Redis does, a block fills up as a node of Redis would, deleted
- * entries included: it knows how many entries are {@code gone}, what its bytes would be in Redis's
- * form ({@code weight}), and the {@code newest} id that it ever held.
+ * <p><b>Deleted entries.</b> Blocks are small, so a deleted entry's bytes are removed immediately.
+ * However, block boundaries are observable, because trimming with {@code ~} removes whole blocks.
+ * To reply as Redis does, a block fills up like a Redis node, counting deleted entries. It tracks
+ * the number of {@code deleted} entries, its size in Redis's format ({@code weight}) and the {@code
+ * newest} ID that it ever held.
  *
- * <p>A block is read forwards only; whoever wants the entries backwards notes where they begin. Its
- * bytes go into snapshots as they are, so this form is fixed by the snapshots' golden bytes.
+ * <p>A block can only be read forward; reverse iteration first records the entry offsets. Blocks
+ * are written to snapshots verbatim, so the golden snapshot bytes fix this format.
  *
- * <p>Invariants: ids ascend, none before the block's and none behind the newest.
+ * <p>Invariant: IDs ascend and are between the block's ID and the newest ID, inclusive.
  */
 final class StreamBlock {
   private static final VarHandle LONG =
@@ -46,25 +45,25 @@ final class StreamBlock {
 
   private static final int NEWEST_AT = 16;
   private static final int WEIGHT_AT = 32;
-  private static final int GONE_AT = 36;
-  private static final int HEAD_BYTES = 40;
+  private static final int DELETED_AT = 36;
+  private static final int HEADER_BYTES = 40;
 
   private static final int OWN_FIELDS = 1;
   private static final int HAS_SEQ = 2;
   private static final int FLAG_BITS = 2;
 
-  /** The head and the end of a listpack. */
+  /** Size of a listpack's header and end marker. */
   private static final int LISTPACK_FRAME = 7;
 
   /**
-   * The most bytes of a block's entries whatever the settings allow, but for one entry alone: what
-   * is skipped through by a search and goes into a snapshot in one go.
+   * Maximum bytes of a block regardless of the settings, unless it has a single entry. Limits what
+   * a search scans and what a snapshot writes at once.
    */
   private static final int MAX_BYTES = 64 * 1024;
 
   private StreamBlock() {}
 
-  // ---------------------------------------------------------------- the head
+  // ---------------------------------------------------------------- header
 
   /** The block's id: that of the first entry it ever held. */
   static StreamId id(Leaf block) {
@@ -77,8 +76,8 @@ final class StreamBlock {
   }
 
   /** The number of entries that were deleted from it. */
-  static int gone(Leaf block) {
-    return (int) INT.get(block.array, block.start + GONE_AT);
+  static int deletedCount(Leaf block) {
+    return (int) INT.get(block.array, block.start + DELETED_AT);
   }
 
   private static StreamId idAt(Leaf block, int at) {
@@ -98,7 +97,7 @@ final class StreamBlock {
 
   // ---------------------------------------------------------------- adding
 
-  /** The packed forms of these fields and values. */
+  /** Packs the fields and values. */
   static byte[][] pack(byte[][] fieldsAndValues) {
     byte[][] packed = new byte[fieldsAndValues.length][];
     for (int i = 0; i < packed.length; i++) {
@@ -107,9 +106,9 @@ final class StreamBlock {
     return packed;
   }
 
-  /** A block of one entry, its fields and values packed. */
-  static Leaf begin(StreamId id, byte[][] packed) {
-    ByteSink sink = new ByteSink(HEAD_BYTES + 8 + length(packed, 0, 2));
+  /** Creates a block with one entry, given its packed fields and values. */
+  static Leaf create(StreamId id, byte[][] packed) {
+    ByteSink sink = new ByteSink(HEADER_BYTES + 8 + length(packed, 0, 2));
     sink.u64(0).u64(0).u64(0).u64(0).u32(0).u32(0).varint(packed.length / 2);
     int weight = LISTPACK_FRAME + integerWeight(packed.length / 2) + integerWeight(0);
     for (int i = 0; i < packed.length; i += 2) {
@@ -124,16 +123,16 @@ final class StreamBlock {
     return block;
   }
 
-  /** Adds an entry behind all others, its fields and values packed. */
+  /** Appends an entry, given its packed fields and values. */
   static void append(Leaf block, StreamId id, byte[][] packed) {
     StreamId first = id(block);
     boolean same = hasFields(block, packed);
-    long later = id.ms() - first.ms();
-    long seq = later == 0 ? id.seq() - first.seq() : id.seq();
+    long msDelta = id.ms() - first.ms();
+    long seq = msDelta == 0 ? id.seq() - first.seq() : id.seq();
     int pairs = packed.length / 2;
     ByteSink entry = new ByteSink(32);
-    // 62 bits of milliseconds would not hold every id: those far behind begin a block (isFull)
-    entry.varint(later << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (seq == 0 ? 0 : HAS_SEQ));
+    // the delta has only 62 bits: an ID that is farther ahead starts a new block (isFull)
+    entry.varint(msDelta << FLAG_BITS | (same ? 0 : OWN_FIELDS) | (seq == 0 ? 0 : HAS_SEQ));
     if (seq != 0) {
       entry.varint(seq);
     }
@@ -141,7 +140,7 @@ final class StreamBlock {
       entry.varint(pairs);
     }
     // flags, milliseconds, seq, and how many elements the entry takes
-    int weight = 2 + integerWeight(later) + integerWeight(id.seq() - first.seq());
+    int weight = 2 + integerWeight(msDelta) + integerWeight(id.seq() - first.seq());
     weight += integerWeight(pairs + 3L + (same ? 0 : pairs + 1));
     weight += same ? 0 : integerWeight(pairs);
     int at = block.gap(block.end, 0, entry.size() + length(packed, same ? 1 : 0, same ? 2 : 1));
@@ -165,7 +164,7 @@ final class StreamBlock {
     return length;
   }
 
-  /** Whether these are the block's fields in its order. */
+  /** Whether the entry has the block's fields in the same order. */
   private static boolean hasFields(Leaf block, byte[][] packed) {
     Cursor cursor = new Cursor(block);
     if (cursor.blockPairs != packed.length / 2) {
@@ -182,20 +181,21 @@ final class StreamBlock {
   }
 
   /**
-   * Whether an entry of this id and so many bytes, unpacked, begins a new block: as a node of Redis
-   * would be full, and where the distance of ids or a limit of ours asks for it.
+   * Whether an entry with this ID and unpacked size must start a new block: because a Redis node
+   * would be full, the ID delta is too large, or Flotilla's own size limit is reached.
    */
   static boolean isFull(Leaf block, StreamId id, long bytes, EncodingLimits limits) {
     int settingBytes = limits.streamNodeMaxBytes();
     int settingEntries = limits.streamNodeMaxEntries();
-    int gone = gone(block);
-    int most = settingBytes <= 0 || settingBytes > MAX_BYTES ? MAX_BYTES : settingBytes;
-    return (long) weight(block) + integerWeight(block.count) + integerWeight(gone) + bytes >= most
-        || (settingEntries > 0 && block.count + gone >= settingEntries)
+    int deletedCount = deletedCount(block);
+    int maxBytes = settingBytes <= 0 || settingBytes > MAX_BYTES ? MAX_BYTES : settingBytes;
+    return (long) weight(block) + integerWeight(block.count) + integerWeight(deletedCount) + bytes
+            >= maxBytes
+        || (settingEntries > 0 && block.count + deletedCount >= settingEntries)
         || (id.ms() - id(block).ms()) >>> (Long.SIZE - FLAG_BITS) != 0;
   }
 
-  /** What an element of this packed length takes in a listpack: its length stands behind it. */
+  /** Size of an element of this packed length in a listpack, including its trailing length. */
   private static int weight(int packedLength) {
     return packedLength
         + (packedLength <= 127 ? 1 : packedLength < 16383 ? 2 : packedLength < 2097151 ? 3 : 4);
@@ -213,25 +213,25 @@ final class StreamBlock {
 
   // ---------------------------------------------------------------- removing
 
-  /** Takes {@code count} entries out that stand in these bytes, counted from the block's start. */
+  /** Removes the {@code count} entries in the given byte range, relative to the block's start. */
   static void remove(Leaf block, int offset, int length, int count) {
     block.gap(block.start + offset, length, 0);
     block.count -= count;
-    INT.set(block.array, block.start + GONE_AT, gone(block) + count);
+    INT.set(block.array, block.start + DELETED_AT, deletedCount(block) + count);
   }
 
   // ---------------------------------------------------------------- reading
 
   /**
-   * Goes over the entries of a block; valid until the block changes. An entry's elements are not
-   * walked until its end is needed: the last entry of a block may have millions.
+   * Iterates over the entries of a block; valid until the block changes. An entry's elements are
+   * not scanned until its end is needed, because the last entry of a block may have millions.
    */
   static final class Cursor implements StreamEntry {
     private static final int UNKNOWN = -1;
 
     final byte[] array;
 
-    /** Where the first entry begins. */
+    /** Offset of the first entry. */
     final int entriesAt;
 
     private final Leaf block;
@@ -239,12 +239,12 @@ final class StreamBlock {
     private final long blockSeq;
     private final int blockPairs;
     private final int fieldsAt;
-    private int place;
+    private int position;
 
-    /** Where this entry begins. */
+    /** Offset of the current entry. */
     int at;
 
-    /** Where it ends, or {@link #UNKNOWN}. */
+    /** End offset of the current entry, or {@link #UNKNOWN}. */
     private int end;
 
     long ms;
@@ -253,16 +253,16 @@ final class StreamBlock {
     private int pairs;
     private int elementsAt;
 
-    /** Before the first entry. */
+    /** Creates a cursor positioned before the first entry. */
     Cursor(Leaf block) {
       this.block = block;
       this.array = block.array;
       this.blockMs = (long) LONG.get(array, block.start);
       this.blockSeq = (long) LONG.get(array, block.start + 8);
-      this.place = block.start + HEAD_BYTES;
+      this.position = block.start + HEADER_BYTES;
       this.blockPairs = (int) varint();
-      this.fieldsAt = place;
-      this.entriesAt = skip(place, blockPairs);
+      this.fieldsAt = position;
+      this.entriesAt = skip(position, blockPairs);
       this.end = entriesAt;
     }
 
@@ -277,7 +277,7 @@ final class StreamBlock {
     private long varint() {
       long value = 0;
       for (int shift = 0; ; shift += 7) {
-        byte next = array[place++];
+        byte next = array[position++];
         value |= (next & 0x7fL) << shift;
         if (next >= 0) {
           return value;
@@ -285,27 +285,27 @@ final class StreamBlock {
       }
     }
 
-    /** Goes to the next entry; false behind the last. */
+    /** Advances to the next entry. Returns false if there is none. */
     boolean next() {
       return end() < block.end && seek(end);
     }
 
-    /** Goes to the entry that begins here. */
+    /** Moves to the entry at the given offset. */
     boolean seek(int entryAt) {
       at = entryAt;
-      place = entryAt;
+      position = entryAt;
       long bits = varint();
-      long later = bits >>> FLAG_BITS;
+      long msDelta = bits >>> FLAG_BITS;
       ownFields = (bits & OWN_FIELDS) != 0;
-      ms = blockMs + later;
-      seq = ((bits & HAS_SEQ) != 0 ? varint() : 0) + (later == 0 ? blockSeq : 0);
+      ms = blockMs + msDelta;
+      seq = ((bits & HAS_SEQ) != 0 ? varint() : 0) + (msDelta == 0 ? blockSeq : 0);
       pairs = ownFields ? (int) varint() : blockPairs;
-      elementsAt = place;
+      elementsAt = position;
       end = UNKNOWN;
       return true;
     }
 
-    /** Where this entry ends. */
+    /** Returns the end offset of the current entry. */
     int end() {
       if (end == UNKNOWN) {
         end = skip(elementsAt, ownFields ? 2 * pairs : pairs);
@@ -313,7 +313,7 @@ final class StreamBlock {
       return end;
     }
 
-    /** How this entry's id compares. */
+    /** Compares the current entry's ID with another. */
     int compareTo(StreamId other) {
       return StreamId.compare(ms, seq, other.ms(), other.seq());
     }
@@ -352,20 +352,20 @@ final class StreamBlock {
       return all;
     }
 
-    /** Where the entries begin, in order. */
-    static int[] places(Leaf block) {
-      int[] places = new int[block.count];
+    /** Returns the offsets of all entries in order. */
+    static int[] offsets(Leaf block) {
+      int[] offsets = new int[block.count];
       Cursor cursor = new Cursor(block);
-      for (int i = 0; i < places.length && cursor.next(); i++) {
-        places[i] = cursor.at;
+      for (int i = 0; i < offsets.length && cursor.next(); i++) {
+        offsets[i] = cursor.at;
       }
-      return places;
+      return offsets;
     }
   }
 
   // ---------------------------------------------------------------- snapshots
 
-  /** The block of these bytes, from a snapshot; null if they are none. */
+  /** Parses a block from snapshot bytes. Returns null if they are invalid. */
   static @Nullable Leaf read(byte[] bytes) {
     Leaf block = Leaf.of(bytes);
     try {
@@ -383,14 +383,14 @@ final class StreamBlock {
       return cursor.end() == block.end && block.count > 0 && !last.isAfter(newest(block))
           ? block
           : null;
-    } catch (IndexOutOfBoundsException | NegativeArraySizeException cut) {
+    } catch (IndexOutOfBoundsException | NegativeArraySizeException truncated) {
       return null;
     }
   }
 
   /** Checks the invariants; for tests. */
   static void validate(Leaf block) {
-    Leaf again = read(Arrays.copyOfRange(block.array, block.start, block.end));
-    LeafSequence.check(again != null && again.count == block.count, "a block is not well-formed");
+    Leaf reparsed = read(Arrays.copyOfRange(block.array, block.start, block.end));
+    LeafSequence.check(reparsed != null && reparsed.count == block.count, "malformed block");
   }
 }

@@ -3,16 +3,16 @@ package io.flotilla.statemachine.datatypes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A consumer of a {@link StreamGroup}: its name, when it was here, and the ids of its pending
- * entries.
+ * Consumer in a {@link StreamGroup}: its name, its seen and active times, and the IDs of its
+ * pending entries.
  */
 public final class StreamConsumer {
-  /** It never was given an entry. */
+  /** Active time of a consumer that has never received an entry. */
   public static final long NEVER = -1;
 
   final byte[] name;
 
-  /** Its place in the group's list; not visible to anybody. */
+  /** Index in the group's consumer list; not observable. */
   final int number;
 
   final IdRecords pending;
@@ -25,28 +25,28 @@ public final class StreamConsumer {
     this.pending = pending;
   }
 
-  /** The name, never to be changed. */
+  /** The name. It must not be modified. */
   public byte[] name() {
     return name;
   }
 
-  /** When it last asked for entries, Unix milliseconds. */
+  /** Time of its last request for entries, in Unix milliseconds. */
   public long seenMillis() {
     return seenMillis;
   }
 
-  /** When it last was given entries, Unix milliseconds, or {@link #NEVER}. */
+  /** Time when it last received entries, in Unix milliseconds, or {@link #NEVER}. */
   public long activeMillis() {
     return activeMillis;
   }
 
-  /** It asks for entries. */
-  public void seen(long nowMillis) {
+  /** Records that it requested entries. */
+  public void markSeen(long nowMillis) {
     seenMillis = nowMillis;
   }
 
-  /** It is given entries. */
-  public void active(long nowMillis) {
+  /** Records that it received entries. */
+  public void markActive(long nowMillis) {
     activeMillis = nowMillis;
   }
 
@@ -55,10 +55,10 @@ public final class StreamConsumer {
     return pending.size();
   }
 
-  /** The id of its first pending entry that is no earlier than this one; null if there is none. */
+  /** Returns its first pending ID greater than or equal to this one, or null if there is none. */
   public @Nullable StreamId pendingFrom(StreamId from) {
-    long location = pending.atLeast(from);
-    return location == IdRecords.NOWHERE ? null : pending.id(location);
+    long location = pending.ceiling(from);
+    return location == IdRecords.NO_LOCATION ? null : pending.id(location);
   }
 
   StreamConsumer copy() {

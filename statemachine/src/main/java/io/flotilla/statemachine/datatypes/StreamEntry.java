@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
-/** An entry of a stream where it is stored. Valid only during the visit that shows it. */
+/** In-place view of a stream entry. Valid only during the visitor call that receives it. */
 public interface StreamEntry {
   /** The entry's id. */
   StreamId id();
@@ -11,6 +11,6 @@ public interface StreamEntry {
   /** The packed size of its fields and values, found without copying them. */
   long bytes();
 
-  /** Fields and values in turn, in new arrays. */
+  /** Alternating fields and values, in new arrays. */
   byte[][] fieldsAndValues();
 }

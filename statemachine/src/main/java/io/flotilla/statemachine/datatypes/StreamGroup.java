@@ -12,38 +12,38 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A consumer group of a stream: how far it has read, its consumers, and the entries that were
- * delivered and are not acknowledged.
+ * Consumer group of a stream: its read position, its consumers, and the entries delivered but not
+ * yet acknowledged.
  *
  * <pre>
- *   pending       id → delivered(8) deliveries(8) consumer's number(4)     {@link IdRecords}
- *   consumers     name → {@link StreamConsumer}, in the order of names, each with
- *     pending     the ids that are its own                                 {@link IdRecords}
+ *   pending       id → delivered(8) deliveries(8) consumer number(4)     {@link IdRecords}
+ *   consumers     name → {@link StreamConsumer}, ordered by name, each with
+ *     pending     the IDs that it owns                                   {@link IdRecords}
  * </pre>
  *
- * <p>A pending entry takes some 55 bytes in both lists together, where Redis spends an allocation
- * and two paths of a radix tree. Consumers are numbered within the group so that the list of the
- * group needs four bytes to name one; a number is used again when its consumer is gone, and nobody
- * sees it: snapshots count consumers by their names' order.
+ * <p>A pending entry takes about 55 bytes in the two lists combined; Redis uses an allocation and
+ * two radix tree paths. Consumers are numbered within the group so that the group's list can refer
+ * to one in four bytes. A deleted consumer's number is reused. Numbers are not observable:
+ * snapshots identify consumers by their rank in name order.
  *
- * <p>Invariant: an id is in the group's list with a consumer's number if and only if it is in that
- * consumer's own.
+ * <p>Invariant: an ID is in the group's list with a consumer's number if and only if it is in that
+ * consumer's list.
  */
 public final class StreamGroup {
-  /** How many entries the group has read is not known. */
+  /** Value of the entries-read counter when it is unknown. */
   public static final long UNKNOWN = -1;
 
-  /** What a consumer takes beside its name and its pending entries. */
+  /** Overhead of a consumer in bytes, excluding its name and pending entries. */
   public static final long CONSUMER_BYTES = 320;
 
-  /** What a pending entry takes in the lists of its group and its consumer. */
+  /** Bytes per pending entry in the group's and the consumer's lists combined. */
   public static final long PENDING_BYTES = 60;
 
   static final int PAYLOAD_BYTES = 20;
 
   private static final byte[] NO_PAYLOAD = {};
 
-  /** What a group without consumers takes beside its name. */
+  /** Overhead of a group in bytes, excluding its name and consumers. */
   private static final long GROUP_BYTES = 384;
 
   private static final VarHandle LONG =
@@ -56,10 +56,10 @@ public final class StreamGroup {
   private final GroupTotals totals;
   private final TreeMap<byte[], StreamConsumer> consumers = new TreeMap<>(Arrays::compareUnsigned);
 
-  /** By number; null where a consumer is gone. */
+  /** Consumers by number; null for a deleted consumer. */
   private final List<@Nullable StreamConsumer> byNumber = new ArrayList<>();
 
-  /** The numbers of consumers that are gone. */
+  /** Numbers of deleted consumers, available for reuse. */
   private final ArrayDeque<Integer> free = new ArrayDeque<>();
 
   private StreamId lastId;
@@ -68,7 +68,7 @@ public final class StreamGroup {
 
   StreamGroup(byte[] name, StreamId lastId, long entriesRead, GroupTotals totals) {
     this(name, lastId, entriesRead, new IdRecords(PAYLOAD_BYTES), totals);
-    count(1);
+    addToTotals(1);
   }
 
   private StreamGroup(
@@ -80,8 +80,10 @@ public final class StreamGroup {
     this.totals = totals;
   }
 
-  /** Adds this group to its stream's totals (1), or takes it out (-1) before it changes or goes. */
-  void count(int sign) {
+  /**
+   * Adds this group to its stream's totals (1), or subtracts it (-1) before a change or removal.
+   */
+  void addToTotals(int sign) {
     long consumerBytes = CONSUMER_BYTES * consumers.size() + consumerNameBytes;
     long recordBytes = 2 * IdRecords.ID_BYTES + PAYLOAD_BYTES;
     totals.footprint +=
@@ -90,7 +92,7 @@ public final class StreamGroup {
     totals.weight += sign * (1 + consumers.size() + pending.size());
   }
 
-  /** The name, never to be changed. */
+  /** The name. It must not be modified. */
   public byte[] name() {
     return name;
   }
@@ -100,64 +102,65 @@ public final class StreamGroup {
     return lastId;
   }
 
-  /** How many entries of all that the stream ever had were read; {@link #UNKNOWN} if unknown. */
+  /** Entries read out of all ever added to the stream, or {@link #UNKNOWN}. */
   public long entriesRead() {
     return entriesRead;
   }
 
-  /** The group has read so far. */
-  public void hasRead(StreamId id, long entries) {
+  /** Sets the last delivered ID and the entries-read counter. */
+  public void setReadPosition(StreamId id, long entries) {
     lastId = id;
     entriesRead = entries;
   }
 
   // ---------------------------------------------------------------- consumers
 
-  /** The consumers in the order of their names. */
+  /** The consumers, ordered by name. */
   public Collection<StreamConsumer> consumers() {
     return consumers.values();
   }
 
   /** The consumer of this name, or null. */
-  public @Nullable StreamConsumer consumer(byte[] ofName) {
-    return consumers.get(ofName);
+  public @Nullable StreamConsumer consumer(byte[] consumerName) {
+    return consumers.get(consumerName);
   }
 
-  /** A new consumer, whose name is not taken. */
-  public StreamConsumer addConsumer(byte[] ofName, long nowMillis) {
-    Integer used = free.poll();
-    int number = used == null ? byNumber.size() : used;
-    if (used == null) {
+  /** Adds a consumer. The name must not be in use. */
+  public StreamConsumer addConsumer(byte[] consumerName, long nowMillis) {
+    Integer reused = free.poll();
+    int number = reused == null ? byNumber.size() : reused;
+    if (reused == null) {
       byNumber.add(null);
     }
-    StreamConsumer consumer = new StreamConsumer(ofName, number, new IdRecords(0));
-    consumer.seen(nowMillis);
+    StreamConsumer consumer = new StreamConsumer(consumerName, number, new IdRecords(0));
+    consumer.markSeen(nowMillis);
     byNumber.set(number, consumer);
-    count(-1);
-    consumers.put(ofName, consumer);
-    consumerNameBytes += ofName.length;
-    count(1);
+    addToTotals(-1);
+    consumers.put(consumerName, consumer);
+    consumerNameBytes += consumerName.length;
+    addToTotals(1);
     return consumer;
   }
 
   /** Removes a consumer with its pending entries. */
   public void remove(StreamConsumer consumer) {
-    count(-1);
+    addToTotals(-1);
     IdRecords ids = consumer.pending;
-    for (long at = ids.first(); at != IdRecords.NOWHERE; at = ids.next(at)) {
+    for (long at = ids.first(); at != IdRecords.NO_LOCATION; at = ids.next(at)) {
       pending.remove(ids.id(at));
     }
     consumers.remove(consumer.name);
     byNumber.set(consumer.number, null);
     free.add(consumer.number);
     consumerNameBytes -= consumer.name.length;
-    count(1);
+    addToTotals(1);
   }
 
   private StreamConsumer numbered(int number) {
     StreamConsumer consumer = byNumber.get(number);
     if (consumer == null) {
-      throw new AssertionError("a pending entry belongs to consumer " + number + ", who is gone");
+      throw new AssertionError(
+          "pending entry belongs to consumer " + number + ", which was deleted");
     }
     return consumer;
   }
@@ -174,9 +177,9 @@ public final class StreamGroup {
     return at(pending.find(id));
   }
 
-  /** The first pending entry whose id is no earlier than this one, or null. */
+  /** The first pending entry with an ID greater than or equal to this one, or null. */
   public @Nullable PendingEntry pendingFrom(StreamId from) {
-    return at(pending.atLeast(from));
+    return at(pending.ceiling(from));
   }
 
   /** The last pending entry, or null. */
@@ -185,7 +188,7 @@ public final class StreamGroup {
   }
 
   private @Nullable PendingEntry at(long location) {
-    if (location == IdRecords.NOWHERE) {
+    if (location == IdRecords.NO_LOCATION) {
       return null;
     }
     Leaf leaf = pending.leaf(location);
@@ -197,8 +200,9 @@ public final class StreamGroup {
         numbered((int) INT.get(leaf.array, payload + 16)));
   }
 
-  /** An entry is pending from now on, and with this consumer, whoever had it before. */
-  public void pend(StreamId id, long deliveredMillis, long deliveries, StreamConsumer consumer) {
+  /** Makes an entry pending for this consumer, replacing any previous owner. */
+  public void putPending(
+      StreamId id, long deliveredMillis, long deliveries, StreamConsumer consumer) {
     PendingEntry before = pending(id);
     if (before == null || before.consumer().number != consumer.number) {
       if (before != null) {
@@ -210,21 +214,21 @@ public final class StreamGroup {
     LONG.set(payload, 0, deliveredMillis);
     LONG.set(payload, 8, deliveries);
     INT.set(payload, 16, consumer.number);
-    count(-1);
+    addToTotals(-1);
     pending.put(id, payload);
-    count(1);
+    addToTotals(1);
   }
 
-  /** An entry is not pending any more; whether it was. */
-  public boolean settle(StreamId id) {
+  /** Removes an entry from the pending lists. Returns whether it was pending. */
+  public boolean removePending(StreamId id) {
     PendingEntry before = pending(id);
     if (before == null) {
       return false;
     }
     before.consumer().pending.remove(id);
-    count(-1);
+    addToTotals(-1);
     pending.remove(id);
-    count(1);
+    addToTotals(1);
     return true;
   }
 
@@ -250,8 +254,8 @@ public final class StreamGroup {
     return (int) INT.get(array, payloadAt + 16);
   }
 
-  StreamGroup copy(GroupTotals ofCopy) {
-    StreamGroup copy = new StreamGroup(name, lastId, entriesRead, pending.copy(), ofCopy);
+  StreamGroup copy(GroupTotals copyTotals) {
+    StreamGroup copy = new StreamGroup(name, lastId, entriesRead, pending.copy(), copyTotals);
     for (StreamConsumer consumer : byNumber) {
       StreamConsumer copied = consumer == null ? null : consumer.copy();
       copy.byNumber.add(copied);
@@ -261,7 +265,7 @@ public final class StreamGroup {
     }
     copy.free.addAll(free);
     copy.consumerNameBytes = consumerNameBytes;
-    copy.count(1);
+    copy.addToTotals(1);
     return copy;
   }
 
@@ -273,13 +277,16 @@ public final class StreamGroup {
       IdRecords ids = consumer.pending;
       ids.validate();
       owned += ids.size();
-      LeafSequence.check(numbered(consumer.number).equals(consumer), "a number is another's");
-      for (long at = ids.first(); at != IdRecords.NOWHERE; at = ids.next(at)) {
+      LeafSequence.check(
+          numbered(consumer.number).equals(consumer),
+          "consumer number maps to a different consumer");
+      for (long at = ids.first(); at != IdRecords.NO_LOCATION; at = ids.next(at)) {
         PendingEntry entry = pending(ids.id(at));
         LeafSequence.check(
-            entry != null && entry.consumer().equals(consumer), "a consumer's id is not its own");
+            entry != null && entry.consumer().equals(consumer),
+            "consumer lists an ID that it does not own");
       }
     }
-    LeafSequence.check(owned == pending.size(), "an id has no consumer");
+    LeafSequence.check(owned == pending.size(), "pending ID has no consumer");
   }
 }

@@ -3,17 +3,16 @@ package io.flotilla.statemachine.datatypes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The id of a stream's entry: Unix milliseconds and a number within the millisecond, both unsigned,
- * compared in this order.
+ * Stream entry ID: Unix milliseconds and a sequence number, both unsigned, compared in that order.
  *
  * @param ms the milliseconds, unsigned
- * @param seq the number within the millisecond, unsigned
+ * @param seq the sequence number within the millisecond, unsigned
  */
 public record StreamId(long ms, long seq) implements Comparable<StreamId> {
-  /** Below it is no id; no entry has it. */
+  /** The smallest ID. No entry can have it. */
   public static final StreamId MIN = new StreamId(0, 0);
 
-  /** Above it is no id. */
+  /** The largest ID. */
   public static final StreamId MAX = new StreamId(-1, -1);
 
   @Override
@@ -26,22 +25,22 @@ public record StreamId(long ms, long seq) implements Comparable<StreamId> {
     return order != 0 ? order : Long.compareUnsigned(seq, otherSeq);
   }
 
-  /** Whether this id is behind the other. */
+  /** Whether this ID is greater than the other. */
   public boolean isAfter(StreamId other) {
     return compareTo(other) > 0;
   }
 
-  /** Whether it is 0-0, which stands for no id. */
+  /** Whether it is 0-0, which means no ID. */
   public boolean isZero() {
     return ms == 0 && seq == 0;
   }
 
-  /** The id that follows at once; null behind the last. */
+  /** The next ID, or null for {@link #MAX}. */
   public @Nullable StreamId next() {
     return seq != -1 ? new StreamId(ms, seq + 1) : ms != -1 ? new StreamId(ms + 1, 0) : null;
   }
 
-  /** The id just before; null before the first. */
+  /** The previous ID, or null for {@link #MIN}. */
   public @Nullable StreamId previous() {
     return seq != 0 ? new StreamId(ms, seq - 1) : ms != 0 ? new StreamId(ms - 1, -1) : null;
   }

@@ -9,34 +9,32 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stream: entries of fields and values in the order of their ids, and the groups that consume
- * them.
+ * Redis stream: field-value entries in ID order, and their consumer groups.
  *
  * <pre>
  *   blocks    [ 1000-0 … 1042-7 | 1042-8 … 1100-0 | … ]     up to 100 entries or 4 KiB each
  *                  │
- *                  └ fields once, then ids as distances and values: {@link StreamBlock}
+ *                  └ field names once, then ID deltas and values: {@link StreamBlock}
  *
- *   groups    name → how far it has read, consumers, pending entries: {@link StreamGroup}
+ *   groups    name → read position, consumers, pending entries: {@link StreamGroup}
  * </pre>
  *
- * <p>Blocks are the leaves of a {@link LeafSequence}, found by their ids in two searches by halving
- * where Redis has a radix tree: a range of a million entries begins after some twenty steps and one
- * walk through a block, and a trimmed stream drops whole blocks at its head.
+ * <p>Blocks are the leaves of a {@link LeafSequence} and are found by ID with two binary searches,
+ * where Redis uses a radix tree. Seeking in a million entries takes about twenty steps and one
+ * block scan, and trimming drops whole blocks from the head.
  *
- * <p><b>What clients see of blocks.</b> XADD and XTRIM with {@code ~} take whole blocks only, so a
- * block begins and ends where a node of Redis would ({@link StreamBlock#isFull}), and blocks are
- * part of the state: snapshots hold them as they are, and the order in which a replica came to its
- * blocks is that of the log.
+ * <p><b>Blocks are observable.</b> XADD and XTRIM with {@code ~} remove only whole blocks, so block
+ * boundaries match those of Redis's nodes ({@link StreamBlock#isFull}). Blocks are replicated
+ * state: snapshots store them verbatim, and every replica builds them in log order.
  *
- * <p><b>What a stream remembers of entries that are gone.</b> The last id ever given, below which
- * none is given again; how many entries there ever were; the greatest id that XDEL took. The latter
- * two tell how far behind a group is ({@link #lagOf}) as long as no hole makes it guesswork.
+ * <p><b>Metadata about removed entries.</b> A stream tracks the last ID ever assigned, which new
+ * IDs must exceed; the total number of entries ever added; and the highest ID deleted by XDEL. The
+ * last two give a group's lag ({@link #lagOf}) unless a deletion makes it indeterminate.
  *
- * <p>A stream without entries is still a stream.
+ * <p>A stream with no entries still exists.
  */
 public final class StreamValue implements Value {
-  /** The blocks that make an empty stream's index: none, and its root. */
+  /** Index nodes of an empty stream: only the root. */
   private static final int ROOT = 1;
 
   final LeafSequence blocks;
@@ -46,31 +44,31 @@ public final class StreamValue implements Value {
   private StreamId maxDeletedId = StreamId.MIN;
   private long entriesAdded;
 
-  /** The id of the last entry that is there; null if it must be looked for. Not state. */
+  /** Cached ID of the last existing entry; null if it must be recomputed. Not replicated state. */
   private @Nullable StreamId newest;
 
   private StreamValue(LeafSequence blocks) {
     this.blocks = blocks;
   }
 
-  /** A stream that has never had an entry. */
+  /** Creates a stream that has never had an entry. */
   public static StreamValue empty() {
     return new StreamValue(new LeafSequence());
   }
 
   /**
-   * The stream that {@link #show} showed, its number of blocks first.
+   * Reads a stream written by {@link #emit}, preceded by its block count.
    *
-   * @throws ByteSource.CorruptException if there is none
+   * @throws ByteSource.CorruptException if the bytes are not a valid stream
    */
   public static StreamValue read(ByteSource source) {
-    return StreamPieces.read(source);
+    return StreamChunkEncoder.read(source);
   }
 
-  /** Sees an entry: fields and values in turn, which may be kept and are never changed. */
+  /** Receives an entry's alternating fields and values, which may be retained and never change. */
   @FunctionalInterface
   public interface Visitor {
-    /** Sees an entry; whether to go on. */
+    /** Receives an entry. Returns whether to continue. */
     boolean visit(StreamId id, byte[][] fieldsAndValues);
   }
 
@@ -81,7 +79,7 @@ public final class StreamValue implements Value {
     return blocks.records();
   }
 
-  /** The last id given to an entry, or set by XSETID. */
+  /** The last ID assigned to an entry or set by XSETID. */
   public StreamId lastId() {
     return lastId;
   }
@@ -91,7 +89,7 @@ public final class StreamValue implements Value {
     return maxDeletedId;
   }
 
-  /** How many entries there ever were, or as XSETID said. */
+  /** The number of entries ever added, unless overridden by XSETID. */
   public long entriesAdded() {
     return entriesAdded;
   }
@@ -102,9 +100,10 @@ public final class StreamValue implements Value {
   }
 
   /**
-   * The number of blocks and of the parts of their index.
+   * The number of blocks plus index nodes.
    *
-   * @param packed whether to count the index as if it were full; else a restore can change it
+   * @param packed whether to count the index as if it were full; otherwise a restore can change the
+   *     result
    */
   public int nodeCount(boolean packed) {
     int branches =
@@ -117,12 +116,12 @@ public final class StreamValue implements Value {
     return idFrom(StreamId.MIN);
   }
 
-  /** The id of the first entry that is not before this one; 0-0 if there is none. */
+  /** The ID of the first entry at or after this ID; 0-0 if there is none. */
   public StreamId idFrom(StreamId from) {
     int start = blocks.isEmpty() ? LeafSequence.NONE : floor(from);
-    for (int place = start; place != LeafSequence.NONE; place = blocks.next(place)) {
-      Leaf block = blocks.leaf(place);
-      if (StreamBlock.gone(block) == 0 && !from.isAfter(StreamBlock.id(block))) {
+    for (int position = start; position != LeafSequence.NONE; position = blocks.next(position)) {
+      Leaf block = blocks.leaf(position);
+      if (StreamBlock.deletedCount(block) == 0 && !from.isAfter(StreamBlock.id(block))) {
         return StreamBlock.id(block);
       }
       StreamBlock.Cursor cursor = seek(block, from);
@@ -135,16 +134,16 @@ public final class StreamValue implements Value {
 
   /** The id of the last entry; 0-0 if there is none. */
   public StreamId lastEntryId() {
-    StreamId known = newest;
-    if (known == null) {
-      known = blocks.isEmpty() ? StreamId.MIN : lastEntryId(blocks.leaf(blocks.last()));
-      newest = known;
+    StreamId cached = newest;
+    if (cached == null) {
+      cached = blocks.isEmpty() ? StreamId.MIN : lastEntryId(blocks.leaf(blocks.last()));
+      newest = cached;
     }
-    return known;
+    return cached;
   }
 
   private static StreamId lastEntryId(Leaf block) {
-    if (StreamBlock.gone(block) == 0) {
+    if (StreamBlock.deletedCount(block) == 0) {
       return StreamBlock.newest(block);
     }
     StreamBlock.Cursor cursor = new StreamBlock.Cursor(block);
@@ -159,7 +158,7 @@ public final class StreamValue implements Value {
     return !blocks.isEmpty() && !id.isAfter(lastEntryId()) && idFrom(id).equals(id);
   }
 
-  /** A cursor at the block's first entry that is not before this id; null if there is none. */
+  /** A cursor at the block's first entry at or after this ID; null if there is none. */
   private static StreamBlock.@Nullable Cursor seek(Leaf block, StreamId from) {
     if (from.isAfter(StreamBlock.newest(block))) {
       return null;
@@ -173,12 +172,12 @@ public final class StreamValue implements Value {
     return null;
   }
 
-  /** Shows copies of the entries from one id to another, until the visitor has enough. */
+  /** Visits copies of the entries between two IDs until the visitor returns false. */
   public void range(StreamId from, StreamId to, Visitor visitor) {
     visit(from, to, false, entry -> visitor.visit(entry.id(), entry.fieldsAndValues()));
   }
 
-  /** Shows the entries from one id to another, both included, until the visitor returns false. */
+  /** Visits the entries between two IDs, inclusive, until the visitor returns false. */
   public void visit(StreamId from, StreamId to, boolean backwards, Predicate<StreamEntry> visitor) {
     if (blocks.isEmpty() || from.isAfter(to)) {
       return;
@@ -191,8 +190,10 @@ public final class StreamValue implements Value {
   }
 
   private void ascend(StreamId from, StreamId to, Predicate<StreamEntry> visitor) {
-    for (int place = floor(from); place != LeafSequence.NONE; place = blocks.next(place)) {
-      Leaf block = blocks.leaf(place);
+    for (int position = floor(from);
+        position != LeafSequence.NONE;
+        position = blocks.next(position)) {
+      Leaf block = blocks.leaf(position);
       if (StreamBlock.id(block).isAfter(to)) {
         return;
       }
@@ -208,15 +209,17 @@ public final class StreamValue implements Value {
   }
 
   private void descend(StreamId from, StreamId to, Predicate<StreamEntry> visitor) {
-    for (int place = floor(to); place != LeafSequence.NONE; place = blocks.previous(place)) {
-      Leaf block = blocks.leaf(place);
+    for (int position = floor(to);
+        position != LeafSequence.NONE;
+        position = blocks.previous(position)) {
+      Leaf block = blocks.leaf(position);
       if (StreamBlock.id(block).isAfter(to) || from.isAfter(StreamBlock.newest(block))) {
         return;
       }
-      int[] places = StreamBlock.Cursor.places(block);
+      int[] offsets = StreamBlock.Cursor.offsets(block);
       StreamBlock.Cursor cursor = new StreamBlock.Cursor(block);
-      for (int i = places.length - 1; i >= 0; i--) {
-        cursor.seek(places[i]);
+      for (int i = offsets.length - 1; i >= 0; i--) {
+        cursor.seek(offsets[i]);
         if (cursor.compareTo(to) <= 0 && (cursor.compareTo(from) < 0 || !visitor.test(cursor))) {
           return;
         }
@@ -228,14 +231,14 @@ public final class StreamValue implements Value {
     return id.ms() ^ Long.MIN_VALUE; // unsigned order
   }
 
-  /** The last block whose id is not behind this one, or else the first. There must be a block. */
+  /** The last block whose ID is at most this one, or else the first. There must be a block. */
   private int floor(StreamId id) {
     return blocks.floor(key(id), block -> id.compareTo(StreamBlock.id(block)));
   }
 
-  // ---------------------------------------------------------------- entries come and go
+  // ---------------------------------------------------------------- adding and removing entries
 
-  /** Adds an entry; its id is behind {@link #lastId}. */
+  /** Adds an entry. Its ID must be greater than {@link #lastId}. */
   public void add(StreamId id, byte[][] fieldsAndValues, EncodingLimits limits) {
     byte[][] packed = StreamBlock.pack(fieldsAndValues);
     int last = blocks.last();
@@ -246,61 +249,61 @@ public final class StreamValue implements Value {
       }
       if (StreamBlock.isFull(blocks.leaf(last), id, bytes, limits)) {
         blocks.writable(last).trim();
-        begin(last, id, packed);
+        addBlock(last, id, packed);
       } else {
         Leaf block = blocks.writable(last);
         StreamBlock.append(block, id, packed);
         blocks.changed(last, blocks.key(last));
       }
     } else {
-      begin(last, id, packed);
+      addBlock(last, id, packed);
     }
     lastId = id;
     newest = id;
     entriesAdded++;
   }
 
-  private void begin(int behind, StreamId id, byte[][] packed) {
-    blocks.insertAfter(behind, StreamBlock.begin(id, packed), key(id));
+  private void addBlock(int after, StreamId id, byte[][] packed) {
+    blocks.insertAfter(after, StreamBlock.create(id, packed), key(id));
   }
 
-  /** Deletes the entry of this id; whether there was one. */
+  /** Deletes the entry with this ID. Returns whether it existed. */
   public boolean delete(StreamId id) {
     if (blocks.isEmpty()) {
       return false;
     }
-    int place = floor(id);
-    Leaf leaf = blocks.leaf(place);
+    int position = floor(id);
+    Leaf leaf = blocks.leaf(position);
     StreamBlock.Cursor found = StreamBlock.id(leaf).isAfter(id) ? null : seek(leaf, id);
     if (found == null || found.compareTo(id) != 0) {
       return false;
     }
-    remove(place, found.at - leaf.start, found.end() - found.at, 1);
+    remove(position, found.at - leaf.start, found.end() - found.at, 1);
     if (id.isAfter(maxDeletedId)) {
       maxDeletedId = id;
     }
     return true;
   }
 
-  /** Takes entries out of a block, which goes with the last of them. */
-  private void remove(int place, int offset, int length, int count) {
+  /** Removes entries from a block, and the block itself if it becomes empty. */
+  private void remove(int position, int offset, int length, int count) {
     newest = null;
-    if (blocks.leaf(place).count == count) {
-      blocks.remove(place);
+    if (blocks.leaf(position).count == count) {
+      blocks.remove(position);
       return;
     }
-    Leaf block = blocks.writable(place);
+    Leaf block = blocks.writable(position);
     StreamBlock.remove(block, offset, length, count);
-    blocks.changed(place, blocks.key(place));
+    blocks.changed(position, blocks.key(position));
   }
 
   /**
-   * Drops entries at the head until at most {@code length} are left; how many went.
+   * Removes entries from the head until at most {@code length} remain. Returns the number removed.
    *
-   * @param whole whether only whole blocks may go
-   * @param limit the most entries that may go by whole blocks; 0 for any number
+   * @param wholeBlocks whether only whole blocks may be removed
+   * @param limit the maximum entries to remove in whole blocks; 0 for no limit
    */
-  public long trimToLength(long length, boolean whole, long limit) {
+  public long trimToLength(long length, boolean wholeBlocks, long limit) {
     long before = size();
     while (size() > length && !blocks.isEmpty()) {
       Leaf block = blocks.leaf(blocks.first());
@@ -311,7 +314,7 @@ public final class StreamValue implements Value {
         removeFirstBlock();
         continue;
       }
-      if (!whole) {
+      if (!wholeBlocks) {
         trimFirstBlock((int) (size() - length), StreamId.MAX);
       }
       break;
@@ -319,8 +322,8 @@ public final class StreamValue implements Value {
     return before - size();
   }
 
-  /** Drops the entries before this id; otherwise as {@link #trimToLength}. */
-  public long trimBefore(StreamId id, boolean whole, long limit) {
+  /** Removes the entries before this ID; otherwise like {@link #trimToLength}. */
+  public long trimBefore(StreamId id, boolean wholeBlocks, long limit) {
     long before = size();
     while (!blocks.isEmpty()) {
       Leaf block = blocks.leaf(blocks.first());
@@ -331,7 +334,7 @@ public final class StreamValue implements Value {
         removeFirstBlock();
         continue;
       }
-      if (!whole && id.isAfter(StreamBlock.id(block))) {
+      if (!wholeBlocks && id.isAfter(StreamBlock.id(block))) {
         trimFirstBlock(Integer.MAX_VALUE, id);
       }
       break;
@@ -344,37 +347,37 @@ public final class StreamValue implements Value {
     blocks.remove(blocks.first());
   }
 
-  /** Drops at most so many entries of the first block, all before this id. */
-  private void trimFirstBlock(int most, StreamId before) {
-    int place = blocks.first();
-    Leaf block = blocks.leaf(place);
+  /** Removes up to {@code max} entries before the given ID from the first block. */
+  private void trimFirstBlock(int max, StreamId before) {
+    int position = blocks.first();
+    Leaf block = blocks.leaf(position);
     StreamBlock.Cursor cursor = new StreamBlock.Cursor(block);
     int end = cursor.entriesAt;
     int count = 0;
-    while (count < most && cursor.next() && cursor.compareTo(before) < 0) {
+    while (count < max && cursor.next() && cursor.compareTo(before) < 0) {
       end = cursor.end();
       count++;
     }
     if (count > 0) {
-      remove(place, cursor.entriesAt - block.start, end - cursor.entriesAt, count);
+      remove(position, cursor.entriesAt - block.start, end - cursor.entriesAt, count);
     }
   }
 
-  /** What XSETID says: the last id, how many entries there ever were, the greatest deleted id. */
-  public void remember(StreamId last, long added, StreamId maxDeleted) {
+  /** Sets the metadata that XSETID controls: last ID, entries added and highest deleted ID. */
+  public void setMetadata(StreamId last, long added, StreamId maxDeleted) {
     lastId = last;
     entriesAdded = added;
     maxDeletedId = maxDeleted;
   }
 
-  /** Adds a block that a snapshot holds, behind all others. */
+  /** Appends a block from a snapshot. */
   void restore(Leaf block) {
     blocks.insertAfter(blocks.last(), block, key(StreamBlock.id(block)));
   }
 
   // ---------------------------------------------------------------- groups
 
-  /** The groups in the order of their names. */
+  /** The groups, ordered by name. */
   public Collection<StreamGroup> groups() {
     return groups.values();
   }
@@ -384,43 +387,43 @@ public final class StreamValue implements Value {
     return groups.get(name);
   }
 
-  /** A new group, whose name is not taken, that has read so far. */
+  /** Adds a group with the given read position. The name must not be in use. */
   public StreamGroup addGroup(byte[] name, StreamId last, long entriesRead) {
     StreamGroup group = new StreamGroup(name, last, entriesRead, groupTotals);
     groups.put(name, group);
     return group;
   }
 
-  /** Removes a group with all that it knows. */
+  /** Removes a group with its consumers and pending entries. */
   public void remove(StreamGroup group) {
     groups.remove(group.name());
-    group.count(-1);
+    group.addToTotals(-1);
   }
 
-  /** A group reads the entry of this id: where that is news, it notes how far it is. */
-  public void readBy(StreamGroup group, StreamId id) {
+  /** Records the delivery of an entry to a group, advancing its read position if the ID is new. */
+  public void recordDelivery(StreamGroup group, StreamId id) {
     if (!id.isAfter(group.lastId())) {
       return;
     }
     long entriesRead = group.entriesRead();
-    if (entriesRead != StreamGroup.UNKNOWN && !hasHoleFrom(id)) {
+    if (entriesRead != StreamGroup.UNKNOWN && !hasTombstoneFrom(id)) {
       entriesRead++;
     } else if (entriesAdded != 0) {
       entriesRead = countUpTo(id);
     }
-    group.hasRead(id, entriesRead);
+    group.setReadPosition(id, entriesRead);
   }
 
   /**
-   * How many entries the group has still to read, if that is known; negative where XGROUP SETID
-   * said that it has read more than there were.
+   * Returns the number of entries that the group has yet to read, if known. Negative if XGROUP
+   * SETID set entries-read above the number of entries added.
    */
   public OptionalLong lagOf(StreamGroup group) {
     if (entriesAdded == 0) {
       return OptionalLong.of(0);
     }
     long entriesRead =
-        group.entriesRead() != StreamGroup.UNKNOWN && !hasHoleFrom(group.lastId())
+        group.entriesRead() != StreamGroup.UNKNOWN && !hasTombstoneFrom(group.lastId())
             ? group.entriesRead()
             : countUpTo(group.lastId());
     return entriesRead == StreamGroup.UNKNOWN
@@ -428,8 +431,10 @@ public final class StreamValue implements Value {
         : OptionalLong.of(entriesAdded - entriesRead);
   }
 
-  /** Whether an entry may have been deleted from this id on, so that counting from it is vain. */
-  private boolean hasHoleFrom(StreamId id) {
+  /**
+   * Whether an entry at or after this ID may have been deleted, which makes counting unreliable.
+   */
+  private boolean hasTombstoneFrom(StreamId id) {
     return size() > 0
         && !maxDeletedId.isZero()
         && !firstEntryId().isAfter(maxDeletedId)
@@ -437,8 +442,8 @@ public final class StreamValue implements Value {
   }
 
   /**
-   * How many entries there ever were up to this id; {@link StreamGroup#UNKNOWN} where only the
-   * entries themselves could tell.
+   * Returns the number of entries ever added up to this ID, or {@link StreamGroup#UNKNOWN} if the
+   * metadata does not determine it.
    */
   public long countUpTo(StreamId id) {
     if (entriesAdded == 0) {
@@ -458,16 +463,16 @@ public final class StreamValue implements Value {
     return StreamGroup.UNKNOWN;
   }
 
-  // ---------------------------------------------------------------- as a value
+  // ---------------------------------------------------------------- Value methods
 
   @Override
   public Chunks capture() {
-    return new StreamPieces(this, LeafSequence::capture);
+    return new StreamChunkEncoder(this, LeafSequence::capture);
   }
 
   @Override
-  public void show(ElementVisitor visitor) {
-    new StreamPieces(this, LeafSequence::all).showAll(visitor);
+  public void emit(ElementVisitor visitor) {
+    new StreamChunkEncoder(this, LeafSequence::all).emitAll(visitor);
   }
 
   @Override
@@ -493,7 +498,7 @@ public final class StreamValue implements Value {
   @Override
   public StreamValue copy() {
     StreamValue copy = new StreamValue(blocks.copy());
-    copy.remember(lastId, entriesAdded, maxDeletedId);
+    copy.setMetadata(lastId, entriesAdded, maxDeletedId);
     groups.forEach((name, group) -> copy.groups.put(name, group.copy(copy.groupTotals)));
     return copy;
   }
@@ -520,10 +525,11 @@ public final class StreamValue implements Value {
     for (Leaf block : blocks.all()) {
       StreamBlock.validate(block);
       StreamId id = StreamBlock.id(block);
-      LeafSequence.check(last == null || id.isAfter(last), "blocks do not ascend");
+      LeafSequence.check(last == null || id.isAfter(last), "blocks are not in ascending order");
       last = StreamBlock.newest(block);
     }
-    LeafSequence.check(last == null || !last.isAfter(lastId), "an entry is behind the last id");
+    LeafSequence.check(
+        last == null || !last.isAfter(lastId), "entry ID is greater than the last ID");
     groups.values().forEach(StreamGroup::validate);
   }
 }

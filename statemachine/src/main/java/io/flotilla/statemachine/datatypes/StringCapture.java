@@ -4,27 +4,27 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A string as it was, shown piece by piece while it changes in place.
+ * Point-in-time capture of a string, emitted in chunks while the string is modified in place.
  *
  * <pre>
- *   array   [ shown | shown | 2     | 3     | 4     | 5 … ]      shared with the string
- *   saved   [                       | 3 as it was   |     ]      copied before SETRANGE, SETBIT
+ *   array   [ done  | done  | 2     | 3     | 4     | 5 … ]      shared with the string
+ *   saved   [                       | old 3 |             ]      copied before SETRANGE, SETBIT
  * </pre>
  *
- * <p>The array is shared; before bytes of it are overwritten the string says so ({@link
- * #beforeOverwriting}), and the pieces concerned that have not been shown are copied first. What
- * APPEND adds lies behind the captured length and concerns nobody. A string that outgrows its array
- * leaves the old one to its captures. So 512 MB are captured in no time, and the extra memory is
- * what is overwritten meanwhile, in whole pieces.
+ * <p>The array is shared. The string calls {@link #beforeOverwriting} before each write, and the
+ * affected chunks that have not been emitted are copied first. APPEND writes past the captured
+ * length and needs no copy. A string that outgrows its array leaves the old one to its captures.
+ * Capturing even 512 MB therefore takes constant time, and the extra memory is the chunks
+ * overwritten in the meantime.
  */
 final class StringCapture implements Chunks {
-  /** Small enough to be copied within some µs before a SETBIT. */
-  static final int PIECE_BYTES = 32 * 1024;
+  /** Small enough to be copied within a few µs before a SETBIT. */
+  static final int CHUNK_BYTES = 32 * 1024;
 
   private byte[] array;
   private final int length;
   private byte @Nullable [] @Nullable [] saved;
-  private int shown;
+  private int emitted;
   private @Nullable StringCapture next;
 
   StringCapture(byte[] array, int length, @Nullable StringCapture next) {
@@ -33,52 +33,54 @@ final class StringCapture implements Chunks {
     this.next = next;
   }
 
-  /** The capture that was made before this one, of the same string. */
+  /** The next older capture of the same string. */
   @Nullable StringCapture next() {
     return next;
   }
 
-  /** This capture and those before it, without those that need nothing any more. */
-  @Nullable StringCapture thoseOpen() {
-    StringCapture open = next == null ? null : next.thoseOpen();
+  /** Unlinks finished captures from this chain and returns its new head. */
+  @Nullable StringCapture pruneFinished() {
+    StringCapture open = next == null ? null : next.pruneFinished();
     next = open;
-    return shown < count() ? this : open;
+    return emitted < count() ? this : open;
   }
 
-  /** Saves what is not shown yet of the bytes from {@code from} to {@code to}, exclusive. */
+  /**
+   * Saves the unemitted chunks that overlap the bytes from {@code from} to {@code to}, exclusive.
+   */
   void beforeOverwriting(int from, int to) {
     int end = Math.min(to, length);
-    for (int piece = Math.max(from / PIECE_BYTES, shown);
-        piece * (long) PIECE_BYTES < end;
-        piece++) {
+    for (int chunk = Math.max(from / CHUNK_BYTES, emitted);
+        chunk * (long) CHUNK_BYTES < end;
+        chunk++) {
       if (saved == null) {
         saved = new byte[count()][];
       }
-      if (saved[piece] == null) {
-        int start = piece * PIECE_BYTES;
-        saved[piece] = Arrays.copyOfRange(array, start, start + lengthOf(piece));
+      if (saved[chunk] == null) {
+        int start = chunk * CHUNK_BYTES;
+        saved[chunk] = Arrays.copyOfRange(array, start, start + lengthOf(chunk));
       }
     }
   }
 
-  private int lengthOf(int piece) {
-    return Math.min(PIECE_BYTES, length - piece * PIECE_BYTES);
+  private int lengthOf(int chunk) {
+    return Math.min(CHUNK_BYTES, length - chunk * CHUNK_BYTES);
   }
 
   @Override
   public int count() {
-    return (int) ((length + PIECE_BYTES - 1L) / PIECE_BYTES);
+    return (int) ((length + CHUNK_BYTES - 1L) / CHUNK_BYTES);
   }
 
   @Override
-  public void show(int chunk, ElementVisitor visitor) {
+  public void emit(int chunk, ElementVisitor visitor) {
     byte[] copy = saved == null ? null : saved[chunk];
     if (copy != null) {
-      visitor.piece(copy, 0, copy.length);
+      visitor.stringChunk(copy, 0, copy.length);
     } else {
-      visitor.piece(array, chunk * PIECE_BYTES, lengthOf(chunk));
+      visitor.stringChunk(array, chunk * CHUNK_BYTES, lengthOf(chunk));
     }
-    shown = chunk + 1;
+    emitted = chunk + 1;
     if (saved != null) {
       saved[chunk] = null;
     }
@@ -86,7 +88,7 @@ final class StringCapture implements Chunks {
 
   @Override
   public void close() {
-    shown = count();
+    emitted = count();
     saved = null;
     array = new byte[0];
   }

@@ -7,27 +7,25 @@ import org.jspecify.annotations.Nullable;
 /**
  * A byte string that can grow in place.
  *
- * <p>Most strings are set once and read often, so the keyspace keeps such a one as a bare {@code
- * byte[]} and wraps it on the way out ({@link #of}); a string that was changed in place (APPEND,
- * SETRANGE, SETBIT) stays wrapped, with room behind its end, so that growing it is amortised. That
- * is also what {@code OBJECT ENCODING} tells: int and embstr are bare, raw is either long or
- * changed.
+ * <p>Most strings are set once and read often, so the keyspace stores them as a bare {@code byte[]}
+ * and wraps them on access ({@link #of}). A string modified in place (APPEND, SETRANGE, SETBIT)
+ * stays wrapped, with spare capacity to amortize growth. {@code OBJECT ENCODING} reflects this: int
+ * and embstr are bare, and raw is either long or modified.
  *
- * <p>A capture of a bare string is the array itself. One of a string that changes in place is a
- * {@link StringCapture}, which is told before bytes of it are overwritten.
+ * <p>The capture of a bare string is the array itself. A string modified in place is captured by a
+ * {@link StringCapture}, which is notified before bytes are overwritten.
  *
  * <p>Invariant: bytes from {@link #length} to the end of {@link #array} are zero, so that growing
  * by SETRANGE or SETBIT exposes zeros.
  */
 public final class StringValue implements Value {
   /**
-   * The most bytes to which a string grows: 128 MiB, a bitmap of a billion bits. Redis has 512 MB,
-   * its default for {@code proto-max-bulk-len}. SETRANGE of one byte far out allocates all before
-   * it on every replica, for a moment twice, and would do so again at every replay: it must fit a
+   * Maximum length that a string can grow to: 128 MiB, a bitmap of a billion bits. Redis allows 512
+   * MB, its default {@code proto-max-bulk-len}. A one-byte SETRANGE at a large offset allocates the
+   * whole string on every replica, briefly twice, and again on every replay, so it must fit in a
    * small heap.
    *
-   * <p>It is part of what every replica does, not a setting: another number is another feature
-   * level.
+   * <p>This is replicated behavior, not a setting: changing it requires a new feature level.
    */
   public static final int MAX_LENGTH = 128 * 1024 * 1024;
 
@@ -37,20 +35,20 @@ public final class StringValue implements Value {
    */
   private static final long DOUBLING_LENGTH = 128 * 1024;
 
-  /** From this length on, replies share the array of a string that changes in place. */
+  /** From this length on, replies share the array of a string that is modified in place. */
   private static final int SHARED_LENGTH = 4096;
 
-  /** The longest string that Redis keeps beside its header, encoding {@code embstr}. */
+  /** The longest string that Redis embeds in its object header, encoding {@code embstr}. */
   static final int EMBEDDED_LENGTH = 44;
 
   private byte[] array;
   private int length;
   private boolean changedInPlace;
 
-  /** Whether replies may hold the array, so that the next write must copy it. Not state. */
+  /** Whether replies may hold the array, so that the next write must copy it. Not replicated. */
   private boolean shared;
 
-  /** The captures that still need to know what is overwritten, the newest first. */
+  /** Open captures that must be notified of overwrites, newest first. */
   private @Nullable StringCapture captures;
 
   private StringValue(byte[] array, int length, boolean changedInPlace) {
@@ -59,14 +57,12 @@ public final class StringValue implements Value {
     this.changedInPlace = changedInPlace;
   }
 
-  /**
-   * A string of exactly these bytes, which are not copied and must not be changed by anyone else.
-   */
+  /** Wraps the bytes without copying. The caller must not modify them afterward. */
   public static StringValue of(byte[] bytes) {
     return new StringValue(bytes, bytes.length, false);
   }
 
-  /** A string that shows as changed in place: for restoring what {@link #isChangedInPlace} told. */
+  /** Creates a string marked as modified in place, to restore {@link #isChangedInPlace}. */
   public static StringValue changedInPlace(byte[] bytes) {
     return new StringValue(bytes, bytes.length, true);
   }
@@ -76,20 +72,20 @@ public final class StringValue implements Value {
     return length;
   }
 
-  /** The byte at this place, 0 to {@link #length} − 1. */
+  /** The byte at the given index, 0 to {@link #length} − 1. */
   public byte at(int index) {
     return array[index];
   }
 
-  /** The backing bytes, valid from 0 to {@link #length}; never to be changed by the caller. */
+  /** The backing array, valid from 0 to {@link #length}. The caller must not modify it. */
   public byte[] array() {
     return array;
   }
 
   /**
-   * All bytes, never to be changed by the caller, and never changed under it. A reply may hold them
-   * while the next command runs: a long string gives up its spare room and is copied on the next
-   * write, so that all reads until then share one array.
+   * Returns all bytes in an array that never changes and that the caller must not modify. A reply
+   * may hold it while the next command runs: a long string drops its spare capacity and is copied
+   * on the next write, so all reads until then share one array.
    */
   public byte[] bytes() {
     if (!changedInPlace) {
@@ -99,7 +95,7 @@ public final class StringValue implements Value {
       return Arrays.copyOf(array, length);
     }
     if (array.length > length) {
-      move(length);
+      reallocate(length);
     }
     shared = true;
     return array;
@@ -110,14 +106,14 @@ public final class StringValue implements Value {
     return Arrays.copyOfRange(array, from, to);
   }
 
-  /** Whether it was ever changed in place, and so shows as {@code raw}. */
+  /** Whether it was ever modified in place, and so reports the encoding {@code raw}. */
   public boolean isChangedInPlace() {
     return changedInPlace;
   }
 
   /** Adds bytes at the end. */
-  public void append(byte[] more) {
-    write(length, more);
+  public void append(byte[] suffix) {
+    write(length, suffix);
   }
 
   /** Writes bytes at an offset, with zeros between the old end and the offset. */
@@ -136,7 +132,7 @@ public final class StringValue implements Value {
 
   private void beforeOverwriting(int from, int to) {
     if (captures != null) {
-      captures = captures.thoseOpen();
+      captures = captures.pruneFinished();
       for (StringCapture capture = captures; capture != null; capture = capture.next()) {
         capture.beforeOverwriting(from, to);
       }
@@ -144,28 +140,28 @@ public final class StringValue implements Value {
   }
 
   /** Grows with zeros to at least this length, and marks the string as changed in place. */
-  public void ensureLength(int wanted) {
-    if (wanted > array.length) {
-      move((int) Math.min(capacityFor(wanted), Integer.MAX_VALUE - 8));
+  public void ensureLength(int minLength) {
+    if (minLength > array.length) {
+      reallocate((int) Math.min(capacityFor(minLength), Integer.MAX_VALUE - 8));
     } else if (shared || !changedInPlace) { // a bare array may be in a reply too
-      move(array.length);
+      reallocate(array.length);
     }
     changedInPlace = true;
-    length = Math.max(length, wanted);
+    length = Math.max(length, minLength);
   }
 
-  private void move(int capacity) {
-    captures = null; // they keep the old array, which nobody changes any more
+  private void reallocate(int capacity) {
+    captures = null; // they keep the old array, which is never modified again
     array = Arrays.copyOf(array, capacity);
     shared = false;
   }
 
   /**
-   * Whether a write that leaves the string this long copies it to a new array. The answer follows
-   * from the lengths alone, so that replicas agree; after a restore or a read of the whole string
-   * it is copied once more than this says.
+   * Whether a write that results in this length copies the string to a new array. The result
+   * depends only on the lengths, so that replicas agree. After a restore or a read of the whole
+   * string, there is one more copy than this method predicts.
    */
-  public boolean movesWhenGrownTo(long newLength) {
+  public boolean reallocatesWhenGrownTo(long newLength) {
     return !changedInPlace || newLength > capacityFor(length);
   }
 
@@ -179,7 +175,7 @@ public final class StringValue implements Value {
   @Override
   public Chunks capture() {
     if (captures != null) {
-      captures = captures.thoseOpen();
+      captures = captures.pruneFinished();
     }
     StringCapture capture = new StringCapture(array, length, changedInPlace ? captures : null);
     if (changedInPlace) {
@@ -189,7 +185,7 @@ public final class StringValue implements Value {
   }
 
   @Override
-  public void show(ElementVisitor visitor) {
+  public void emit(ElementVisitor visitor) {
     visitor.element(array, 0, length);
   }
 

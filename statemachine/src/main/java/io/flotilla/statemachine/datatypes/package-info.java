@@ -1,6 +1,6 @@
 /**
- * Strings, lists, hashes and their kin as pure structures that know neither keys nor expiry nor
- * replies.
+ * Data structures for strings, lists, hashes and the other types. They are independent of keys, key
+ * expiration and replies.
  */
 @NullMarked
 package io.flotilla.statemachine.datatypes;

@@ -1,25 +1,25 @@
 package io.flotilla.statemachine.expiry;
 
 /**
- * A thing with a deadline that a {@link DeadlineHeap} keeps a place for. The setters are the heap's
- * own; nobody else calls them.
+ * An item with an expiration time that can be stored in an {@link ExpiryHeap}. Only the heap calls
+ * the setters.
  */
 public interface Expirable {
-  /** No deadline. */
+  /** No expiration time. */
   long NEVER = -1;
 
-  /** The place of a thing that is in no heap. */
-  int NOWHERE = -1;
+  /** The heap index of an item that is not in a heap. */
+  int NOT_IN_HEAP = -1;
 
-  /** The deadline, Unix time in milliseconds. */
-  long deadlineMillis();
+  /** The expiration time in Unix milliseconds. */
+  long expiresAtMillis();
 
-  /** Sets the deadline; called by the heap. */
-  void deadlineMillis(long millis);
+  /** Sets the expiration time; called by the heap. */
+  void expiresAtMillis(long millis);
 
-  /** The place in the heap's array, or {@link #NOWHERE}. */
-  int place();
+  /** The index in the heap's array, or {@link #NOT_IN_HEAP}. */
+  int heapIndex();
 
-  /** Sets the place; called by the heap. */
-  void place(int place);
+  /** Sets the heap index; called by the heap. */
+  void heapIndex(int heapIndex);
 }

@@ -1,4 +1,4 @@
-/** Machine time and deadlines, and the index that finds what is due. */
+/** Expiration times, and the index that finds expired items. */
 @NullMarked
 package io.flotilla.statemachine.expiry;
 

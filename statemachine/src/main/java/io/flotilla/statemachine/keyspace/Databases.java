@@ -3,28 +3,28 @@ package io.flotilla.statemachine.keyspace;
 import io.flotilla.statemachine.bytes.SipHash;
 
 /**
- * A shard's databases: a keyspace for each number that a client may select. Whoever runs commands
- * on keys, or moves, saves or counts them, asks here for the keyspace.
+ * A shard's databases: one keyspace for each number that a client may select. All code that runs
+ * commands on keys, or moves, saves or counts them, gets its keyspace here.
  *
  * <p>Invariant: there is one database, number {@link #FIRST}.
  *
- * <p>One thread: the shard's loop.
+ * <p>Confined to the shard loop.
  */
 public final class Databases {
-  /** The database of whoever has selected none. */
+  /** The default database. */
   public static final int FIRST = 0;
 
   private final Keyspace first;
 
-  /** Empty databases, which place their keys by this hash. */
+  /** Creates empty databases that use this hash function for their keys. */
   public Databases(SipHash hash) {
     first = new Keyspace(hash);
   }
 
-  /** The keyspace of the database of this number. */
+  /** Returns the keyspace of the database with this number. */
   public Keyspace at(int number) {
     if (number != FIRST) {
-      throw new IllegalArgumentException("there is no database " + number);
+      throw new IllegalArgumentException("no such database: " + number);
     }
     return first;
   }

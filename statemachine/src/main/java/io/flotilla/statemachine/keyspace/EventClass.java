@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
-/** The class of a key event, by the letter of {@code notify-keyspace-events}. */
+/** The class of a keyspace notification, with its letter in {@code notify-keyspace-events}. */
 public enum EventClass {
   /** DEL, EXPIRE, RENAME and other commands for any type. */
   GENERIC('g'),
@@ -16,9 +16,9 @@ public enum EventClass {
   SORTED_SET('z'),
   /** Stream commands. */
   STREAM('t'),
-  /** A key that was removed because its deadline had passed. */
+  /** A key that was removed because it expired. */
   EXPIRED('x'),
-  /** A key that was removed to make room. */
+  /** A key that was evicted to free memory. */
   EVICTED('e'),
   /** A key that did not exist before. */
   NEW('n'),

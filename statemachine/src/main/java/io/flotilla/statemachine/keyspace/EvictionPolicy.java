@@ -3,7 +3,7 @@ package io.flotilla.statemachine.keyspace;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Redis's maxmemory-policy: which keys may go when memory is full, and which of them first. */
+/** Redis's maxmemory-policy: which keys may be evicted when memory is full, and in what order. */
 public enum EvictionPolicy {
   VOLATILE_LRU,
   VOLATILE_LFU,
@@ -14,10 +14,10 @@ public enum EvictionPolicy {
   ALLKEYS_RANDOM,
   NOEVICTION;
 
-  /** The policy of this name in CONFIG. Under a name that is none, no key goes. */
-  static EvictionPolicy named(@Nullable String word) {
+  /** Returns the policy with this name in CONFIG, or {@code NOEVICTION} if the name is unknown. */
+  static EvictionPolicy named(@Nullable String configName) {
     for (EvictionPolicy policy : values()) {
-      if (policy.word().equals(word)) {
+      if (policy.configName().equals(configName)) {
         return policy;
       }
     }
@@ -25,22 +25,22 @@ public enum EvictionPolicy {
   }
 
   /** Its name in CONFIG. */
-  public String word() {
+  public String configName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** Whether keys without a deadline may go too. */
-  public boolean takesAnyKey() {
+  /** Whether keys without a TTL may also be evicted. */
+  public boolean evictsAnyKey() {
     return this == ALLKEYS_LRU || this == ALLKEYS_LFU || this == ALLKEYS_RANDOM;
   }
 
-  /** Whether it goes by how often keys are used. */
-  public boolean isByFrequency() {
+  /** Whether this is an LFU policy. */
+  public boolean isLfu() {
     return this == VOLATILE_LFU || this == ALLKEYS_LFU;
   }
 
-  /** Whether it goes by when keys were last used. */
-  public boolean isByRecency() {
+  /** Whether this is an LRU policy. */
+  public boolean isLru() {
     return this == VOLATILE_LRU || this == ALLKEYS_LRU;
   }
 }

@@ -4,32 +4,33 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A run of keys of one slot whose hashes share their top bits, sorted by hash (as unsigned), then
- * by key.
+ * A run of keys in one slot whose hashes share their top bits, sorted by unsigned hash and then by
+ * key.
  *
  * <pre>
  *   hashes   [ 03.. | 0a.. | 0a.. | 17.. |    |    ]      sorted, dense
- *   entries  [  e0  |  e1  |  e2  |  e3  |    |    ]      beside them
+ *   entries  [  e0  |  e1  |  e2  |  e3  |    |    ]      parallel array
  * </pre>
  *
- * <p>Being sorted and dense, its order is a function of the keys alone, whatever the history: that
- * is what SCAN's cursor, digests and snapshots need. A hash is looked for by interpolation: SipHash
- * spreads evenly, so the guess is a few places off at most. An insert moves half the run on
- * average, 3 KB at the largest: less than a cache miss or two.
+ * <p>The order depends only on the keys and not on history, as SCAN's cursor, digests and snapshots
+ * require. Lookups use interpolation search: SipHash is uniform, so the first guess is at most a
+ * few positions off. An insert moves half the run on average, at most 3 KB, which costs less than a
+ * cache miss or two.
  *
- * <p>A range is also the unit of copy-on-write for walks: it remembers the last walk of each lane
- * that has it behind it.
+ * <p>A range is also the unit of copy-on-write for walks: for each walk index, it records the last
+ * walk that has visited it.
  */
 final class KeyRange {
   /**
-   * Above this a range splits in two; small enough to encode within a fraction of a millisecond.
+   * A range splits in two above this size, which is small enough to encode in a fraction of a
+   * millisecond.
    */
   static final int MAX_KEYS = 512;
 
   private static final int INITIAL_CAPACITY = 4;
 
   long[] hashes = new long[INITIAL_CAPACITY];
-  @Nullable Entry[] entries = new Entry[INITIAL_CAPACITY];
+  @Nullable KeyEntry[] entries = new KeyEntry[INITIAL_CAPACITY];
   int size;
 
   /** The number of top bits that all hashes here share. */
@@ -38,107 +39,112 @@ final class KeyRange {
   /** Those bits, right-aligned. */
   final int prefix;
 
-  /** The last walks that have visited this range or need not: one number for each lane. */
-  private int firstLane;
+  /**
+   * For each walk index, the number of the last walk that has visited this range or does not need
+   * to.
+   */
+  private int lastWalk0;
 
-  private int secondLane;
-  private int thirdLane;
+  private int lastWalk1;
+  private int lastWalk2;
 
-  /** An empty range that needs no visit of any walk that has begun. */
+  /** Creates an empty range that no running walk needs to visit. */
   KeyRange(int depth, int prefix, int lastWalk) {
     this(depth, prefix, lastWalk, lastWalk, lastWalk);
   }
 
-  private KeyRange(int depth, int prefix, int firstLane, int secondLane, int thirdLane) {
+  private KeyRange(int depth, int prefix, int lastWalk0, int lastWalk1, int lastWalk2) {
     this.depth = depth;
     this.prefix = prefix;
-    this.firstLane = firstLane;
-    this.secondLane = secondLane;
-    this.thirdLane = thirdLane;
+    this.lastWalk0 = lastWalk0;
+    this.lastWalk1 = lastWalk1;
+    this.lastWalk2 = lastWalk2;
   }
 
-  /** Whether this walk has visited the range, or need not. */
-  boolean visitedBy(Walk walk) {
-    return (walk.lane == 0 ? firstLane : walk.lane == 1 ? secondLane : thirdLane) >= walk.number;
+  /** Whether this walk has visited the range or does not need to. */
+  boolean visitedBy(KeyspaceWalk walk) {
+    return (walk.walkIndex == 0 ? lastWalk0 : walk.walkIndex == 1 ? lastWalk1 : lastWalk2)
+        >= walk.number;
   }
 
-  /** Notes that this walk has visited the range. */
-  void visit(Walk walk) {
-    if (walk.lane == 0) {
-      firstLane = walk.number;
-    } else if (walk.lane == 1) {
-      secondLane = walk.number;
+  /** Marks the range as visited by this walk. */
+  void visit(KeyspaceWalk walk) {
+    if (walk.walkIndex == 0) {
+      lastWalk0 = walk.number;
+    } else if (walk.walkIndex == 1) {
+      lastWalk1 = walk.number;
     } else {
-      thirdLane = walk.number;
+      lastWalk2 = walk.number;
     }
   }
 
-  /** The place of the key, or −1 − the place where it belongs. */
+  /** Returns the index of the key, or −1 − its insertion point. */
   int find(long hash, byte[] key) {
-    int place = firstAtLeast(hash);
-    while (place < size && hashes[place] == hash) {
-      byte[] there = at(place).key;
-      if (Arrays.equals(there, key)) { // mostly so, and found out sooner than which is greater
-        return place;
+    int index = firstAtLeast(hash);
+    while (index < size && hashes[index] == hash) {
+      byte[] candidate = at(index).key;
+      if (Arrays.equals(
+          candidate, key)) { // the common case, and faster than an ordering comparison
+        return index;
       }
-      if (Arrays.compareUnsigned(there, key) > 0) {
+      if (Arrays.compareUnsigned(candidate, key) > 0) {
         break;
       }
-      place++;
+      index++;
     }
-    return -1 - place;
+    return -1 - index;
   }
 
-  /** The first place whose hash is at least this one, as unsigned numbers. */
+  /** Returns the first index whose hash is at least this one, compared as unsigned. */
   int firstAtLeast(long hash) {
-    int place = guess(hash);
-    while (place > 0 && Long.compareUnsigned(hashes[place - 1], hash) >= 0) {
-      place--;
+    int index = guess(hash);
+    while (index > 0 && Long.compareUnsigned(hashes[index - 1], hash) >= 0) {
+      index--;
     }
-    while (place < size && Long.compareUnsigned(hashes[place], hash) < 0) {
-      place++;
+    while (index < size && Long.compareUnsigned(hashes[index], hash) < 0) {
+      index++;
     }
-    return place;
+    return index;
   }
 
-  /** Some entry with this hash, or null. */
-  @Nullable Entry maybeAt(long hash) {
-    int place = firstAtLeast(hash);
-    return place < size && hashes[place] == hash ? entries[place] : null;
+  /** Returns any entry with this hash, or null. */
+  @Nullable KeyEntry maybeAt(long hash) {
+    int index = firstAtLeast(hash);
+    return index < size && hashes[index] == hash ? entries[index] : null;
   }
 
-  /** Where a hash would stand if the hashes here were spread evenly: a place of the arrays. */
+  /** Returns the index that a hash would have if the hashes were evenly distributed. */
   int guess(long hash) {
     // the 32 bits below the shared prefix, as a fraction of the size
     long fraction = depth == 0 ? hash >>> 32 : (hash << depth) >>> 32;
     return (int) ((fraction * size) >>> 32);
   }
 
-  Entry at(int place) {
-    Entry entry = entries[place];
+  KeyEntry at(int index) {
+    KeyEntry entry = entries[index];
     if (entry == null) {
-      throw new AssertionError("range of " + size + " keys has none at " + place);
+      throw new AssertionError("range of " + size + " keys has no entry at index " + index);
     }
     return entry;
   }
 
-  void insert(int place, long hash, Entry entry) {
+  void insert(int index, long hash, KeyEntry entry) {
     if (size == hashes.length) {
       int capacity = Math.max(size + 4, size + size / 4);
       hashes = Arrays.copyOf(hashes, capacity);
       entries = Arrays.copyOf(entries, capacity);
     }
-    System.arraycopy(hashes, place, hashes, place + 1, size - place);
-    System.arraycopy(entries, place, entries, place + 1, size - place);
-    hashes[place] = hash;
-    entries[place] = entry;
+    System.arraycopy(hashes, index, hashes, index + 1, size - index);
+    System.arraycopy(entries, index, entries, index + 1, size - index);
+    hashes[index] = hash;
+    entries[index] = entry;
     size++;
   }
 
-  void delete(int place) {
+  void delete(int index) {
     size--;
-    System.arraycopy(hashes, place + 1, hashes, place, size - place);
-    System.arraycopy(entries, place + 1, entries, place, size - place);
+    System.arraycopy(hashes, index + 1, hashes, index, size - index);
+    System.arraycopy(entries, index + 1, entries, index, size - index);
     entries[size] = null;
     if (hashes.length > 16 && size < hashes.length / 2) {
       hashes = Arrays.copyOf(hashes, size + size / 4);
@@ -146,9 +152,9 @@ final class KeyRange {
     }
   }
 
-  /** The half whose next bit is {@code bit}, as a range of its own. */
+  /** Returns the half whose next bit is {@code bit} as a new range. */
   KeyRange half(int bit) {
-    KeyRange half = new KeyRange(depth + 1, prefix << 1 | bit, firstLane, secondLane, thirdLane);
+    KeyRange half = new KeyRange(depth + 1, prefix << 1 | bit, lastWalk0, lastWalk1, lastWalk2);
     int middle = firstAtLeast((prefix * 2L + 1) << (63 - depth));
     int from = bit == 0 ? 0 : middle;
     int to = bit == 0 ? middle : size;
@@ -156,15 +162,15 @@ final class KeyRange {
     return half;
   }
 
-  /** This range and the one beside it, which shares all bits but the last, as one. */
+  /** Merges this range with its right neighbor, which shares all prefix bits but the last. */
   KeyRange joined(KeyRange right) {
     KeyRange whole =
         new KeyRange(
             depth - 1,
             prefix >>> 1,
-            Math.min(firstLane, right.firstLane),
-            Math.min(secondLane, right.secondLane),
-            Math.min(thirdLane, right.thirdLane));
+            Math.min(lastWalk0, right.lastWalk0),
+            Math.min(lastWalk1, right.lastWalk1),
+            Math.min(lastWalk2, right.lastWalk2));
     whole.take(this, 0, size, size + right.size + 4);
     System.arraycopy(right.hashes, 0, whole.hashes, size, right.size);
     System.arraycopy(right.entries, 0, whole.entries, size, right.size);

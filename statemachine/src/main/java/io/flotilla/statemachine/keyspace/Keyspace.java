@@ -16,68 +16,71 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's keys: a table per hash slot, each key with its value, its deadline and the version that
- * WATCH compares.
+ * A shard's keys: one table per hash slot, holding each key's value, expiration time and the
+ * version that WATCH compares.
  *
- * <p><b>Time.</b> The keyspace is told the time ({@link #beginWrite}, {@link #beginRead}) and has
- * no clock. A key whose deadline has passed is absent for everyone; a write that meets it removes
- * it first, a read leaves it for the sweep. A read's <i>now</i> may lie ahead of machine time; if
- * the read then meets a deadline between the two it must not answer yet, since a slower clock could
- * bring the key back: {@link #metDeadlineAhead} tells, and the node commits a time entry and asks
- * again (ARCHITECTURE §2). Fields of hashes with deadlines of their own go the same way: a write
- * that meets a hash removes the fields that are due, a read is given the hash without them, and a
- * hash of which nothing is left is absent.
+ * <p><b>Time.</b> The keyspace has no clock; the caller sets the time ({@link #beginWrite}, {@link
+ * #beginRead}). An expired key is absent to all commands. A write that encounters it removes it
+ * first; a read leaves it for the sweep. A read's <i>now</i> may be ahead of the replicated clock.
+ * If the read encounters an expiration time between the two, it must not reply yet, since a slower
+ * clock could bring the key back: {@link #needsClockAdvance} reports this, and the node commits a
+ * time entry and retries (docs/architecture.md#determinism). Hash fields with TTLs work the same
+ * way: a write to a hash removes its expired fields, a read gets the hash without them, and a hash
+ * with no fields left is absent.
  *
  * <p><b>Versions.</b> A key's version is the log index of its last modification; an absent key's is
  * the index of the last deletion in its slot. A spurious abort of a transaction is allowed, a
  * missed one is not.
  *
- * <p><b>Walks.</b> A walk visits every range as it was when the walk began: before a range is
- * changed, walks that have not passed it visit it ({@link #beforeWrite}).
+ * <p><b>Walks.</b> A walk sees every range as it was when the walk started: before a range is
+ * changed, all walks that have not passed it visit it ({@link #beforeWrite}).
  *
- * <p><b>Hidden slots</b> are on their way from or to another shard ({@link #hide}). Their keys take
- * memory and are walked, and that is all: nothing counts, lists, expires, evicts or changes them.
+ * <p><b>Hidden slots</b> are being migrated from or to another shard ({@link #hide}). Their keys
+ * use memory and are included in walks, but are not counted, listed, expired, evicted or changed.
  *
- * <p>Invariants: {@code keys} is the sum of the shown tables' sizes, {@code entryBytes} that of the
- * entries' bytes; a table is never empty; {@code onlyRanges} has the range of each table that never
- * split; an entry is in the heap exactly if it is {@link Entry.Expiring}; in a slot that has a
- * table, every key hashes to that slot.
+ * <p>Invariants: {@code keys} is the sum of the visible tables' sizes, and {@code entryBytes} the
+ * sum of their entries' bytes; a table is never empty; {@code onlyRanges} has the range of each
+ * table that never split; an entry is in the heap exactly if it is {@link KeyEntry.Expiring}; every
+ * key in a slot's table hashes to that slot.
  *
- * <p>One thread: the shard's loop.
+ * <p>Confined to the shard loop.
  */
 public final class Keyspace {
-  /** Enough for a mean on a dashboard, in a few microseconds. */
-  private static final int DEADLINES_SAMPLED = 128;
+  /** Enough samples for a mean on a dashboard; takes a few microseconds. */
+  private static final int TTL_SAMPLE_SIZE = 128;
 
-  /** The fields of one hash that a sweep removes at once: some milliseconds; then the next one. */
+  /**
+   * Maximum number of fields of one hash that a sweep removes, which takes a few milliseconds. The
+   * next sweep continues.
+   */
   private static final int MAX_SWEPT_FIELDS = 10_000;
 
-  /** What the arrays by slot take, keys or none. */
+  /** Fixed size of the per-slot arrays. */
   private static final long EMPTY_BYTES = 16L * HashSlot.COUNT;
 
-  /** What a deadline adds to an entry, with its place in the heap. */
-  private static final long DEADLINE_BYTES = 24;
+  /** Overhead of a TTL, including its heap slot. */
+  private static final long TTL_BYTES = 24;
 
   private final SipHash hash;
-  private final Usage usage = new Usage();
+  private final AccessStats accessStats = new AccessStats();
   private final @Nullable SlotTable[] tables = new SlotTable[HashSlot.COUNT];
 
   /**
-   * The only range of a slot that never had more than one: most slots'. A key is looked for in cold
-   * memory, and this leaves out two of the objects on the way to it, the table and its directory.
+   * The only range of each slot that never split, which is most slots. Lookups hit cold memory, and
+   * this skips two indirections: the table and its directory.
    */
   private final @Nullable KeyRange[] onlyRanges = new KeyRange[HashSlot.COUNT];
 
-  /** A bit for each slot that has a table, so that an empty stretch of slots costs nothing. */
+  /** One bit per slot that has a table, so that empty slots can be skipped quickly. */
   private final long[] occupied = new long[HashSlot.COUNT / Long.SIZE];
 
   private final long[] lastDeletions = new long[HashSlot.COUNT];
-  private final SlotDeadlines deadlines = new SlotDeadlines();
-  private final @Nullable Walk[] walks = new Walk[Walk.MAX_WALKS];
+  private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
+  private final @Nullable KeyspaceWalk[] walks = new KeyspaceWalk[KeyspaceWalk.MAX_WALKS];
   private int walksRunning;
   private int lastWalk;
-  private KeyEvents events = KeyEvents.DEAF;
-  private @Nullable Touches touches;
+  private KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
+  private @Nullable KeyChangeListener changeListener;
   private long changes;
   private long expired;
   private long evicted;
@@ -88,125 +91,127 @@ public final class Keyspace {
   private long entryBytes;
   private SlotSet hidden = SlotSet.NONE;
   private long hiddenBytes;
-  private int keysWithDeadline;
+  private int keysWithTtl;
   private boolean hasHadFieldTtls;
 
   private boolean writing;
   private long now;
-  private long machineTime;
+  private long replicatedTime;
   private long version;
-  private boolean metDeadlineAhead;
+  private boolean needsClockAdvance;
 
-  // what the read under way has counted: a command that looks twice at an argument looks up one key
+  // hit and miss accounting for the current read: two lookups of one argument count once
   private byte @Nullable [] counted;
   private long hitsBefore;
   private long missesBefore;
 
-  // where the last key that was asked for lives: the same array is asked for several times in one
-  // command
-  private byte[] placedKey = new byte[0];
-  private int placedSlot;
-  private long placedHash;
-  private Lookahead ahead = new Lookahead(0);
+  // cached location of the last key looked up: a command looks up the same array several times
+  private byte[] locatedKey = new byte[0];
+  private int locatedSlot;
+  private long locatedHash;
+  private KeyPrefetcher prefetcher = new KeyPrefetcher(0);
 
-  /** An empty keyspace that places keys by this hash; all replicas of a shard share its key. */
+  /**
+   * Creates an empty keyspace that uses this hash function. All replicas of a shard use the same
+   * hash key.
+   */
   public Keyspace(SipHash hash) {
     this.hash = hash;
-    placed(placedKey, HashSlot.of(placedKey), hash.hash(placedKey));
+    cacheLocation(locatedKey, HashSlot.of(locatedKey), hash.hash(locatedKey));
   }
 
   // ---------------------------------------------------------------- time and position
 
   /**
-   * Begins a write at this machine time (Unix milliseconds); changes get the log index as their
-   * version.
+   * Starts a write at this replicated time, in Unix milliseconds. Changes get the log index as
+   * their version.
    */
-  public void beginWrite(long machineTimeMillis, long logIndex) {
+  public void beginWrite(long replicatedTimeMillis, long logIndex) {
     writing = true;
-    now = machineTimeMillis;
-    usage.at(now);
-    machineTime = machineTimeMillis;
+    now = replicatedTimeMillis;
+    accessStats.setTime(now);
+    replicatedTime = replicatedTimeMillis;
     version = logIndex;
   }
 
-  /** Begins a read at {@code nowMillis}, not before the machine time. */
-  public void beginRead(long nowMillis, long machineTimeMillis) {
+  /** Starts a read at {@code nowMillis}, which must not be before the replicated time. */
+  public void beginRead(long nowMillis, long replicatedTimeMillis) {
     writing = false;
     now = nowMillis;
-    usage.at(now);
-    machineTime = machineTimeMillis;
-    metDeadlineAhead = false;
+    accessStats.setTime(now);
+    replicatedTime = replicatedTimeMillis;
+    needsClockAdvance = false;
     counted = null;
     hitsBefore = hits;
     missesBefore = misses;
   }
 
-  /** The read under way is not answered, and will be asked again: what it has met counts then. */
-  public void giveUpRead() {
+  /** Rolls back the hits and misses of the current read, which will be retried. */
+  public void rollBackRead() {
     hits = hitsBefore;
     misses = missesBefore;
   }
 
-  /** The time of the command under way, Unix milliseconds. */
+  /** The time of the current command, in Unix milliseconds. */
   public long nowMillis() {
     return now;
   }
 
   /**
-   * Whether the read under way met a deadline between machine time and its now, so that it must not
-   * be answered yet.
+   * Whether the current read encountered an expiration time between the replicated clock and its
+   * own time, so that it must not reply yet.
    */
-  public boolean metDeadlineAhead() {
-    return metDeadlineAhead;
+  public boolean needsClockAdvance() {
+    return needsClockAdvance;
   }
 
-  /** Tells of something that happened to a key. */
-  public void happened(EventClass eventClass, String event, byte[] key) {
+  /** Emits a keyspace event. */
+  public void notifyEvent(EventClass eventClass, String event, byte[] key) {
     switch (eventClass) {
       case EXPIRED -> expired++;
       case EVICTED -> evicted++;
-      case NEW -> {} // what follows is the change
+      case NEW -> {} // counted by the event that follows
       default -> changes++;
     }
-    events.happened(eventClass, event, key);
+    events.onEvent(eventClass, event, key);
   }
 
   /**
-   * How many changes of keys this replica has seen since it began; those count that Redis tells
-   * events of. Not part of the state.
+   * The number of key changes since this replica started, counting those for which Redis emits
+   * events. Not replicated state.
    */
   public long changes() {
     return changes;
   }
 
   /**
-   * How many keys this replica has removed since it began, or {@link #resetCounts}, because their
-   * deadline had passed.
+   * The number of keys that this replica has expired since it started or since {@link
+   * #resetCounts}.
    */
   public long expired() {
     return expired;
   }
 
   /**
-   * How many keys the reads that this replica answered have looked up and found, since it began or
-   * {@link #resetCounts}. Not part of the state, for each read is answered by one replica; reads
-   * within a transaction, which every replica applies, do not count.
+   * The number of successful key lookups by this replica's reads since it started or since {@link
+   * #resetCounts}. Not replicated state, because each read runs on one replica. Reads within a
+   * transaction, which every replica applies, do not count.
    */
   public long hits() {
     return hits;
   }
 
-  /** The same for keys that were not there. */
+  /** The number of failed key lookups, counted like {@link #hits}. */
   public long misses() {
     return misses;
   }
 
-  /** How many keys this replica has evicted in the same time. */
+  /** The number of keys that this replica has evicted over the same period. */
   public long evicted() {
     return evicted;
   }
 
-  /** Counts expired and evicted keys, hits and misses from zero, as CONFIG RESETSTAT asks. */
+  /** Resets the expired, evicted, hit and miss counters, for CONFIG RESETSTAT. */
   public void resetCounts() {
     expired = 0;
     evicted = 0;
@@ -214,58 +219,62 @@ public final class Keyspace {
     misses = 0;
   }
 
-  /** Who hears key events from now on. */
-  public void events(KeyEvents listener) {
+  /** Sets the listener for keyspace events. */
+  public void events(KeyspaceEventListener listener) {
     events = listener;
   }
 
-  /** Who hears of keys that have another value from now on; null for nobody. */
-  public void touches(@Nullable Touches listener) {
-    touches = listener;
+  /** Sets the listener for key changes; null for none. */
+  public void changeListener(@Nullable KeyChangeListener listener) {
+    changeListener = listener;
   }
 
   private void touched(byte[] key) {
-    if (touches != null) {
-      touches.touched(key);
+    if (changeListener != null) {
+      changeListener.touched(key);
     }
   }
 
   /**
-   * Looks for keys that commands will ask for in a moment, by these very arrays, so that they need
-   * not wait for memory each. That changes no answer.
+   * Prefetches the keys that upcoming commands will look up with these same arrays, so that their
+   * cache misses overlap. Does not affect any result.
    *
-   * @param soon the first {@code count} are these keys; the array itself may be used again
+   * @param upcomingKeys holds the keys in its first {@code count} elements; the caller may reuse
+   *     the array
    */
-  public void lookAhead(byte[][] soon, int count) {
-    Lookahead next = new Lookahead(count);
+  public void prefetch(byte[][] upcomingKeys, int count) {
+    KeyPrefetcher next = new KeyPrefetcher(count);
     for (int i = 0; i < count; i++) {
-      next.add(soon[i]);
+      next.add(upcomingKeys[i]);
     }
-    next.look(this, hash);
-    ahead = next;
+    next.prefetch(this, hash);
+    prefetcher = next;
   }
 
   // ---------------------------------------------------------------- reading
 
   /**
-   * The value of a key, not to be changed, or null where there is none.
+   * Returns the value of a key, which must not be modified, or null if it does not exist.
    *
-   * @throws WrongTypeException if it is of another type
+   * @throws WrongTypeException if it has another type
    */
   public <T extends Value> @Nullable T read(byte[] key, DataType<T> type) {
-    Entry entry = use(key);
+    KeyEntry entry = access(key);
     return entry == null ? null : typed(entry, type);
   }
 
-  /** The value of a key whatever its type, not to be changed, or null where there is none. */
+  /**
+   * Returns the value of a key of any type, which must not be modified, or null if it does not
+   * exist.
+   */
   public @Nullable Value readAny(byte[] key) {
-    Entry entry = use(key);
+    KeyEntry entry = access(key);
     return entry == null ? null : visible(entry);
   }
 
-  /** The same for a look that does not count as a use of the key. */
+  /** Like {@link #readAny}, but does not count as an access to the key. */
   public @Nullable Value inspect(byte[] key) {
-    Entry entry = lookUp(key);
+    KeyEntry entry = lookUp(key);
     return entry == null ? null : visible(entry);
   }
 
@@ -275,27 +284,24 @@ public final class Keyspace {
   }
 
   /**
-   * The deadline of a key in Unix milliseconds, {@link Expirable#NEVER} if it has none or does not
-   * exist.
+   * The expiration time of a key in Unix milliseconds, or {@link Expirable#NEVER} if it has none or
+   * does not exist.
    */
-  public long deadlineMillis(byte[] key) {
-    Entry entry = lookUp(key);
-    return entry == null ? Expirable.NEVER : entry.keyDeadlineMillis();
+  public long expiresAtMillis(byte[] key) {
+    KeyEntry entry = lookUp(key);
+    return entry == null ? Expirable.NEVER : entry.keyExpiresAtMillis();
   }
 
   /**
-   * What WATCH remembers of a key: the log index of its last modification, or of the last deletion
-   * in its slot.
+   * The version that WATCH records: the log index of the key's last modification or, if it is
+   * absent, of the last deletion in its slot.
    */
   public long versionOf(byte[] key) {
-    Entry entry = live(key);
+    KeyEntry entry = live(key);
     return entry == null ? lastDeletions[slotOf(key)] : entry.version;
   }
 
-  /**
-   * The number of keys, those included whose deadline has passed and which nothing has removed yet
-   * (as in Redis).
-   */
+  /** The number of keys, including expired keys that have not been removed yet (as in Redis). */
   public long size() {
     return keys;
   }
@@ -306,47 +312,47 @@ public final class Keyspace {
     return table == null || hidden.has(slot) ? 0 : table.size;
   }
 
-  /** The number of keys that have a deadline. */
-  public int sizeWithDeadline() {
-    return keysWithDeadline;
+  /** The number of keys with a TTL. */
+  public int sizeWithTtl() {
+    return keysWithTtl;
   }
 
   /**
-   * The mean deadline of a sample of the keys that have one; 0 for none. It differs between
-   * replicas: for statistics only.
+   * The mean expiration time of a sample of the keys with a TTL; 0 if there are none. Differs
+   * between replicas, so use it only for statistics.
    */
-  public long meanDeadlineMillis() {
+  public long meanExpiresAtMillis() {
     DoubleSummaryStatistics sample = new DoubleSummaryStatistics();
-    int stride = Math.max(1, deadlines.size() / DEADLINES_SAMPLED);
-    deadlines.visit(
+    int stride = Math.max(1, expiryIndex.size() / TTL_SAMPLE_SIZE);
+    expiryIndex.visit(
         LongStream.iterate(stride / 2, rank -> rank + stride).iterator()::nextLong,
         entry -> {
-          if (entry.keyDeadlineMillis() != Expirable.NEVER) {
-            sample.accept((double) entry.keyDeadlineMillis());
+          if (entry.keyExpiresAtMillis() != Expirable.NEVER) {
+            sample.accept((double) entry.keyExpiresAtMillis());
           }
         });
     return (long) sample.getAverage();
   }
 
-  /** The keyed hash that places keys, and orders the members of large collections. */
+  /** The keyed hash that orders keys and the members of large collections. */
   public SipHash hash() {
     return hash;
   }
 
-  /** The hash by which keys are placed within their slot. */
+  /** The hash that orders a key within its slot. */
   public long hashOf(byte[] key) {
-    place(key);
-    return placedHash;
+    locate(key);
+    return locatedHash;
   }
 
-  /** The slot of a key; remembered for the key that was asked for last. */
+  /** The slot of a key; cached for the last key looked up. */
   public int slotOf(byte[] key) {
-    place(key);
-    return placedSlot;
+    locate(key);
+    return locatedSlot;
   }
 
   /**
-   * The first slot from {@code slot} on that holds keys, or {@link HashSlot#COUNT} where there is
+   * The first slot from {@code slot} on that holds keys, or {@link HashSlot#COUNT} if there is
    * none.
    */
   public int nextSlotWithKeys(int slot) {
@@ -365,34 +371,35 @@ public final class Keyspace {
   }
 
   /**
-   * Visits the live keys of a slot in the order of their hashes (as unsigned), from the first hash
-   * that is at least {@code fromHash}, until the visitor has had enough or the slot ends. Keys of
-   * equal hash come in the order of their bytes.
+   * Visits the live keys of a slot in unsigned hash order, from the first hash that is at least
+   * {@code fromHash}, until the visitor returns false or the slot ends. Keys with equal hashes are
+   * visited in byte order.
    */
-  public void visitSlot(int slot, long fromHash, KeyView visitor) {
+  public void visitSlot(int slot, long fromHash, KeyVisitor visitor) {
     SlotTable table = tables[slot];
     if (table == null || hidden.has(slot)) {
       return;
     }
     KeyRange range = table.rangeOf(fromHash);
-    int place = range.firstAtLeast(fromHash);
+    int index = range.firstAtLeast(fromHash);
     while (range != null) {
-      for (; place < range.size; place++) {
-        Entry entry = range.at(place);
+      for (; index < range.size; index++) {
+        KeyEntry entry = range.at(index);
         if (!isLive(entry)) {
           expiredSkipped++;
-        } else if (!visitor.visit(entry.key, entry.glance(), entry.keyDeadlineMillis())) {
+        } else if (!visitor.visit(entry.key, entry.peekValue(), entry.keyExpiresAtMillis())) {
           return;
         }
       }
       range = table.after(range);
-      place = 0;
+      index = 0;
     }
   }
 
   /**
-   * How many expired keys {@link #visitSlot} has skipped on this replica, and how many expired
-   * fields were hidden from reads. The difference across a logged command is alike on all replicas.
+   * The number of expired keys that {@link #visitSlot} has skipped on this replica, plus the
+   * expired fields hidden from reads. The difference across a logged command is the same on all
+   * replicas.
    */
   public long expiredSkipped() {
     return expiredSkipped;
@@ -401,90 +408,90 @@ public final class Keyspace {
   // ---------------------------------------------------------------- writing
 
   /**
-   * The value of a key, to be changed in place, or null where there is none. Say {@link #changed}
-   * after the change.
+   * Returns the value of a key for in-place modification, or null if it does not exist. Call {@link
+   * #changed} afterward.
    *
-   * @throws WrongTypeException if it is of another type
+   * @throws WrongTypeException if it has another type
    */
   public <T extends Value> @Nullable T modify(byte[] key, DataType<T> type) {
-    Entry entry = live(key);
+    KeyEntry entry = live(key);
     if (entry == null) {
       return null;
     }
     T value = typed(entry, type);
-    usage.maybeUsed(entry, key);
+    accessStats.maybeRecordAccess(entry, key);
     beforeWrite(key);
     return value;
   }
 
   /**
-   * Stores what a command has done to a value that {@link #modify} gave out, or puts a new value
-   * under a key; a deadline stays. A collection that has become empty goes, and the event of it
-   * too.
+   * Stores a value modified after {@link #modify}, or a new value, and keeps the TTL. A collection
+   * that has become empty is deleted, with an additional {@code del} event.
    */
   public void changed(byte[] key, Value value, EventClass eventClass, String event) {
-    Entry entry = live(key);
+    KeyEntry entry = live(key);
     if (value.isEmpty()) {
-      happened(eventClass, event, key);
+      notifyEvent(eventClass, event, key);
       if (entry != null) {
         delete(key, entry, EventClass.GENERIC, "del");
       }
       return;
     }
     store(key, entry, value);
-    happened(eventClass, event, key);
+    notifyEvent(eventClass, event, key);
     touched(key);
   }
 
   /**
-   * The same for a value that is not empty, without an event: what nobody hears of, such as that a
-   * consumer was seen, is nothing that anybody waits for.
+   * Stores a non-empty value without an event. For changes that no client can be blocked on, such
+   * as a consumer's seen time.
    */
   public void changed(byte[] key, Value value) {
     store(key, live(key), value);
   }
 
-  /** Recounts the bytes of a key that exists; its version stays. */
-  public void reweigh(byte[] key) {
-    weigh(key, existing(key));
+  /** Recomputes the size of an existing key without changing its version. */
+  public void recomputeSize(byte[] key) {
+    updateSize(key, existing(key));
   }
 
-  private void store(byte[] key, @Nullable Entry entry, Value value) {
+  private void store(byte[] key, @Nullable KeyEntry entry, Value value) {
     if (entry == null) {
       insert(key, value);
     } else {
       beforeWrite(key);
       overwrite(key, entry, value);
     }
-    if (entry instanceof Entry.ExpiringFields || hasDeadlines(value)) {
-      Entry stored = existing(key);
-      schedule(key, stored, stored.keyDeadlineMillis());
+    if (entry instanceof KeyEntry.ExpiringFields || hasFieldTtls(value)) {
+      KeyEntry stored = existing(key);
+      schedule(key, stored, stored.keyExpiresAtMillis());
     }
   }
 
-  private void overwrite(byte[] key, Entry entry, Value value) {
+  private void overwrite(byte[] key, KeyEntry entry, Value value) {
     entry.value(value);
     entry.version = version;
-    weigh(key, entry);
-    usage.maybeUsed(entry, key);
+    updateSize(key, entry);
+    accessStats.maybeRecordAccess(entry, key);
   }
 
-  private static boolean hasDeadlines(Value value) {
-    return value instanceof HashValue hash && hash.deadlines() > 0;
+  private static boolean hasFieldTtls(Value value) {
+    return value instanceof HashValue hash && hash.expiringFields() > 0;
   }
 
-  /** Puts a value under a key, in place of whatever was there; a deadline goes. */
+  /** Replaces any existing value of a key and clears its TTL. */
   public void put(byte[] key, Value value, EventClass eventClass, String event) {
     put(key, value, Expirable.NEVER, eventClass, event);
   }
 
   /**
-   * Puts a value that is not empty under a key, in place of whatever was there, with this deadline
-   * in Unix milliseconds or none ({@link Expirable#NEVER}). One event, whatever it replaced.
+   * Replaces any existing value of a key with a non-empty one, and sets this expiration time in
+   * Unix milliseconds, or none ({@link Expirable#NEVER}). Emits one event, regardless of what was
+   * replaced.
    */
   public void put(
-      byte[] key, Value value, long deadlineMillis, EventClass eventClass, String event) {
-    Entry entry = live(key);
+      byte[] key, Value value, long expiresAtMillis, EventClass eventClass, String event) {
+    KeyEntry entry = live(key);
     if (entry == null) {
       insert(key, value);
     } else {
@@ -492,17 +499,17 @@ public final class Keyspace {
       overwrite(key, entry, value);
       touched(key);
     }
-    if (deadlineMillis != Expirable.NEVER
-        || entry instanceof Entry.Expiring
-        || hasDeadlines(value)) {
-      schedule(key, existing(key), deadlineMillis);
+    if (expiresAtMillis != Expirable.NEVER
+        || entry instanceof KeyEntry.Expiring
+        || hasFieldTtls(value)) {
+      schedule(key, existing(key), expiresAtMillis);
     }
-    happened(eventClass, event, key);
+    notifyEvent(eventClass, event, key);
   }
 
-  /** Removes a key; whether it was there. */
+  /** Removes a key and returns whether it existed. */
   public boolean remove(byte[] key, EventClass eventClass, String event) {
-    Entry entry = live(key);
+    KeyEntry entry = live(key);
     if (entry == null) {
       return false;
     }
@@ -511,11 +518,11 @@ public final class Keyspace {
   }
 
   /**
-   * Takes a value out of a key without an event, as RENAME does on its way; null where there is
-   * none.
+   * Removes a key without an event, as RENAME does, and returns its value, or null if it does not
+   * exist.
    */
   public @Nullable Value take(byte[] key) {
-    Entry entry = live(key);
+    KeyEntry entry = live(key);
     if (entry == null) {
       return null;
     }
@@ -526,22 +533,24 @@ public final class Keyspace {
   }
 
   /**
-   * Gives a key a deadline in Unix milliseconds, or takes it away ({@link Expirable#NEVER});
-   * whether the key is there.
+   * Sets a key's expiration time in Unix milliseconds, or clears it ({@link Expirable#NEVER}).
+   * Returns whether the key exists.
    */
-  public boolean deadline(byte[] key, long deadlineMillis, String event) {
-    Entry entry = live(key);
+  public boolean setExpiresAt(byte[] key, long expiresAtMillis, String event) {
+    KeyEntry entry = live(key);
     if (entry == null) {
       return false;
     }
     beforeWrite(key);
-    usage.maybeUsed(entry, key);
-    schedule(key, entry, deadlineMillis).version = version;
-    happened(EventClass.GENERIC, event, key);
+    accessStats.maybeRecordAccess(entry, key);
+    schedule(key, entry, expiresAtMillis).version = version;
+    notifyEvent(EventClass.GENERIC, event, key);
     return true;
   }
 
-  /** Removes every key of the slots for which the predicate holds; walks keep what they need. */
+  /**
+   * Removes all keys in the slots that match the predicate. Running walks retain what they need.
+   */
   public void clear(java.util.function.IntPredicate slots) {
     for (int slot = nextSlotWithKeys(0); slot < HashSlot.COUNT; slot = nextSlotWithKeys(slot + 1)) {
       if (slots.test(slot)) {
@@ -562,20 +571,20 @@ public final class Keyspace {
 
   private void clearSlot(int slot) {
     count(table(slot), false);
-    vacate(slot); // a walk that needs the table holds it, and nobody changes it any more
+    vacate(slot); // a walk that needs the table still references it, and it is no longer modified
     lastDeletions[slot] = version;
-    if (touches != null) {
-      touches.cleared(slot);
+    if (changeListener != null) {
+      changeListener.cleared(slot);
     }
   }
 
   /**
-   * Removes the key if its deadline has passed, or else fields of its hash whose deadlines have, at
-   * most so many at once: the sweep's step, decided by the entry's machine time.
+   * Sweeps one key at the entry's replicated time: removes the key if it has expired, or otherwise
+   * a limited number of its expired hash fields.
    */
   public boolean expire(byte[] key) {
-    Entry entry = find(key);
-    if (entry == null || !isDue(entry) || hidden.has(placedSlot)) {
+    KeyEntry entry = find(key);
+    if (entry == null || !isDue(entry) || hidden.has(locatedSlot)) {
       return false;
     }
     if (isKeyDue(entry)) {
@@ -587,27 +596,27 @@ public final class Keyspace {
   }
 
   /**
-   * Calls for up to {@code limit} keys whose deadline, or that of a field, is at or before a time,
-   * in no particular order. For the leader's sweep.
+   * Visits up to {@code limit} keys that expire, or have a field that expires, at or before this
+   * time, in no particular order. For the leader's sweep.
    */
   public void due(long nowMillis, int limit, Consumer<byte[]> visitor) {
-    deadlines.due(nowMillis, limit).forEach(entry -> visitor.accept(entry.key));
+    expiryIndex.due(nowMillis, limit).forEach(entry -> visitor.accept(entry.key));
   }
 
   /** Whether a lookup at this time may have to copy a hash to hide its expired fields. */
   public boolean mayHideFields(long nowMillis) {
-    long first = firstDeadlineMillis();
+    long first = firstExpiresAtMillis();
     return hasHadFieldTtls && first != Expirable.NEVER && first <= nowMillis;
   }
 
-  /** The earliest deadline of all, or {@link Expirable#NEVER}. */
-  public long firstDeadlineMillis() {
-    return deadlines.firstMillis();
+  /** The earliest expiration time, or {@link Expirable#NEVER}. */
+  public long firstExpiresAtMillis() {
+    return expiryIndex.firstMillis();
   }
 
   // ---------------------------------------------------------------- whole slots
 
-  /** From now on just these slots are hidden. It costs by the slots, whatever they hold. */
+  /** Sets the hidden slots. The cost depends on the number of slots, not on their contents. */
   public void hide(SlotSet slots) {
     tablesOf(hidden).forEach(table -> count(table, true));
     hidden = slots;
@@ -615,18 +624,18 @@ public final class Keyspace {
     hiddenBytes = bytesOfSlots(hidden);
   }
 
-  /** Forgets the keys of the hidden slots, unheard; none is hidden then. */
+  /** Drops the keys of the hidden slots without events, and unhides the slots. */
   public void dropHidden() {
     hidden.stream().forEach(this::vacate);
     hide(SlotSet.NONE);
   }
 
-  /** Removes all keys and fields of these slots, which are shown, whose deadlines have passed. */
+  /** Removes all expired keys and fields in these slots, which must not be hidden. */
   public void expireAll(SlotSet slots) {
-    List<Entry> due = new ArrayList<>();
+    List<KeyEntry> due = new ArrayList<>();
     for (SlotTable table : tablesOf(slots)) {
-      if (table.deadlines != null) {
-        table.deadlines.heap.due(now, Integer.MAX_VALUE, due::add);
+      if (table.expiry != null) {
+        table.expiry.heap.due(now, Integer.MAX_VALUE, due::add);
       }
     }
     due.forEach(entry -> live(entry.key));
@@ -637,131 +646,135 @@ public final class Keyspace {
     return tablesOf(slots).stream().mapToLong(table -> table.size).sum();
   }
 
-  /** What the keys of these slots count for in {@link #bytes}. */
+  /** The contribution of these slots to {@link #bytes}. */
   public long bytesOfSlots(SlotSet slots) {
     return slots.stream().mapToLong(this::bytesOfSlot).sum();
   }
 
-  /** The same of one slot. */
+  /** The contribution of one slot to {@link #bytes}. */
   public long bytesOfSlot(int slot) {
     SlotTable table = tables[slot];
     return table == null
         ? 0
-        : table.bytes
-            + (table.deadlines == null ? 0 : DEADLINE_BYTES * table.deadlines.heap.size());
+        : table.bytes + (table.expiry == null ? 0 : TTL_BYTES * table.expiry.heap.size());
   }
 
   private List<SlotTable> tablesOf(SlotSet slots) {
     return slots.stream().filter(slot -> tables[slot] != null).mapToObj(this::table).toList();
   }
 
-  /** Takes a table into all sums and lists, or out of them. */
+  /** Adds a table to all totals and indexes, or removes it from them. */
   private void count(SlotTable table, boolean in) {
     int sign = in ? 1 : -1;
     keys += (long) sign * table.size;
     entryBytes += sign * table.bytes;
-    keysWithDeadline += sign * table.keysWithDeadline;
+    keysWithTtl += sign * table.keysWithTtl;
     if (in) {
       occupied[table.slot >>> 6] |= 1L << table.slot;
-      deadlines.attach(table);
+      expiryIndex.attach(table);
     } else {
       occupied[table.slot >>> 6] &= ~(1L << table.slot);
-      deadlines.detach(table);
+      expiryIndex.detach(table);
     }
   }
 
   // ---------------------------------------------------------------- memory
 
-  /** About the bytes that keys and values take in the heap; the same on all replicas. */
+  /** The approximate heap size of the keys and values; the same on all replicas. */
   public long bytes() {
     return EMPTY_BYTES + bytesOfEntries() + hiddenBytes;
   }
 
   long bytesOfEntries() {
-    return entryBytes + DEADLINE_BYTES * deadlines.size();
+    return entryBytes + TTL_BYTES * expiryIndex.size();
   }
 
-  static long bytesOf(Entry entry) {
-    return entry.bytes() + (entry instanceof Entry.Expiring ? DEADLINE_BYTES : 0);
+  static long bytesOf(KeyEntry entry) {
+    return entry.bytes() + (entry instanceof KeyEntry.Expiring ? TTL_BYTES : 0);
   }
 
-  SlotDeadlines deadlines() {
-    return deadlines;
+  SlotExpiryIndex expiryIndex() {
+    return expiryIndex;
   }
 
-  /** Whether the settings let any of the keys go. */
+  /** Whether the settings allow evicting any key. */
   public boolean canEvict() {
-    MemorySettings settings = usage.settings();
-    return settings.evicts() && (settings.policy().takesAnyKey() ? keys : keysWithDeadline) > 0;
+    MemorySettings settings = accessStats.settings();
+    return settings.evicts() && (settings.policy().evictsAnyKey() ? keys : keysWithTtl) > 0;
   }
 
   /**
-   * Removes a key to make room, unless it has changed since it was chosen, or the settings have and
-   * do not let it go.
+   * Evicts a key, unless it has changed since it was selected or the settings no longer allow
+   * evicting it.
    */
   public void evict(byte[] key, long chosenVersion) {
-    Entry entry = live(key);
-    MemorySettings settings = usage.settings();
+    KeyEntry entry = live(key);
+    MemorySettings settings = accessStats.settings();
     if (entry != null
         && entry.version == chosenVersion
         && !hidden.has(slotOf(key))
         && settings.evicts()
-        && (settings.policy().takesAnyKey() || entry.keyDeadlineMillis() != Expirable.NEVER)) {
+        && (settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER)) {
       delete(key, entry, EventClass.EVICTED, "evicted");
     }
   }
 
-  /** What notes the uses of keys. */
-  public Usage usage() {
-    return usage;
+  /** The tracker of key accesses. */
+  public AccessStats accessStats() {
+    return accessStats;
   }
 
-  /** Uses a key, whoever asks; whether it exists. */
+  /** Records an access to a key, even for a NO-TOUCH client, and returns whether it exists. */
   public boolean touch(byte[] key) {
-    Entry entry = lookUp(key);
+    KeyEntry entry = lookUp(key);
     if (entry != null) {
-      usage.used(entry, key);
+      accessStats.recordAccess(entry, key);
     }
     return entry != null;
   }
 
-  /** For how long a key that exists was not used. Differs between replicas: see {@link Usage}. */
+  /** The idle time of an existing key. Differs between replicas: see {@link AccessStats}. */
   public int idleSeconds(byte[] key) {
-    return usage.idleSeconds(existing(key));
+    return accessStats.idleSeconds(existing(key));
   }
 
-  /** The counter of its uses, 0 to 255, likewise. */
+  /** The LFU counter of an existing key, 0 to 255. Differs between replicas. */
   public int frequency(byte[] key) {
-    return usage.frequency(existing(key));
+    return accessStats.frequency(existing(key));
   }
 
   /**
-   * Takes over what another server has seen of a key that exists; what is not known is negative.
+   * Sets the access statistics of an existing key to those from another server. Negative values
+   * mean unknown.
    */
-  public void assumeUse(byte[] key, long idleSeconds, int frequency) {
-    usage.assume(existing(key), idleSeconds, frequency);
+  public void setAccessStats(byte[] key, long idleSeconds, int frequency) {
+    accessStats.set(existing(key), idleSeconds, frequency);
   }
 
   // ---------------------------------------------------------------- walks, snapshots
 
-  /** Begins a walk over all keys as they are now. Null if the most walks are running. */
-  public @Nullable Walk beginWalk(Walk.Visitor visitor) {
+  /**
+   * Starts a walk over all keys as they are now. Returns null if the maximum number of walks is
+   * running.
+   */
+  public @Nullable KeyspaceWalk beginWalk(KeyspaceWalk.Visitor visitor) {
     return beginWalk(Arrays.copyOf(tables, tables.length), visitor);
   }
 
-  /** The same over some slots. */
-  public @Nullable Walk beginWalk(SlotSet slots, Walk.Visitor visitor) {
+  /** Starts a walk over these slots only. */
+  public @Nullable KeyspaceWalk beginWalk(SlotSet slots, KeyspaceWalk.Visitor visitor) {
     @Nullable SlotTable[] some = new SlotTable[HashSlot.COUNT];
     tablesOf(slots).forEach(table -> some[table.slot] = table);
     return beginWalk(some, visitor);
   }
 
-  private @Nullable Walk beginWalk(@Nullable SlotTable[] cut, Walk.Visitor visitor) {
-    for (int lane = 0; lane < walks.length; lane++) {
-      if (walks[lane] == null) {
+  private @Nullable KeyspaceWalk beginWalk(
+      @Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
+    for (int walkIndex = 0; walkIndex < walks.length; walkIndex++) {
+      if (walks[walkIndex] == null) {
         lastWalk++;
-        Walk walk = new Walk(this, lane, lastWalk, cut, visitor);
-        walks[lane] = walk;
+        KeyspaceWalk walk = new KeyspaceWalk(this, walkIndex, lastWalk, snapshotTables, visitor);
+        walks[walkIndex] = walk;
         walksRunning++;
         return walk;
       }
@@ -769,19 +782,19 @@ public final class Keyspace {
     return null;
   }
 
-  void endWalk(Walk walk) {
-    if (walks[walk.lane] == walk) {
-      walks[walk.lane] = null;
+  void endWalk(KeyspaceWalk walk) {
+    if (walks[walk.walkIndex] == walk) {
+      walks[walk.walkIndex] = null;
       walksRunning--;
     }
   }
 
-  /** Puts back a key as a snapshot holds it. */
-  public void restore(byte[] key, Value value, long deadlineMillis, long keyVersion) {
+  /** Restores a key from a snapshot. */
+  public void restore(byte[] key, Value value, long expiresAtMillis, long keyVersion) {
     version = keyVersion;
     insert(key, value);
-    if (deadlineMillis != Expirable.NEVER || hasDeadlines(value)) {
-      schedule(key, existing(key), deadlineMillis);
+    if (expiresAtMillis != Expirable.NEVER || hasFieldTtls(value)) {
+      schedule(key, existing(key), expiresAtMillis);
     }
   }
 
@@ -790,14 +803,14 @@ public final class Keyspace {
     return lastDeletions[slot];
   }
 
-  /** Puts back the log index of the last deletion in a slot. */
+  /** Restores the log index of the last deletion in a slot. */
   public void lastDeletion(int slot, long index) {
     lastDeletions[slot] = index;
   }
 
-  // ---------------------------------------------------------------- inside
+  // ---------------------------------------------------------------- internals
 
-  private <T extends Value> T typed(Entry entry, DataType<T> type) {
+  private <T extends Value> T typed(KeyEntry entry, DataType<T> type) {
     Value value = visible(entry);
     if (!type.holds(value)) {
       throw new WrongTypeException();
@@ -806,14 +819,15 @@ public final class Keyspace {
   }
 
   /**
-   * The value as it is now: to a read, a copy of a hash without the fields that are due. That is
-   * until the sweep has removed them, so seldom; a copy shares what it does not change.
+   * Returns the value as of now. A read gets a copy of a hash without its expired fields. This is
+   * rare, because it only happens until the sweep removes them, and the copy shares all unchanged
+   * data.
    */
-  private Value visible(Entry entry) {
+  private Value visible(KeyEntry entry) {
     Value value = entry.value();
     if (!writing && isDue(entry) && value instanceof HashValue hash) {
       HashValue left = hash.copy();
-      left.removeDue(now, Long.MAX_VALUE);
+      left.removeExpired(now, Long.MAX_VALUE);
       // Each field that is removed, and the leaves that the copy shares.
       expiredSkipped += hash.size() - left.size() + hash.size() / 1024;
       return left;
@@ -821,17 +835,17 @@ public final class Keyspace {
     return value;
   }
 
-  private @Nullable Entry find(byte[] key) {
-    place(key);
-    KeyRange range = maybeRange(placedSlot, placedHash);
+  private @Nullable KeyEntry find(byte[] key) {
+    locate(key);
+    KeyRange range = maybeRange(locatedSlot, locatedHash);
     if (range == null) {
       return null;
     }
-    int place = range.find(placedHash, key);
-    return place < 0 ? null : range.at(place);
+    int index = range.find(locatedHash, key);
+    return index < 0 ? null : range.at(index);
   }
 
-  /** The range that a key of this slot and hash belongs to; null where the slot has no keys. */
+  /** Returns the range for a key with this slot and hash, or null if the slot has no keys. */
   @Nullable KeyRange maybeRange(int slot, long hashOfKey) {
     KeyRange range = onlyRanges[slot];
     if (range == null) {
@@ -841,19 +855,19 @@ public final class Keyspace {
     return range;
   }
 
-  private Entry existing(byte[] key) {
-    Entry entry = find(key);
+  private KeyEntry existing(byte[] key) {
+    KeyEntry entry = find(key);
     if (entry == null) {
-      throw new AssertionError("a key that was just put is not in slot " + placedSlot);
+      throw new AssertionError("key that was just stored is missing from slot " + locatedSlot);
     }
     return entry;
   }
 
-  /** What lives under a key; a read's lookup is counted. */
+  /** Returns the live entry of a key, and counts a hit or miss for a read. */
   @SuppressWarnings(
-      "ReferenceEquality") // the same argument, not the same key: MGET a a looks twice
-  private @Nullable Entry lookUp(byte[] key) {
-    Entry entry = live(key);
+      "ReferenceEquality") // compares arguments, not keys: MGET a a counts two lookups
+  private @Nullable KeyEntry lookUp(byte[] key) {
+    KeyEntry entry = live(key);
     if (entry == null) {
       events.missed(key);
     }
@@ -868,20 +882,20 @@ public final class Keyspace {
     return entry;
   }
 
-  private @Nullable Entry use(byte[] key) {
-    Entry entry = lookUp(key);
+  private @Nullable KeyEntry access(byte[] key) {
+    KeyEntry entry = lookUp(key);
     if (entry != null) {
-      usage.maybeUsed(entry, key);
+      accessStats.maybeRecordAccess(entry, key);
     }
     return entry;
   }
 
-  private @Nullable Entry live(byte[] key) {
-    Entry entry = find(key);
+  private @Nullable KeyEntry live(byte[] key) {
+    KeyEntry entry = find(key);
     if (entry == null || !isDue(entry)) {
       return entry;
     }
-    if (!writing || hidden.has(placedSlot)) {
+    if (!writing || hidden.has(locatedSlot)) {
       return isLive(entry) ? entry : null;
     }
     if (isKeyDue(entry)) {
@@ -892,87 +906,87 @@ public final class Keyspace {
     return find(key);
   }
 
-  private boolean isLive(Entry entry) {
+  private boolean isLive(KeyEntry entry) {
     if (!isDue(entry)) {
       return true;
     }
     if (isKeyDue(entry)) {
-      metDeadlineAhead |= entry.keyDeadlineMillis() > machineTime;
+      needsClockAdvance |= entry.keyExpiresAtMillis() > replicatedTime;
       return false;
     }
     HashValue hash = (HashValue) entry.value();
-    long due = hash.due(now);
-    metDeadlineAhead |= due > hash.due(machineTime);
+    long due = hash.expiredCount(now);
+    needsClockAdvance |= due > hash.expiredCount(replicatedTime);
     return due < hash.size();
   }
 
-  private boolean isDue(Entry entry) {
-    return entry instanceof Entry.Expiring expiring && expiring.deadlineMillis() <= now;
+  private boolean isDue(KeyEntry entry) {
+    return entry instanceof KeyEntry.Expiring expiring && expiring.expiresAtMillis() <= now;
   }
 
-  private boolean isKeyDue(Entry entry) {
-    long deadline = entry.keyDeadlineMillis();
-    return deadline != Expirable.NEVER && deadline <= now;
+  private boolean isKeyDue(KeyEntry entry) {
+    long expiresAt = entry.keyExpiresAtMillis();
+    return expiresAt != Expirable.NEVER && expiresAt <= now;
   }
 
-  private void removeDueFields(byte[] key, Entry entry, long limit) {
+  private void removeDueFields(byte[] key, KeyEntry entry, long limit) {
     beforeWrite(key);
     HashValue hash = (HashValue) entry.value();
-    hash.removeDue(now, limit);
-    happened(EventClass.HASH, "hexpired", key);
+    hash.removeExpired(now, limit);
+    notifyEvent(EventClass.HASH, "hexpired", key);
     if (hash.isEmpty()) {
       delete(key, entry, EventClass.GENERIC, "del");
     } else {
-      weigh(key, entry);
-      schedule(key, entry, entry.keyDeadlineMillis()).version = version;
+      updateSize(key, entry);
+      schedule(key, entry, entry.keyExpiresAtMillis()).version = version;
     }
   }
 
   private void insert(byte[] key, Value value) {
-    place(key);
-    SlotTable table = tables[placedSlot];
+    locate(key);
+    SlotTable table = tables[locatedSlot];
     if (table == null) {
-      table = new SlotTable(placedSlot, lastWalk); // born after every running walk's cut
-      tables[placedSlot] = table;
-      onlyRanges[placedSlot] = table.first();
-      occupied[placedSlot >>> 6] |= 1L << placedSlot;
+      table = new SlotTable(locatedSlot, lastWalk); // created after every running walk started
+      tables[locatedSlot] = table;
+      onlyRanges[locatedSlot] = table.first();
+      occupied[locatedSlot >>> 6] |= 1L << locatedSlot;
     }
-    KeyRange range = table.rangeOf(placedHash);
+    KeyRange range = table.rangeOf(locatedHash);
     beforeWrite(table, range);
-    int place = range.find(placedHash, key);
-    if (place >= 0) {
-      throw new AssertionError("a key is inserted that is there already, in slot " + placedSlot);
+    int index = range.find(locatedHash, key);
+    if (index >= 0) {
+      throw new AssertionError("inserted key already exists in slot " + locatedSlot);
     }
-    Entry entry = new Entry(key, value, version);
-    weigh(key, entry);
-    usage.created(entry);
-    range.insert(-1 - place, placedHash, entry);
+    KeyEntry entry = new KeyEntry(key, value, version);
+    updateSize(key, entry);
+    accessStats.created(entry);
+    range.insert(-1 - index, locatedHash, entry);
     table.size++;
     keys++;
     if (table.maybeSplit(range)) {
-      onlyRanges[placedSlot] = null;
+      onlyRanges[locatedSlot] = null;
     }
-    happened(EventClass.NEW, "new", key);
+    notifyEvent(EventClass.NEW, "new", key);
     touched(key);
   }
 
-  private void delete(byte[] key, Entry entry, EventClass eventClass, String event) {
+  private void delete(byte[] key, KeyEntry entry, EventClass eventClass, String event) {
     beforeWrite(key);
     unlink(key, entry);
-    happened(eventClass, event, key);
+    notifyEvent(eventClass, event, key);
   }
 
-  private void unlink(byte[] key, Entry entry) {
-    place(key);
-    SlotTable table = table(placedSlot);
-    KeyRange range = table.rangeOf(placedHash);
-    range.delete(range.find(placedHash, key));
-    forget(table, entry);
+  private void unlink(byte[] key, KeyEntry entry) {
+    locate(key);
+    SlotTable table = table(locatedSlot);
+    KeyRange range = table.rangeOf(locatedHash);
+    range.delete(range.find(locatedHash, key));
+    subtractEntry(table, entry);
     touched(key);
     keys--;
-    lastDeletions[placedSlot] = version;
+    lastDeletions[locatedSlot] = version;
     if (--table.size == 0) {
-      vacate(placedSlot);
+      vacate(locatedSlot);
       return;
     }
     KeyRange buddy = table.maybeBuddy(range);
@@ -983,91 +997,97 @@ public final class Keyspace {
   }
 
   /**
-   * Gives a key this deadline or none, and its entry the form that this and the deadlines of its
-   * fields ask for; the entry that stands there now.
+   * Sets or clears a key's expiration time, converts its entry to the class that this and its field
+   * TTLs require, and returns the resulting entry.
    */
-  private Entry schedule(byte[] key, Entry entry, long keyDeadline) {
-    long fieldDeadline = entry.fieldDeadlineMillis();
+  private KeyEntry schedule(byte[] key, KeyEntry entry, long keyExpiresAt) {
+    long fieldExpiresAt = entry.fieldExpiresAtMillis();
     SlotTable table = table(slotOf(key));
     int more =
-        (keyDeadline == Expirable.NEVER ? 0 : 1)
-            - (entry.keyDeadlineMillis() == Expirable.NEVER ? 0 : 1);
-    keysWithDeadline += more;
-    table.keysWithDeadline += more;
-    if (fieldDeadline != Expirable.NEVER) {
+        (keyExpiresAt == Expirable.NEVER ? 0 : 1)
+            - (entry.keyExpiresAtMillis() == Expirable.NEVER ? 0 : 1);
+    keysWithTtl += more;
+    table.keysWithTtl += more;
+    if (fieldExpiresAt != Expirable.NEVER) {
       hasHadFieldTtls = true;
-      Entry.ExpiringFields expiring =
-          entry instanceof Entry.ExpiringFields already ? already : entry.expiringFields();
-      become(key, entry, expiring);
-      expiring.keyDeadlineMillis(keyDeadline);
-      deadlines.schedule(
+      KeyEntry.ExpiringFields expiring =
+          entry instanceof KeyEntry.ExpiringFields already ? already : entry.expiringFields();
+      swapEntry(key, entry, expiring);
+      expiring.keyExpiresAtMillis(keyExpiresAt);
+      expiryIndex.schedule(
           table,
           expiring,
-          keyDeadline == Expirable.NEVER ? fieldDeadline : Math.min(keyDeadline, fieldDeadline));
+          keyExpiresAt == Expirable.NEVER
+              ? fieldExpiresAt
+              : Math.min(keyExpiresAt, fieldExpiresAt));
       return expiring;
     }
-    boolean isPlain = entry instanceof Entry.Expiring && !(entry instanceof Entry.ExpiringFields);
-    if (keyDeadline != Expirable.NEVER) {
-      Entry.Expiring expiring = isPlain ? (Entry.Expiring) entry : entry.expiring();
-      become(key, entry, expiring);
-      deadlines.schedule(table, expiring, keyDeadline);
+    boolean isPlain =
+        entry instanceof KeyEntry.Expiring && !(entry instanceof KeyEntry.ExpiringFields);
+    if (keyExpiresAt != Expirable.NEVER) {
+      KeyEntry.Expiring expiring = isPlain ? (KeyEntry.Expiring) entry : entry.expiring();
+      swapEntry(key, entry, expiring);
+      expiryIndex.schedule(table, expiring, keyExpiresAt);
       return expiring;
     }
-    Entry lasting = entry instanceof Entry.Expiring ? entry.lasting() : entry;
-    become(key, entry, lasting);
-    return lasting;
+    KeyEntry persistent = entry instanceof KeyEntry.Expiring ? entry.persistent() : entry;
+    swapEntry(key, entry, persistent);
+    return persistent;
   }
 
-  @SuppressWarnings("ReferenceEquality") // an entry that stays as it is
-  private void become(byte[] key, Entry entry, Entry other) {
+  @SuppressWarnings("ReferenceEquality") // the entry may be unchanged
+  private void swapEntry(byte[] key, KeyEntry entry, KeyEntry other) {
     if (entry != other) {
-      if (entry instanceof Entry.Expiring expiring) {
-        deadlines.cancel(table(slotOf(key)), expiring);
+      if (entry instanceof KeyEntry.Expiring expiring) {
+        expiryIndex.cancel(table(slotOf(key)), expiring);
       }
       replace(key, other);
     }
   }
 
-  private void weigh(byte[] key, Entry entry) {
-    long grown = entry.weigh();
-    if (grown != 0) { // the table is far in memory
+  private void updateSize(byte[] key, KeyEntry entry) {
+    long grown = entry.recomputeSize();
+    if (grown != 0) { // accessing the table is a likely cache miss
       entryBytes += grown;
       table(slotOf(key)).bytes += grown;
     }
   }
 
-  private void forget(SlotTable table, Entry entry) {
+  private void subtractEntry(SlotTable table, KeyEntry entry) {
     entryBytes -= entry.bytes();
     table.bytes -= entry.bytes();
-    if (entry instanceof Entry.Expiring expiring) {
-      deadlines.cancel(table, expiring);
-      if (entry.keyDeadlineMillis() != Expirable.NEVER) {
-        keysWithDeadline--;
-        table.keysWithDeadline--;
+    if (entry instanceof KeyEntry.Expiring expiring) {
+      expiryIndex.cancel(table, expiring);
+      if (entry.keyExpiresAtMillis() != Expirable.NEVER) {
+        keysWithTtl--;
+        table.keysWithTtl--;
       }
     }
   }
 
-  private void replace(byte[] key, Entry entry) {
-    place(key);
-    KeyRange range = table(placedSlot).rangeOf(placedHash);
-    range.entries[range.find(placedHash, key)] = entry;
+  private void replace(byte[] key, KeyEntry entry) {
+    locate(key);
+    KeyRange range = table(locatedSlot).rangeOf(locatedHash);
+    range.entries[range.find(locatedHash, key)] = entry;
   }
 
   private void beforeWrite(byte[] key) {
     if (walksRunning > 0) {
-      place(key);
-      KeyRange range = maybeRange(placedSlot, placedHash);
-      if (range == null || isAwaited(range)) {
-        SlotTable table = table(placedSlot);
-        beforeWrite(table, table.rangeOf(placedHash));
+      locate(key);
+      KeyRange range = maybeRange(locatedSlot, locatedHash);
+      if (range == null || hasPendingWalk(range)) {
+        SlotTable table = table(locatedSlot);
+        beforeWrite(table, table.rangeOf(locatedHash));
       }
     }
   }
 
-  /** Whether a walk may not have visited the range: the table, far in memory, must be asked. */
-  private boolean isAwaited(KeyRange range) {
-    for (Walk walk : walks) {
+  /**
+   * Whether some walk may not have visited the range. Only then is the table accessed, which is a
+   * likely cache miss.
+   */
+  private boolean hasPendingWalk(KeyRange range) {
+    for (KeyspaceWalk walk : walks) {
       if (walk != null && !range.visitedBy(walk)) {
         return true;
       }
@@ -1077,7 +1097,7 @@ public final class Keyspace {
 
   private void beforeWrite(SlotTable table, KeyRange range) {
     if (walksRunning > 0) {
-      for (Walk walk : walks) {
+      for (KeyspaceWalk walk : walks) {
         if (walk != null) {
           walk.maybeVisit(table, range);
         }
@@ -1099,22 +1119,21 @@ public final class Keyspace {
     return table;
   }
 
-  @SuppressWarnings(
-      "ReferenceEquality") // the same array object is the same key: that is the quick way
-  private void place(byte[] key) {
-    if (key != placedKey) {
-      int known = ahead.placeOf(key);
+  @SuppressWarnings("ReferenceEquality") // fast path: the same array is the same key
+  private void locate(byte[] key) {
+    if (key != locatedKey) {
+      int known = prefetcher.indexOf(key);
       if (known >= 0) {
-        placed(key, ahead.slot(known), ahead.hash(known));
+        cacheLocation(key, prefetcher.slot(known), prefetcher.hash(known));
       } else {
-        placed(key, HashSlot.of(key), hash.hash(key));
+        cacheLocation(key, HashSlot.of(key), hash.hash(key));
       }
     }
   }
 
-  private void placed(byte[] key, int slot, long hashOfKey) {
-    placedKey = key;
-    placedSlot = slot;
-    placedHash = hashOfKey;
+  private void cacheLocation(byte[] key, int slot, long hashOfKey) {
+    locatedKey = key;
+    locatedSlot = slot;
+    locatedHash = hashOfKey;
   }
 }

@@ -3,12 +3,14 @@ package io.flotilla.statemachine.keyspace;
 import java.util.Map;
 
 /**
- * The cluster's settings on memory.
+ * The cluster's memory settings.
  *
- * @param maxBytes maxmemory: of all replicas on one node together; 0 for no bound
- * @param samples maxmemory-samples: so many keys are looked at for each that goes
- * @param logFactor lfu-log-factor: the greater, the more uses it takes to raise a key's counter
- * @param decayMinutes lfu-decay-time: an unused key's counter falls by one in this time; 0 never
+ * @param maxBytes maxmemory: the total for all replicas on one node; 0 for no limit
+ * @param samples maxmemory-samples: the number of keys sampled per evicted key
+ * @param logFactor lfu-log-factor: the higher it is, the more accesses it takes to increment a
+ *     key's counter
+ * @param decayMinutes lfu-decay-time: the idle time after which a key's counter decreases by one; 0
+ *     for never
  */
 public record MemorySettings(
     long maxBytes, EvictionPolicy policy, int samples, int logFactor, int decayMinutes) {
@@ -16,13 +18,13 @@ public record MemorySettings(
   public static final MemorySettings DEFAULTS =
       new MemorySettings(0, EvictionPolicy.NOEVICTION, 5, 10, 1);
 
-  /** The feature level that brought eviction. */
+  /** The feature level that introduced eviction. */
   private static final int LEVEL = 2;
 
-  /** More samples choose no better. */
+  /** More samples do not improve the selection. */
   private static final int MAX_SAMPLES = 64;
 
-  /** What these settings, by their names in CONFIG, mean at a feature level. */
+  /** Parses these settings, keyed by their CONFIG names, for a feature level. */
   public static MemorySettings of(Map<String, String> values, int featureLevel) {
     return new MemorySettings(
         number(values, "maxmemory", 0),
@@ -43,7 +45,7 @@ public record MemorySettings(
     }
   }
 
-  /** Whether keys go when memory is full. */
+  /** Whether keys are evicted when memory is full. */
   public boolean evicts() {
     return maxBytes > 0 && policy != EvictionPolicy.NOEVICTION;
   }

@@ -14,22 +14,22 @@ import org.jspecify.annotations.Nullable;
  *   11 ──────────────────►  11…
  * </pre>
  *
- * <p>The directory is indexed by the top bits of the hash, so walking it walks the keys in hash
- * order whatever its size. A range that grows too large splits in two; only when it already uses
- * all bits of the directory does the directory double, which copies references and no keys: a slot
- * that holds a whole data set (one hash tag) never stalls. Two neighbours that have become small
- * join again. Source: Fagin, Nievergelt, Pippenger, Strong, "Extendible hashing", 1979.
+ * <p>The directory is indexed by the top bits of the hash, so iterating over it yields the keys in
+ * hash order at any size. A range that grows too large splits in two. The directory doubles only if
+ * that range already uses all of its bits, and doubling copies references but no keys, so a slot
+ * that holds a whole dataset (one hash tag) never stalls. Two neighbors that have become small are
+ * merged. Source: Fagin, Nievergelt, Pippenger, Strong, "Extendible hashing", 1979.
  */
 final class SlotTable {
   /**
-   * Neighbours join when they hold at most this many keys together: well below the split, so that
-   * they do not flap.
+   * Neighbors are merged when they hold at most this many keys together. It is well below the split
+   * threshold, to avoid flapping.
    */
   private static final int JOIN_KEYS = KeyRange.MAX_KEYS / 4;
 
   /**
-   * The deepest directory: 2²⁴ ranges hold more keys than fit a heap. Ranges at this depth grow
-   * past their bound instead.
+   * Maximum directory depth: 2²⁴ ranges hold more keys than fit in a heap. Ranges at this depth
+   * grow past their limit instead of splitting.
    */
   private static final int MAX_DEPTH = 24;
 
@@ -37,14 +37,14 @@ final class SlotTable {
   private KeyRange[] directory;
   private int depth;
   int size;
-  int keysWithDeadline;
+  int keysWithTtl;
 
   /** The sum of its entries' bytes. */
   long bytes;
 
-  SlotDeadlines.@Nullable OfSlot deadlines;
+  SlotExpiryIndex.@Nullable SlotHeap expiry;
 
-  /** An empty table that needs no visit of any walk that has begun, up to this number. */
+  /** Creates an empty table that no walk up to this number needs to visit. */
   SlotTable(int slot, int lastWalk) {
     this.slot = slot;
     this.directory = new KeyRange[] {new KeyRange(0, 0, lastWalk)};
@@ -55,7 +55,8 @@ final class SlotTable {
   }
 
   /**
-   * Splits the range if it has outgrown its bound, and tells. The caller has let walks visit it.
+   * Splits the range if it exceeds its limit, and returns whether it did. The caller must have let
+   * walks visit it.
    */
   boolean maybeSplit(KeyRange range) {
     if (range.size <= KeyRange.MAX_KEYS || range.depth == MAX_DEPTH) {
@@ -70,14 +71,14 @@ final class SlotTable {
       directory = wider;
       depth++;
     }
-    place(range.half(0));
-    place(range.half(1));
+    install(range.half(0));
+    install(range.half(1));
     return true;
   }
 
   /**
-   * The range that could join with this one after a deletion, or the range itself where there is
-   * none.
+   * Returns the range that this one can be merged with after a deletion, or the range itself if
+   * there is none.
    */
   KeyRange maybeBuddy(KeyRange range) {
     if (range.depth == 0 || range.size > JOIN_KEYS / 2) {
@@ -88,12 +89,12 @@ final class SlotTable {
     return buddy.depth == range.depth && buddy.size + range.size <= JOIN_KEYS ? buddy : range;
   }
 
-  /** Joins two neighbours. The caller has let walks visit both. */
+  /** Merges two neighbors. The caller must have let walks visit both. */
   void join(KeyRange one, KeyRange other) {
-    place(one.prefix < other.prefix ? one.joined(other) : other.joined(one));
+    install(one.prefix < other.prefix ? one.joined(other) : other.joined(one));
   }
 
-  private void place(KeyRange range) {
+  private void install(KeyRange range) {
     int shift = depth - range.depth;
     Arrays.fill(directory, range.prefix << shift, (range.prefix + 1) << shift, range);
   }

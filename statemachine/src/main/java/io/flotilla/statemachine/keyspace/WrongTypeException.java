@@ -1,8 +1,8 @@
 package io.flotilla.statemachine.keyspace;
 
 /**
- * A command met a key that holds another type; the kernel turns it into Redis's reply. Without a
- * stack: it is an answer.
+ * Thrown when a command accesses a key of another type. The executor converts it to Redis's error
+ * reply. Has no stack trace, because it is expected.
  */
 public final class WrongTypeException extends RuntimeException {
   private static final long serialVersionUID = 1;

@@ -1,6 +1,4 @@
-/**
- * Key to value: type checks, deadlines, versions for WATCH, and the slot as the unit of everything.
- */
+/** The key-value store, organized by hash slot: type checks, TTLs and versions for WATCH. */
 @NullMarked
 package io.flotilla.statemachine.keyspace;
 

@@ -1,13 +1,13 @@
 package io.flotilla.statemachine.log;
 
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 
 /**
- * A batch's name, unique for ever: who gathered it, in which life of that process, and as which of
- * its batches. A node that lost the leadership recognises by it what it had proposed.
+ * Globally unique ID of a batch: the proposing node, its process incarnation, and a sequence
+ * number. A node that lost leadership uses it to recognize its own proposals.
  *
  * @param node the proposing node
- * @param incarnation a number that each start of that node draws again
- * @param number counted up from 1 in each incarnation, over all shards
+ * @param incarnation a number drawn on each start of that node
+ * @param number counts up from 1 in each incarnation, across all shards
  */
 public record BatchId(NodeId node, long incarnation, long number) {}

@@ -18,15 +18,15 @@ import io.flotilla.proto.log.Settle;
 import io.flotilla.proto.log.Sweep;
 import io.flotilla.proto.log.Unpack;
 import io.flotilla.proto.log.Withdraw;
-import io.flotilla.statemachine.access.Rights;
-import io.flotilla.statemachine.access.RuleException;
+import io.flotilla.statemachine.acl.AclRuleException;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.ids.NodeId;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -38,7 +38,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Entries as bytes, for ever.
+ * Encodes and decodes log entries. The format must stay readable forever.
  *
  * <pre>
  *   entry   := 0x01 batch | 0x02 ControlEntry (protobuf) | 0x03 budget batch             0x03 from feature level 3 on
@@ -50,9 +50,9 @@ import org.jspecify.annotations.Nullable;
  *   argument := block := length:varint byte*
  * </pre>
  *
- * <p>A batch is the hot path and is a plain notation of its own; everything else is protobuf. Ratis
- * has a checksum on every log record, so there is none here. Golden bytes in the tests keep both
- * readable.
+ * <p>Batches are the hot path and use a simple custom encoding; everything else is protobuf. Ratis
+ * checksums every log record, so there is no checksum here. Golden bytes in the tests keep both
+ * formats readable.
  */
 public final class EntryCodec {
   private static final int BATCH = 1;
@@ -64,9 +64,9 @@ public final class EntryCodec {
 
   private EntryCodec() {}
 
-  /** Writes an entry. A batch's {@link Item.LocalRead}s are left out. */
-  public static void encode(Entry entry, ByteSink sink) {
-    if (entry instanceof Entry.Batch batch) {
+  /** Writes an entry. A batch's {@link BatchItem.LocalRead}s are skipped. */
+  public static void encode(LogEntry entry, ByteSink sink) {
+    if (entry instanceof LogEntry.Batch batch) {
       encodeBatch(batch, sink);
     } else {
       sink.u8(CONTROL);
@@ -75,8 +75,8 @@ public final class EntryCodec {
     }
   }
 
-  /** The bytes of an entry. */
-  public static byte[] encode(Entry entry) {
+  /** Encodes an entry into a new array. */
+  public static byte[] encode(LogEntry entry) {
     ByteSink sink = new ByteSink(256);
     encode(entry, sink);
     return sink.toByteArray();
@@ -85,9 +85,9 @@ public final class EntryCodec {
   /**
    * Reads an entry.
    *
-   * @throws CorruptException if these are not the bytes of an entry
+   * @throws CorruptException if the bytes are not a valid entry
    */
-  public static Entry decode(ByteBuffer bytes) {
+  public static LogEntry decode(ByteBuffer bytes) {
     ByteSource source = new ByteSource(bytes);
     int kind = source.u8();
     return switch (kind) {
@@ -97,11 +97,11 @@ public final class EntryCodec {
               source,
               new EntryBudget(source.varint(), source.varint(), source.varint(), source.varint()));
       case CONTROL -> decodeControl(source.raw(source.remaining()));
-      default -> throw new CorruptException("an entry of unknown kind " + kind);
+      default -> throw new CorruptException("log entry has unknown kind " + kind);
     };
   }
 
-  private static void encodeBatch(Entry.Batch batch, ByteSink sink) {
+  private static void encodeBatch(LogEntry.Batch batch, ByteSink sink) {
     EntryBudget budget = batch.budget();
     if (budget == null) {
       sink.u8(BATCH);
@@ -110,32 +110,32 @@ public final class EntryCodec {
       sink.varint(budget.replyBytes()).varint(budget.steps());
     }
     sink.raw(HexFormat.of().parseHex(batch.id().node().hex()), 0, NODE_BYTES);
-    sink.u64(batch.id().incarnation()).varint(batch.id().number()).varint(batch.stampMillis());
+    sink.u64(batch.id().incarnation()).varint(batch.id().number()).varint(batch.timestampMillis());
     int count = 0;
-    for (Item item : batch.items()) {
-      if (!(item instanceof Item.LocalRead)) {
+    for (BatchItem item : batch.items()) {
+      if (!(item instanceof BatchItem.LocalRead)) {
         count++;
       }
     }
     sink.varint(count);
     Consumer<byte[]> blocks = sink::block;
-    for (Item item : batch.items()) {
+    for (BatchItem item : batch.items()) {
       encodeItem(item, sink, blocks);
     }
   }
 
-  private static void encodeItem(Item item, ByteSink sink, Consumer<byte[]> blocks) {
+  private static void encodeItem(BatchItem item, ByteSink sink, Consumer<byte[]> blocks) {
     switch (item) {
-      case Item.Single single -> {
+      case BatchItem.Single single -> {
         facts(single.overLimit(), single.caller(), sink);
         sink.varint((long) single.argv().length << 1);
         arguments(single.argv(), blocks);
       }
-      case Item.Transaction transaction -> {
+      case BatchItem.Transaction transaction -> {
         facts(false, transaction.caller(), sink);
         sink.varint((long) transaction.commands().size() << 1 | 1);
         sink.varint(transaction.watched().size());
-        for (Item.Watched watched : transaction.watched()) {
+        for (BatchItem.Watched watched : transaction.watched()) {
           sink.block(watched.key()).signed(watched.version());
         }
         for (byte[][] argv : transaction.commands()) {
@@ -143,10 +143,10 @@ public final class EntryCodec {
           arguments(argv, blocks);
         }
       }
-      case Item.Parcel parcel ->
+      case BatchItem.Chunked chunked ->
           sink.varint(FACTS)
-              .block(ItemFacts.newBuilder().setParcel(parcel.number()).build().toByteArray());
-      case Item.LocalRead read -> {}
+              .block(ItemFacts.newBuilder().setParcel(chunked.chunkedId()).build().toByteArray());
+      case BatchItem.LocalRead read -> {}
     }
   }
 
@@ -156,8 +156,8 @@ public final class EntryCodec {
     }
   }
 
-  /** An item as a parcel has it. Long arguments are not copied. */
-  public static ByteString pack(Item item) {
+  /** Encodes an item to be sent in chunks. Long arguments are not copied. */
+  public static ByteString pack(BatchItem item) {
     List<ByteString> parts = new ArrayList<>();
     ByteSink sink = new ByteSink(UNCOPIED_BYTES);
     encodeItem(
@@ -177,64 +177,66 @@ public final class EntryCodec {
     return ByteString.copyFrom(parts);
   }
 
-  /** The item in a parcel. */
-  public static Item unpack(ByteString parcel) {
-    return decodeItem(ByteSource.of(parcel), Rights.ALL);
+  /** Decodes an item from its reassembled chunks. */
+  public static BatchItem unpack(ByteString chunked) {
+    return decodeItem(ByteSource.of(chunked), Permissions.ALL);
   }
 
-  private static Entry.Batch decodeBatch(ByteSource source, @Nullable EntryBudget budget) {
+  private static LogEntry.Batch decodeBatch(ByteSource source, @Nullable EntryBudget budget) {
     NodeId node = new NodeId(HexFormat.of().formatHex(source.raw(NODE_BYTES)));
     BatchId id = new BatchId(node, source.u64(), source.varint());
-    long stamp = source.varint();
+    long timestamp = source.varint();
     int count = source.count(1);
-    List<Item> items = new ArrayList<>(count);
-    Rights before = Rights.ALL;
+    List<BatchItem> items = new ArrayList<>(count);
+    Permissions previousCaller = Permissions.ALL;
     for (int i = 0; i < count; i++) {
-      Item item = decodeItem(source, before);
-      before = item.caller();
+      BatchItem item = decodeItem(source, previousCaller);
+      previousCaller = item.caller();
       items.add(item);
     }
     source.end();
-    return new Entry.Batch(id, stamp, items, budget);
+    return new LogEntry.Batch(id, timestamp, items, budget);
   }
 
-  private static Item decodeItem(ByteSource source, Rights before) {
-    long head = source.varint();
+  private static BatchItem decodeItem(ByteSource source, Permissions previousCaller) {
+    long tag = source.varint();
     boolean overLimit = false;
-    Rights caller = Rights.ALL;
-    if (head == FACTS) {
+    Permissions caller = Permissions.ALL;
+    if (tag == FACTS) {
       ItemFacts facts = facts(source.block());
       if (facts.getParcel() != 0) {
-        return new Item.Parcel(facts.getParcel());
+        return new BatchItem.Chunked(facts.getParcel());
       }
       overLimit = facts.getOverLimit();
-      caller = caller(facts, before);
-      head = source.varint();
+      caller = caller(facts, previousCaller);
+      tag = source.varint();
     }
-    return (head & 1) == 0
-        ? new Item.Single(argv(source, head >>> 1), overLimit, caller)
-        : transaction(source, head >>> 1, caller);
+    return (tag & 1) == 0
+        ? new BatchItem.Single(argv(source, tag >>> 1), overLimit, caller)
+        : transaction(source, tag >>> 1, caller);
   }
 
-  /** Mostly it is the one of the item before, which is read already. */
-  private static Rights caller(ItemFacts facts, Rights before) {
+  /** Reuses the previous item's parsed permissions, which are usually the same. */
+  private static Permissions caller(ItemFacts facts, Permissions previousCaller) {
     String text = facts.getCaller().toString(StandardCharsets.ISO_8859_1);
     try {
-      return text.isEmpty() ? Rights.ALL : text.equals(before.text()) ? before : Rights.parse(text);
-    } catch (RuleException e) {
-      throw new CorruptException("the rights of a caller cannot be read: " + e.getMessage());
+      return text.isEmpty()
+          ? Permissions.ALL
+          : text.equals(previousCaller.text()) ? previousCaller : Permissions.parse(text);
+    } catch (AclRuleException e) {
+      throw new CorruptException("cannot parse caller permissions: " + e.getMessage());
     }
   }
 
-  private static void facts(boolean overLimit, Rights caller, ByteSink sink) {
-    if (overLimit || !caller.areAll()) {
-      ByteString rights =
-          ByteString.copyFrom(caller.areAll() ? "" : caller.text(), StandardCharsets.ISO_8859_1);
+  private static void facts(boolean overLimit, Permissions caller, ByteSink sink) {
+    if (overLimit || !caller.allowsAll()) {
+      ByteString permissions =
+          ByteString.copyFrom(caller.allowsAll() ? "" : caller.text(), StandardCharsets.ISO_8859_1);
       sink.varint(FACTS)
           .block(
               ItemFacts.newBuilder()
                   .setOverLimit(overLimit)
-                  .setCaller(rights)
+                  .setCaller(permissions)
                   .build()
                   .toByteArray());
     }
@@ -244,31 +246,32 @@ public final class EntryCodec {
     try {
       return ItemFacts.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      throw new CorruptException("the facts of an item cannot be read: " + e.getMessage());
+      throw new CorruptException("cannot parse ItemFacts: " + e.getMessage());
     }
   }
 
-  private static Item.Transaction transaction(ByteSource source, long size, Rights caller) {
+  private static BatchItem.Transaction transaction(
+      ByteSource source, long size, Permissions caller) {
     if (!source.mayHave(size)) {
       throw new CorruptException(
-          "a transaction of " + size + " commands in " + source.remaining() + " bytes");
+          "invalid transaction: " + size + " commands in " + source.remaining() + " bytes");
     }
     int watches = source.count(2);
-    List<Item.Watched> watched = new ArrayList<>(watches);
+    List<BatchItem.Watched> watched = new ArrayList<>(watches);
     for (int i = 0; i < watches; i++) {
-      watched.add(new Item.Watched(source.block(), source.signed()));
+      watched.add(new BatchItem.Watched(source.block(), source.signed()));
     }
     List<byte[][]> commands = new ArrayList<>((int) size);
     for (long i = 0; i < size; i++) {
       commands.add(argv(source, source.varint()));
     }
-    return new Item.Transaction(watched, commands, caller);
+    return new BatchItem.Transaction(watched, commands, caller);
   }
 
   private static byte[][] argv(ByteSource source, long count) {
     if (count < 1 || !source.mayHave(count)) {
       throw new CorruptException(
-          "a command of " + count + " arguments in " + source.remaining() + " bytes");
+          "invalid command: " + count + " arguments in " + source.remaining() + " bytes");
     }
     byte[][] argv = new byte[(int) count][];
     for (int i = 0; i < argv.length; i++) {
@@ -277,127 +280,131 @@ public final class EntryCodec {
     return argv;
   }
 
-  private static ControlEntry control(Entry entry) {
-    ControlEntry.Builder control = ControlEntry.newBuilder().setStampMillis(entry.stampMillis());
+  private static ControlEntry control(LogEntry entry) {
+    ControlEntry.Builder control =
+        ControlEntry.newBuilder().setStampMillis(entry.timestampMillis());
     switch (entry) {
-      case Entry.Batch batch ->
+      case LogEntry.Batch batch ->
           throw new IllegalArgumentException("a batch is not a control entry");
-      case Entry.Advance advance -> control.setAdvance(Advance.getDefaultInstance());
-      case Entry.Sweep sweep -> {
+      case LogEntry.Advance advance -> control.setAdvance(Advance.getDefaultInstance());
+      case LogEntry.Sweep sweep -> {
         Sweep.Builder keys = Sweep.newBuilder();
         sweep.keys().forEach(key -> keys.addKeys(UnsafeByteOperations.unsafeWrap(key)));
         control.setSweep(keys);
       }
-      case Entry.Evict evict -> {
+      case LogEntry.Evict evict -> {
         Evict.Builder keys = Evict.newBuilder();
-        for (Item.Watched each : evict.keys()) {
+        for (BatchItem.Watched each : evict.keys()) {
           keys.addKeys(UnsafeByteOperations.unsafeWrap(each.key())).addVersions(each.version());
         }
         control.setEvict(keys);
       }
-      case Entry.Genesis genesis ->
+      case LogEntry.Genesis genesis ->
           control.setGenesis(
               Genesis.newBuilder()
                   .setHashKey0(genesis.hash().k0())
                   .setHashKey1(genesis.hash().k1()));
-      case Entry.Own own ->
+      case LogEntry.Own own ->
           control.setOwn(
               Own.newBuilder().addAllSlots(own.slots().stream().map(EntryCodec::range).toList()));
-      case Entry.Check check -> control.setCheck(Check.newBuilder().setCheckId(check.checkId()));
-      case Entry.Settle settle ->
+      case LogEntry.Check check -> control.setCheck(Check.newBuilder().setCheckId(check.checkId()));
+      case LogEntry.Settle settle ->
           control.setSettle(
               Settle.newBuilder()
                   .setVersion(settle.version())
                   .addAllSettings(settings(settle.settings())));
-      case Entry.Withdraw withdraw ->
+      case LogEntry.Withdraw withdraw ->
           control.setWithdraw(
               Withdraw.newBuilder()
                   .setIndex(withdraw.waiter().index())
-                  .setPlace(withdraw.waiter().place()));
-      case Entry.Libraries all ->
+                  .setPlace(withdraw.waiter().position()));
+      case LogEntry.Libraries all ->
           control.setLibraries(
               Libraries.newBuilder().setVersion(all.version()).addAllTexts(all.texts()));
-      case Entry.Move move -> control.setMove(move.step());
-      case Entry.Piece piece ->
+      case LogEntry.Move move -> control.setMove(move.step());
+      case LogEntry.Chunk chunk ->
           control.setPiece(
               Piece.newBuilder()
-                  .setParcel(piece.parcel())
-                  .setPlace(piece.place())
-                  .setContent(piece.content()));
-      case Entry.Unpack unpack -> control.setUnpack(Unpack.newBuilder().setParcel(unpack.parcel()));
-      case Entry.Raise raise ->
+                  .setParcel(chunk.chunkedId())
+                  .setPlace(chunk.chunkIndex())
+                  .setContent(chunk.content()));
+      case LogEntry.Unpack unpack ->
+          control.setUnpack(Unpack.newBuilder().setParcel(unpack.chunkedId()));
+      case LogEntry.Raise raise ->
           control.setRaise(Raise.newBuilder().setFeatureLevel(raise.featureLevel()));
     }
     return control.build();
   }
 
-  private static Entry decodeControl(byte[] bytes) {
+  private static LogEntry decodeControl(byte[] bytes) {
     ControlEntry control;
     try {
       control = ControlEntry.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      throw new CorruptException("a control entry that is none: " + e.getMessage());
+      throw new CorruptException("cannot parse control entry: " + e.getMessage());
     }
-    long stamp = control.getStampMillis();
+    long timestamp = control.getStampMillis();
     return switch (control.getKindCase()) {
-      case ADVANCE -> new Entry.Advance(stamp);
+      case ADVANCE -> new LogEntry.Advance(timestamp);
       case SWEEP ->
-          new Entry.Sweep(
-              stamp,
+          new LogEntry.Sweep(
+              timestamp,
               control.getSweep().getKeysList().stream().map(ByteString::toByteArray).toList());
-      case EVICT -> new Entry.Evict(stamp, victims(control.getEvict()));
+      case EVICT -> new LogEntry.Evict(timestamp, victims(control.getEvict()));
       case GENESIS ->
-          new Entry.Genesis(
-              stamp,
+          new LogEntry.Genesis(
+              timestamp,
               new SipHash(control.getGenesis().getHashKey0(), control.getGenesis().getHashKey1()));
       case OWN ->
-          new Entry.Own(
-              stamp, control.getOwn().getSlotsList().stream().map(EntryCodec::range).toList());
-      case CHECK -> new Entry.Check(stamp, control.getCheck().getCheckId());
+          new LogEntry.Own(
+              timestamp, control.getOwn().getSlotsList().stream().map(EntryCodec::range).toList());
+      case CHECK -> new LogEntry.Check(timestamp, control.getCheck().getCheckId());
       case SETTLE ->
-          new Entry.Settle(
-              stamp,
+          new LogEntry.Settle(
+              timestamp,
               control.getSettle().getVersion(),
               settings(control.getSettle().getSettingsList()));
       case WITHDRAW ->
-          new Entry.Withdraw(
-              stamp,
+          new LogEntry.Withdraw(
+              timestamp,
               new Waiter.Name(control.getWithdraw().getIndex(), control.getWithdraw().getPlace()));
       case LIBRARIES ->
-          new Entry.Libraries(
-              stamp, control.getLibraries().getVersion(), control.getLibraries().getTextsList());
-      case MOVE -> new Entry.Move(stamp, control.getMove());
+          new LogEntry.Libraries(
+              timestamp,
+              control.getLibraries().getVersion(),
+              control.getLibraries().getTextsList());
+      case MOVE -> new LogEntry.Move(timestamp, control.getMove());
       case PIECE ->
-          new Entry.Piece(
-              stamp,
+          new LogEntry.Chunk(
+              timestamp,
               control.getPiece().getParcel(),
               control.getPiece().getPlace(),
               control.getPiece().getContent());
-      case UNPACK -> new Entry.Unpack(stamp, control.getUnpack().getParcel());
-      case RAISE -> new Entry.Raise(stamp, control.getRaise().getFeatureLevel());
+      case UNPACK -> new LogEntry.Unpack(timestamp, control.getUnpack().getParcel());
+      case RAISE -> new LogEntry.Raise(timestamp, control.getRaise().getFeatureLevel());
       case KIND_NOT_SET ->
-          throw new CorruptException("a control entry of a kind that this release does not know");
+          throw new CorruptException("control entry kind is not supported by this version");
     };
   }
 
-  private static List<Item.Watched> victims(Evict evict) {
+  private static List<BatchItem.Watched> victims(Evict evict) {
     if (evict.getKeysCount() != evict.getVersionsCount()) {
       throw new CorruptException(
-          "an eviction of "
+          "invalid eviction entry: "
               + evict.getKeysCount()
-              + " keys by "
+              + " keys but "
               + evict.getVersionsCount()
               + " versions");
     }
-    List<Item.Watched> keys = new ArrayList<>(evict.getKeysCount());
+    List<BatchItem.Watched> keys = new ArrayList<>(evict.getKeysCount());
     for (int i = 0; i < evict.getKeysCount(); i++) {
-      keys.add(new Item.Watched(evict.getKeys(i).toByteArray(), evict.getVersions(i)));
+      keys.add(new BatchItem.Watched(evict.getKeys(i).toByteArray(), evict.getVersions(i)));
     }
     return keys;
   }
 
-  /** A range of slots as protobuf. */
-  public static io.flotilla.proto.log.SlotRange range(Entry.SlotRange range) {
+  /** Converts a slot range to protobuf. */
+  public static io.flotilla.proto.log.SlotRange range(LogEntry.SlotRange range) {
     return io.flotilla.proto.log.SlotRange.newBuilder()
         .setFirst(range.first())
         .setLast(range.last())
@@ -405,22 +412,22 @@ public final class EntryCodec {
         .build();
   }
 
-  /** A range of slots from protobuf. */
-  public static Entry.SlotRange range(io.flotilla.proto.log.SlotRange range) {
-    return new Entry.SlotRange(range.getFirst(), range.getLast(), range.getEpoch());
+  /** Converts a slot range from protobuf. */
+  public static LogEntry.SlotRange range(io.flotilla.proto.log.SlotRange range) {
+    return new LogEntry.SlotRange(range.getFirst(), range.getLast(), range.getEpoch());
   }
 
-  /** Slots as protobuf. */
+  /** Converts slots to protobuf. */
   public static List<io.flotilla.proto.log.SlotRange> ranges(SlotSet slots) {
-    return slots.ranges((first, last) -> range(new Entry.SlotRange(first, last, 0)));
+    return slots.ranges((first, last) -> range(new LogEntry.SlotRange(first, last, 0)));
   }
 
-  /** Slots from protobuf. */
+  /** Converts slots from protobuf. */
   public static SlotSet slots(List<io.flotilla.proto.log.SlotRange> ranges) {
     return SlotSet.of(ranges, range -> range.getFirst(), range -> range.getLast());
   }
 
-  /** Settings as protobuf, in the order of their names. */
+  /** Converts settings to protobuf, sorted by name. */
   public static List<Setting> settings(Map<String, String> settings) {
     List<Setting> list = new ArrayList<>();
     new TreeMap<>(settings)
@@ -429,7 +436,7 @@ public final class EntryCodec {
     return list;
   }
 
-  /** Settings from protobuf, in the order of their names. */
+  /** Converts settings from protobuf, sorted by name. */
   public static Map<String, String> settings(List<Setting> list) {
     Map<String, String> settings = new TreeMap<>();
     list.forEach(setting -> settings.put(setting.getName(), setting.getValue()));

@@ -1,4 +1,4 @@
-/** What may stand in a Raft log for ever: the kinds of entries and their codec. */
+/** The Raft log entry types and their codec. The format must stay readable forever. */
 @NullMarked
 package io.flotilla.statemachine.log;
 

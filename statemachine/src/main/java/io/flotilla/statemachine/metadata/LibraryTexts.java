@@ -10,38 +10,38 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The libraries of functions in the metadata: names and texts, which nothing here reads. */
+/** The function libraries in the metadata: names and sources. The sources are opaque here. */
 final class LibraryTexts {
   final NavigableMap<String, Library> byName = new TreeMap<>();
   private final SequencedMap<String, Library> deleted = new LinkedHashMap<>();
   private long version;
 
-  /** The index of the entry that replaced them last. */
+  /** The index of the entry that last replaced the libraries. */
   long version() {
     return version;
   }
 
-  /** Whether it has these and no others. */
-  boolean are(List<Library> all) {
+  /** Whether the stored libraries are exactly these. */
+  boolean matches(List<Library> all) {
     return all.size() == byName.size() && all.stream().allMatch(this::has);
   }
 
   private boolean has(Library library) {
-    Library now = byName.get(library.getName());
-    return now != null && now.getCode().equals(library.getCode());
+    Library current = byName.get(library.getName());
+    return current != null && current.getCode().equals(library.getCode());
   }
 
-  /** Takes these in the place of all; one that stays as it is keeps its version. */
+  /** Replaces all libraries. An unchanged library keeps its version. */
   void replace(long index, List<Library> all) {
-    Set<String> gone = new TreeSet<>(byName.keySet());
+    Set<String> removed = new TreeSet<>(byName.keySet());
     for (Library library : all) {
-      gone.remove(library.getName());
+      removed.remove(library.getName());
       deleted.remove(library.getName());
       if (!has(library)) {
         byName.put(library.getName(), library.toBuilder().setVersion(index).build());
       }
     }
-    for (String name : gone) {
+    for (String name : removed) {
       byName.remove(name);
       deleted.put(name, Library.newBuilder().setName(name).setVersion(index).build());
       if (deleted.size() > MetadataLimits.MAX_DELETED_LIBRARIES) {

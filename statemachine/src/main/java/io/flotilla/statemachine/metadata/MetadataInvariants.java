@@ -13,97 +13,101 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * All that must hold of the metadata, in one place: of every state, and between a state and the
- * next.
+ * Checks all invariants of the metadata: those of a single state, and those between consecutive
+ * states.
  *
- * <p>Tests run it after every step, and {@link MetadataSnapshot} before it trusts a snapshot. It
- * works on the message of a state, not on the machine, so it shares no code with what it checks.
+ * <p>Tests run it after every step, and {@link MetadataSnapshot} runs it before trusting a
+ * snapshot. It works on the state's protobuf message rather than on the state machine, so it shares
+ * no code with what it checks.
  */
 public final class MetadataInvariants {
   private MetadataInvariants() {}
 
-  /** Thrown when the metadata contradicts itself. */
-  public static final class Broken extends IllegalStateException {
+  /** Thrown when the metadata is inconsistent. */
+  public static final class ViolationException extends IllegalStateException {
     private static final long serialVersionUID = 1L;
 
-    Broken(String what) {
-      super(what);
+    ViolationException(String message) {
+      super(message);
     }
   }
 
   /** Checks one state. */
   public static void check(MetadataState state) {
     if (state.getClusterId().isEmpty()) {
-      need(
+      require(
           state.equals(MetadataState.getDefaultInstance()),
-          "an unformed cluster has something in it");
+          "an unformed cluster has non-empty state");
       return;
     }
-    need(state.getEpoch() >= 1, "epoch " + state.getEpoch());
-    need(state.getFeatureLevel() >= 1, "feature level " + state.getFeatureLevel());
-    need(state.getSettingsVersion() <= state.getVersion(), "the settings are newer than the state");
+    require(state.getEpoch() >= 1, "epoch " + state.getEpoch());
+    require(state.getFeatureLevel() >= 1, "feature level " + state.getFeatureLevel());
+    require(
+        state.getSettingsVersion() <= state.getVersion(), "the settings are newer than the state");
 
     Set<String> retired = new LinkedHashSet<>(state.getRetiredNodesList());
-    need(retired.size() == state.getRetiredNodesCount(), "a retired id stands twice");
+    require(retired.size() == state.getRetiredNodesCount(), "duplicate retired node id");
     Set<String> nodes = new LinkedHashSet<>();
     Set<String> names = new LinkedHashSet<>();
     int voters = 0;
     for (Node node : state.getNodesList()) {
-      need(nodes.add(node.getId()), "node id " + node.getId() + " stands twice");
-      need(names.add(node.getName()), "node name " + node.getName() + " stands twice");
-      need(!retired.contains(node.getId()), "retired id " + node.getId() + " has come back");
-      need(
+      require(nodes.add(node.getId()), "node id " + node.getId() + " is duplicated");
+      require(names.add(node.getName()), "node name " + node.getName() + " is duplicated");
+      require(!retired.contains(node.getId()), "retired id " + node.getId() + " is in use again");
+      require(
           node.getFeatureLevel() >= state.getFeatureLevel(),
           "node " + node.getName() + " is below the feature level");
       voters += node.getMetadataVoter() ? 1 : 0;
     }
-    need(voters >= 1 && voters <= MetadataLimits.MAX_METADATA_VOTERS, voters + " metadata voters");
+    require(
+        voters >= 1 && voters <= MetadataLimits.MAX_METADATA_VOTERS, voters + " metadata voters");
 
     Map<Integer, Shard> shards = new LinkedHashMap<>();
     Map<String, Shard> shardsById = new LinkedHashMap<>();
     Set<String> groups = new LinkedHashSet<>();
     for (Shard shard : state.getShardsList()) {
       String name = "shard " + shard.getNumber();
-      need(shards.put(shard.getNumber(), shard) == null, name + " stands twice");
-      need(shardsById.put(shard.getId(), shard) == null, name + " has another's id");
-      need(groups.add(shard.getGroupId()), name + " has another's group");
-      need(shard.getReplicasCount() >= 1, name + " has no replica");
-      need(
+      require(shards.put(shard.getNumber(), shard) == null, name + " is duplicated");
+      require(shardsById.put(shard.getId(), shard) == null, name + " has a duplicate id");
+      require(groups.add(shard.getGroupId()), name + " has a duplicate group id");
+      require(shard.getReplicasCount() >= 1, name + " has no replica");
+      require(
           new LinkedHashSet<>(shard.getReplicasList()).size() == shard.getReplicasCount(),
-          name + " has a replica twice");
-      need(nodes.containsAll(shard.getReplicasList()), name + " has a replica on no node");
-      need(
+          name + " has a duplicate replica");
+      require(
+          nodes.containsAll(shard.getReplicasList()), name + " has a replica on an unknown node");
+      require(
           shard.getPreferredLeader().isEmpty()
               || shard.getReplicasList().contains(shard.getPreferredLeader()),
-          name + " prefers a stranger");
-      need(
+          name + " has a preferred leader that is not a replica");
+      require(
           shard.getLeader().isEmpty() || shard.getReplicasList().contains(shard.getLeader()),
-          name + " is led by a stranger");
-      need(
+          name + " has a leader that is not a replica");
+      require(
           shard.getEpoch() >= 1 && shard.getEpoch() <= state.getEpoch(),
           name + " has epoch " + shard.getEpoch());
     }
 
     for (Shard removed : state.getRemovedShardsList()) {
-      need(
+      require(
           groups.add(removed.getGroupId()) && !shards.containsKey(removed.getNumber()),
-          "removed shard " + removed.getNumber() + " has come back");
+          "removed shard " + removed.getNumber() + " is in use again");
     }
 
     int next = 0;
     for (OwnedSlots owned : state.getSlotsList()) {
       SlotRange range = owned.getRange();
-      need(range.getFirst() == next, "slot " + next + " has no owner, or two");
-      need(range.getLast() >= range.getFirst(), "an empty range at slot " + range.getFirst());
-      need(
+      require(range.getFirst() == next, "slot " + next + " has no owner, or two");
+      require(range.getLast() >= range.getFirst(), "an empty range at slot " + range.getFirst());
+      require(
           shards.containsKey(owned.getShardNumber()),
-          "slot " + range.getFirst() + " is owned by no shard");
-      need(
+          "slot " + range.getFirst() + " is owned by an unknown shard");
+      require(
           owned.getEpoch() >= 1 && owned.getEpoch() <= state.getEpoch(),
           "slot epoch " + owned.getEpoch());
       next = range.getLast() + 1;
     }
-    need(
+    require(
         next == MetadataLimits.SLOTS,
         "slots from " + next + " on have no owner, or there are too many");
 
@@ -112,11 +116,11 @@ public final class MetadataInvariants {
     Set<Integer> moving = new LinkedHashSet<>();
     for (Migration migration : state.getMigrationsList()) {
       String name = "migration " + migration.getId();
-      need(!ended.contains(migration.getId()), name + " has ended and goes on");
+      require(!ended.contains(migration.getId()), name + " is both ended and active");
       Shard from = shardsById.get(migration.getFromShard());
       Shard to = shardsById.get(migration.getToShard());
       if (from == null || to == null || from.equals(to)) {
-        throw new Broken(name + " has no two shards");
+        throw new ViolationException(name + " does not have two distinct existing shards");
       }
       int owner =
           migration.getPhase() == MigrationPhase.MIGRATION_PHASE_COMMITTED
@@ -124,55 +128,60 @@ public final class MetadataInvariants {
               : from.getNumber();
       for (SlotRange range : migration.getSlotsList()) {
         for (int slot = range.getFirst(); slot <= range.getLast(); slot++) {
-          need(moving.add(slot), "slot " + slot + " is in two migrations");
-          need(owners[slot] == owner, name + " does not fit the owner of slot " + slot);
+          require(moving.add(slot), "slot " + slot + " is in two migrations");
+          require(owners[slot] == owner, name + " does not match the owner of slot " + slot);
         }
       }
     }
   }
 
-  /** Checks what may change from one state to the next. */
+  /** Checks the transition from one state to the next. */
   public static void checkStep(MetadataState before, MetadataState after) {
     check(after);
-    need(after.getVersion() >= before.getVersion(), "the version went back");
-    need(
+    require(after.getVersion() >= before.getVersion(), "the version decreased");
+    require(
         after.equals(before) == (after.getVersion() == before.getVersion()),
-        "a change without a new version, or none with");
-    need(after.getEpoch() >= before.getEpoch(), "the epoch went back");
-    need(after.getFeatureLevel() >= before.getFeatureLevel(), "the feature level went back");
-    need(
+        "the version must change exactly when the state changes");
+    require(after.getEpoch() >= before.getEpoch(), "the epoch decreased");
+    require(after.getFeatureLevel() >= before.getFeatureLevel(), "the feature level decreased");
+    require(
         before.getClusterId().isEmpty() || before.getClusterId().equals(after.getClusterId()),
         "the cluster id changed");
-    need(
+    require(
         new LinkedHashSet<>(after.getRetiredNodesList()).containsAll(before.getRetiredNodesList()),
-        "a retired id was forgotten");
+        "a retired id was dropped");
 
-    Set<String> gone = new LinkedHashSet<>();
-    before.getNodesList().forEach(n -> gone.add(n.getId()));
-    after.getNodesList().forEach(n -> gone.remove(n.getId()));
-    need(after.getRetiredNodesList().containsAll(gone), "a node left without being retired");
+    Set<String> removedNodes = new LinkedHashSet<>();
+    before.getNodesList().forEach(n -> removedNodes.add(n.getId()));
+    after.getNodesList().forEach(n -> removedNodes.remove(n.getId()));
+    require(
+        after.getRetiredNodesList().containsAll(removedNodes), "a node left without being retired");
 
     Map<String, Shard> shards = new LinkedHashMap<>();
     after.getShardsList().forEach(s -> shards.put(s.getId(), s));
-    for (Shard was : before.getShardsList()) {
-      Shard is = shards.get(was.getId());
-      if (is == null) {
-        need(
+    for (Shard oldShard : before.getShardsList()) {
+      Shard newShard = shards.get(oldShard.getId());
+      if (newShard == null) {
+        require(
             after.getRemovedShardsList().stream()
-                .anyMatch(removed -> removed.getId().equals(was.getId())),
-            "shard " + was.getNumber() + " has vanished");
+                .anyMatch(removed -> removed.getId().equals(oldShard.getId())),
+            "shard " + oldShard.getNumber() + " disappeared without being removed");
         continue;
       }
-      need(
-          is.getNumber() == was.getNumber() && is.getGroupId().equals(was.getGroupId()),
-          "a shard changed its names");
-      need(is.getEpoch() >= was.getEpoch(), "the epoch of shard " + was.getNumber() + " went back");
-      need(
-          is.getLeaderTerm() >= was.getLeaderTerm(),
-          "the term of shard " + was.getNumber() + " went back");
-      need(
-          is.getLeader().equals(was.getLeader()) || is.getEpoch() > was.getEpoch(),
-          "shard " + was.getNumber() + " changed its leader within an epoch");
+      require(
+          newShard.getNumber() == oldShard.getNumber()
+              && newShard.getGroupId().equals(oldShard.getGroupId()),
+          "a shard changed its number or group id");
+      require(
+          newShard.getEpoch() >= oldShard.getEpoch(),
+          "the epoch of shard " + oldShard.getNumber() + " decreased");
+      require(
+          newShard.getLeaderTerm() >= oldShard.getLeaderTerm(),
+          "the term of shard " + oldShard.getNumber() + " decreased");
+      require(
+          newShard.getLeader().equals(oldShard.getLeader())
+              || newShard.getEpoch() > oldShard.getEpoch(),
+          "shard " + oldShard.getNumber() + " changed its leader within an epoch");
     }
     if (before.getClusterId().isEmpty()) {
       return;
@@ -180,7 +189,7 @@ public final class MetadataInvariants {
     int[] ownersBefore = owners(before);
     int[] ownersAfter = owners(after);
     for (int slot = 0; slot < MetadataLimits.SLOTS; slot++) {
-      need(
+      require(
           ownersBefore[slot] == ownersAfter[slot] || after.getEpoch() > before.getEpoch(),
           "slot " + slot + " changed its owner within an epoch");
     }
@@ -196,9 +205,9 @@ public final class MetadataInvariants {
     return owners;
   }
 
-  private static void need(boolean holds, String otherwise) {
+  private static void require(boolean holds, String message) {
     if (!holds) {
-      throw new Broken(otherwise);
+      throw new ViolationException(message);
     }
   }
 }

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.metadata;
 
 /**
- * The bounds of the metadata; every replica must hold the same, so they are constants of the
+ * Limits of the metadata. Every replica must enforce the same ones, so they are constants of the
  * feature level, not settings.
  */
 public final class MetadataLimits {
@@ -10,26 +10,21 @@ public final class MetadataLimits {
   /** Redis Cluster's number of slots. */
   public static final int SLOTS = 16384;
 
-  /**
-   * Redis Cluster's own recommendation for the size of a cluster; every view is built over all
-   * nodes.
-   */
+  /** Redis Cluster's recommended maximum cluster size. Every view is built over all nodes. */
   public static final int MAX_NODES = 1000;
 
-  /**
-   * As many shards as nodes can lead one each; also keeps shard numbers in 16 bits with room to
-   * spare.
-   */
+  /** Allows each node to lead one shard, and keeps shard numbers well within 16 bits. */
   public static final int MAX_SHARDS = 1000;
 
   /**
-   * Voters of one shard: each more costs a copy and slows the majority; five survive two failures.
+   * Voters of one shard. Each additional one costs a copy and slows the quorum; five survive two
+   * failures.
    */
   public static final int MAX_REPLICAS = 7;
 
   /**
-   * Voters of the metadata group (ARCHITECTURE §8: three to five); one more stands while a voter is
-   * replaced.
+   * Voters of the metadata group (docs/architecture.md#metadata-group: three to five), plus one
+   * while a voter is being replaced.
    */
   public static final int MAX_METADATA_VOTERS = 6;
 
@@ -40,42 +35,46 @@ public final class MetadataLimits {
   public static final int MAX_VALUE_BYTES = 64 * 1024;
 
   /**
-   * Bytes of all libraries of functions together, and so of one: they travel in one entry, which
-   * the log of any node must hold. Common ones have a few KiB.
+   * Total bytes of all function libraries. They are replicated in one entry, which must fit in any
+   * node's log. Typical libraries have a few KiB.
    */
   public static final int MAX_LIBRARY_BYTES = 1024 * 1024;
 
   /**
-   * Libraries of functions: a replica that starts runs the top level of each, up to 10 ms apiece.
+   * Number of function libraries. A starting replica runs the top level of each, for up to 10 ms
+   * apiece.
    */
   public static final int MAX_LIBRARIES = 256;
 
   /**
-   * How many names of deleted libraries are remembered, for clients that are still telling the
-   * other nodes to delete them.
+   * Number of deleted library names that are remembered, for clients that are still sending the
+   * deletion to the other nodes.
    */
   public static final int MAX_DELETED_LIBRARIES = 64;
 
   /**
-   * Settings, users and libraries each: far above use, far below what would make a snapshot long.
+   * Number of settings, users and libraries, each. Far above normal use, and low enough to keep
+   * snapshots small.
    */
   public static final int MAX_OBJECTS = 10_000;
 
-  /** Migrations under way at once: each is driven by itself, and each batch of slots is one. */
+  /**
+   * Concurrent migrations. Each is driven independently, and each batch of slots is one migration.
+   */
   public static final int MAX_MIGRATIONS = 1000;
 
   /**
-   * How many ids of ended migrations are remembered to refuse their reuse; ids are random, so age
-   * protects the rest.
+   * Number of ended migration ids that are remembered to reject their reuse. Ids are random, so
+   * older ones are unlikely to recur.
    */
   public static final int MAX_ENDED_MIGRATIONS = 4096;
 
   /** Bytes of a migration's id. */
   public static final int MAX_MIGRATION_ID_BYTES = 64;
 
-  /** Operations that run at once. */
+  /** Concurrent operations. */
   public static final int MAX_OPERATIONS = 1000;
 
-  /** Operations that have ended and are still shown. */
+  /** Ended operations that are still shown. */
   public static final int MAX_ENDED_OPERATIONS = 100;
 }

@@ -51,50 +51,53 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The machine of the metadata group: the only authority on which nodes and shards there are, and
+ * State machine of the metadata group: the only authority on which nodes and shards exist, and
  * which shard owns which slot.
  *
- * <p>It keeps the law of all machines here (ARCHITECTURE §2): the verdict on entry <i>i</i> and the
- * state after it are a pure function of the state before and the bytes of the entry. It reads no
- * clock and no dice; ids and group names are chosen by who proposes, and checked here for not
- * having been used before.
+ * <p>Like the shard state machine it is deterministic (docs/architecture.md#determinism): the
+ * result of entry <i>i</i> and the state after it are a pure function of the previous state and the
+ * bytes of the entry. It uses no clock and no randomness; the proposer chooses ids and group names,
+ * and this class checks that they have not been used before.
  *
  * <pre>
  *   cluster id, feature level
- *   epoch ────────── grows by one with every change of an owner or of a recorded leader
- *   nodes            id → names and endpoints          retired: ids that never come back
+ *   epoch ────────── incremented on every change of an owner or of a recorded leader
+ *   nodes            id → names and endpoints          retired: ids that are never reused
  *   shards           number → id, group, replicas, preferred and recorded leader, epoch
- *   owner[16384]     slot → shard number               ownerEpoch[16384]: since when
+ *   owner[16384]     slot → shard number               ownerEpoch[16384]: epoch of the assignment
  *   migrations       id → slots, from, to, COPY | COMMITTED | ABORTED
  *   operations, settings, users, libraries
  * </pre>
  *
- * <p><b>Change.</b> An entry is one change. It is checked wholly, then done wholly, and answers a
- * {@link Verdict}. Every change is idempotent: asked again it is {@code Already}; where two
- * proposers may want different things it is a compare-and-set, on the object (owner = from, phase =
+ * <p><b>Changes.</b> An entry is one change. It is fully validated, then applied atomically, and
+ * returns an {@link ApplyResult}. Every change is idempotent: a repeat returns {@code Already}.
+ * Where two proposers may conflict, it is a compare-and-set on the object (owner = from, phase =
  * COPY, replica = old) or on the whole state ({@code if_version}).
+ *
+ * <p><b>Rejection messages</b> of RegisterNode and AddShard must not change: a failed topology
+ * change stores them in the replicated state.
  *
  * <p><b>Invariants</b> are in {@link MetadataInvariants}, and are asserted after every step in
  * tests.
  *
- * <p>One thread: the metadata group's loop.
+ * <p>Confined to the metadata group's loop.
  */
 public final class MetadataMachine {
-  /** The highest feature level that this program knows. */
+  /** The highest feature level that this version supports. */
   public static final int FEATURE_LEVEL = FeatureLevel.NEWEST;
 
-  /** Hears what CHECK entries find, while they are applied. */
+  /** Receives the results of CHECK entries while they are applied. */
   @FunctionalInterface
-  public interface Checks {
+  public interface CheckListener {
     /**
-     * The digest of the state after exactly this entry.
+     * Reports the digest of the state after exactly this entry.
      *
      * @param digest hexadecimal digits, equal on replicas whose states are equal
      */
-    void found(long checkId, long index, String digest);
+    void onDigest(long checkId, long index, String digest);
   }
 
-  private final Checks checks;
+  private final CheckListener checks;
   private String clusterId = "";
   private long version;
   private long epoch;
@@ -114,25 +117,25 @@ public final class MetadataMachine {
   private final LibraryTexts libraries = new LibraryTexts();
   private final Operations operations = new Operations();
   private final List<Shard> removedShards = new ArrayList<>();
-  private final Reshapings reshapings = new Reshapings(this, operations);
+  private final TopologyChanges topologyChanges = new TopologyChanges(this, operations);
 
-  /** A machine before the cluster is formed, whose checks nobody hears. */
+  /** Creates the state machine of an unformed cluster, ignoring check results. */
   public MetadataMachine() {
     this((checkId, index, digest) -> {});
   }
 
-  /** A machine before the cluster is formed. */
-  public MetadataMachine(Checks checks) {
+  /** Creates the state machine of an unformed cluster. */
+  public MetadataMachine(CheckListener checks) {
     this.checks = checks;
   }
 
   /**
    * Applies the entry at this index.
    *
-   * @throws IllegalStateException if the entry is of a kind that this program does not know: the
-   *     feature level should have kept it out of the log, so this replica must not go on
+   * @throws IllegalStateException if this version does not support the entry's type; the feature
+   *     level should have kept it out of the log, so this replica must stop
    */
-  public Verdict apply(long index, ByteBuffer entry) {
+  public ApplyResult apply(long index, ByteBuffer entry) {
     MetadataEntry decoded;
     try {
       decoded = MetadataEntry.parseFrom(entry);
@@ -144,10 +147,10 @@ public final class MetadataMachine {
   }
 
   /** Applies a decoded entry; see {@link #apply(long, ByteBuffer)}. */
-  public Verdict apply(long index, MetadataEntry entry) {
+  public ApplyResult apply(long index, MetadataEntry entry) {
     if (entry.getIfVersion() != 0 && entry.getIfVersion() != version) {
       return conflict(
-          "the metadata has changed: version " + version + ", not " + entry.getIfVersion());
+          "the metadata has changed: version is " + version + ", expected " + entry.getIfVersion());
     }
     return switch (entry.getChangeCase()) {
       case BARRIER -> already();
@@ -174,7 +177,7 @@ public final class MetadataMachine {
       case BEGIN_OPERATION ->
           formed() ? beginOperation(index, entry.getBeginOperation()) : unformed();
       case STOP_OPERATION -> formed() ? stopOperation(index, entry.getStopOperation()) : unformed();
-      case END_STEP -> appliedUnless(reshapings.endStep(entry.getEndStep()), index);
+      case END_STEP -> appliedUnless(topologyChanges.endStep(entry.getEndStep()), index);
       case PUT_USER -> formed() ? putUser(index, entry.getPutUser()) : unformed();
       case PUT_LIBRARY -> formed() ? putLibrary(index, entry.getPutLibrary()) : unformed();
       case REPLACE_LIBRARIES ->
@@ -183,66 +186,71 @@ public final class MetadataMachine {
           throw new IllegalStateException(
               "metadata entry "
                   + index
-                  + " is of a kind that feature level "
+                  + " has a type that feature level "
                   + FEATURE_LEVEL
-                  + " does not know");
+                  + " does not support");
     };
   }
 
-  private Verdict check(long index, long checkId) {
-    checks.found(checkId, index, MetadataSnapshot.digest(state()));
+  private ApplyResult check(long index, long checkId) {
+    checks.onDigest(checkId, index, MetadataSnapshot.digest(state()));
     return already();
   }
 
   // Formation
 
-  private Verdict form(long index, FormCluster ask) {
+  private ApplyResult form(long index, FormCluster request) {
     if (formed()) {
-      return clusterId.equals(ask.getClusterId())
+      return clusterId.equals(request.getClusterId())
           ? already()
-          : conflict("this is cluster " + clusterId + " already, not " + ask.getClusterId());
+          : conflict(
+              "the cluster is already formed with id "
+                  + clusterId
+                  + ", not "
+                  + request.getClusterId());
     }
-    String bad = MetadataRules.badFormation(ask);
-    if (bad != null) {
-      return invalid(bad);
+    String error = MetadataRules.validateFormation(request);
+    if (error != null) {
+      return invalid(error);
     }
-    clusterId = ask.getClusterId();
+    clusterId = request.getClusterId();
     epoch = 1;
-    featureLevel = ask.getFeatureLevel();
+    featureLevel = request.getFeatureLevel();
     smallEntries = featureLevel > FeatureLevel.FIRST;
-    hashKey0 = ask.getHashKey0();
-    hashKey1 = ask.getHashKey1();
-    ask.getNodesList().forEach(n -> nodes.put(n.getId(), n));
-    ask.getShardsList()
+    hashKey0 = request.getHashKey0();
+    hashKey1 = request.getHashKey1();
+    request.getNodesList().forEach(n -> nodes.put(n.getId(), n));
+    request
+        .getShardsList()
         .forEach(s ->
             shards.put(
                 s.getNumber(), s.toBuilder().setEpoch(1).clearLeader().clearLeaderTerm().build()));
-    ask.getSlotsList().forEach(o -> slots.assign(o.getRange(), o.getShardNumber(), 1));
+    request.getSlotsList().forEach(o -> slots.assign(o.getRange(), o.getShardNumber(), 1));
     return applied(index);
   }
 
   // Nodes
 
-  private Verdict register(long index, RegisterNode ask) {
-    Node node = ask.getNode().toBuilder().setMetadataVoter(false).build();
-    String bad = MetadataRules.badNode(node);
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult register(long index, RegisterNode request) {
+    Node node = request.getNode().toBuilder().setMetadataVoter(false).build();
+    String error = MetadataRules.validateNode(node);
+    if (error != null) {
+      return invalid(error);
     }
     if (retiredNodes.contains(node.getId())) {
       return conflict("node id " + node.getId() + " is retired and never used again");
     }
-    Node known = nodes.get(node.getId());
-    if (known != null) {
-      return known.toBuilder().setMetadataVoter(false).build().equals(node)
+    Node existing = nodes.get(node.getId());
+    if (existing != null) {
+      return existing.toBuilder().setMetadataVoter(false).build().equals(node)
           ? already()
           : conflict("node " + node.getId() + " is registered with other names or endpoints");
     }
-    Optional<Operation> reshaping = Steps.running(operations.all());
-    if (!node.getReplaces().isEmpty() && reshaping.isPresent()) {
-      return conflict(Steps.isUnderWay(reshaping.get()));
+    Optional<Operation> topologyChange = TopologySteps.running(operations.all());
+    if (!node.getReplaces().isEmpty() && topologyChange.isPresent()) {
+      return conflict(TopologySteps.inProgressMessage(topologyChange.get()));
     }
-    String namesake = nodeNamed(node.getName());
+    String sameNameNode = nodeNamed(node.getName());
     if (!node.getReplaces().isEmpty() && !nodes.containsKey(node.getReplaces())) {
       return conflict("no node " + node.getReplaces() + " to replace");
     }
@@ -251,8 +259,8 @@ public final class MetadataMachine {
         return conflict("node " + other.getName() + " replaces " + node.getReplaces() + " already");
       }
     }
-    if (namesake != null && !namesake.equals(node.getReplaces())) {
-      return conflict("the name " + node.getName() + " is taken by node " + namesake);
+    if (sameNameNode != null && !sameNameNode.equals(node.getReplaces())) {
+      return conflict("the name " + node.getName() + " is taken by node " + sameNameNode);
     }
     if (nodes.size() >= MetadataLimits.MAX_NODES) {
       return conflict("a cluster has at most " + MetadataLimits.MAX_NODES + " nodes");
@@ -264,8 +272,8 @@ public final class MetadataMachine {
               + ", the cluster is at "
               + featureLevel);
     }
-    if (namesake != null) {
-      Node old = requireNode(namesake);
+    if (sameNameNode != null) {
+      Node old = requireNode(sameNameNode);
       String name = old.getName() + "~" + old.getId().substring(0, 8);
       nodes.put(old.getId(), old.toBuilder().setName(name).build());
     }
@@ -273,22 +281,22 @@ public final class MetadataMachine {
     return applied(index);
   }
 
-  private Verdict update(long index, UpdateNode ask) {
-    Node node = ask.getNode();
-    String bad = MetadataRules.badNode(node);
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult update(long index, UpdateNode request) {
+    Node node = request.getNode();
+    String error = MetadataRules.validateNode(node);
+    if (error != null) {
+      return invalid(error);
     }
-    Node known = nodes.get(node.getId());
-    if (known == null) {
+    Node existing = nodes.get(node.getId());
+    if (existing == null) {
       return conflict("no node " + node.getId());
     }
     Node next =
         node.toBuilder()
-            .setMetadataVoter(known.getMetadataVoter())
-            .setReplaces(known.getReplaces())
+            .setMetadataVoter(existing.getMetadataVoter())
+            .setReplaces(existing.getReplaces())
             .build();
-    if (next.equals(known)) {
+    if (next.equals(existing)) {
       return already();
     }
     String holder = nodeNamed(node.getName());
@@ -297,72 +305,75 @@ public final class MetadataMachine {
     }
     if (node.getFeatureLevel() < featureLevel) {
       return conflict(
-          "the node knows feature level "
+          "the node only supports feature level "
               + node.getFeatureLevel()
-              + ", the cluster is at "
+              + ", but the cluster is at "
               + featureLevel);
     }
     nodes.put(node.getId(), next);
     return applied(index);
   }
 
-  private Verdict changeVoter(long index, ChangeMetadataVoter ask) {
-    Node known = nodes.get(ask.getNode());
-    if (known == null) {
-      return conflict("no node " + ask.getNode());
+  private ApplyResult changeVoter(long index, ChangeMetadataVoter request) {
+    Node existing = nodes.get(request.getNode());
+    if (existing == null) {
+      return conflict("no node " + request.getNode());
     }
-    if (known.getMetadataVoter() == ask.getVoter()) {
+    if (existing.getMetadataVoter() == request.getVoter()) {
       return already();
     }
     long voters = nodes.values().stream().filter(Node::getMetadataVoter).count();
-    if (ask.getVoter() && voters >= MetadataLimits.MAX_METADATA_VOTERS) {
-      return conflict("the metadata group has " + voters + " voters already");
+    if (request.getVoter() && voters >= MetadataLimits.MAX_METADATA_VOTERS) {
+      return conflict("the metadata group already has " + voters + " voters");
     }
-    if (!ask.getVoter() && voters == 1) {
+    if (!request.getVoter() && voters == 1) {
       return conflict("the metadata group cannot lose its last voter");
     }
-    nodes.put(known.getId(), known.toBuilder().setMetadataVoter(ask.getVoter()).build());
+    nodes.put(existing.getId(), existing.toBuilder().setMetadataVoter(request.getVoter()).build());
     return applied(index);
   }
 
-  private Verdict retire(long index, RetireNode ask) {
-    if (retiredNodes.contains(ask.getNode())) {
+  private ApplyResult retire(long index, RetireNode request) {
+    if (retiredNodes.contains(request.getNode())) {
       return already();
     }
-    Node known = nodes.get(ask.getNode());
-    if (known == null) {
-      return conflict("no node " + ask.getNode());
+    Node existing = nodes.get(request.getNode());
+    if (existing == null) {
+      return conflict("no node " + request.getNode());
     }
-    if (known.getMetadataVoter()) {
-      return conflict("node " + known.getName() + " votes in the metadata group");
+    if (existing.getMetadataVoter()) {
+      return conflict("node " + existing.getName() + " is a voter in the metadata group");
     }
     for (Shard shard : shards.values()) {
-      if (shard.getReplicasList().contains(known.getId())) {
-        return conflict("node " + known.getName() + " is a replica of shard " + shard.getNumber());
+      if (shard.getReplicasList().contains(existing.getId())) {
+        return conflict(
+            "node " + existing.getName() + " is a replica of shard " + shard.getNumber());
       }
     }
-    nodes.remove(known.getId());
-    retiredNodes.add(known.getId());
+    nodes.remove(existing.getId());
+    retiredNodes.add(existing.getId());
     return applied(index);
   }
 
   // Shards
 
-  private Verdict addShard(long index, AddShard ask) {
-    Shard shard = ask.getShard().toBuilder().clearLeader().clearLeaderTerm().clearEpoch().build();
-    String bad = MetadataRules.badShard(shard, nodes.keySet());
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult addShard(long index, AddShard request) {
+    Shard shard =
+        request.getShard().toBuilder().clearLeader().clearLeaderTerm().clearEpoch().build();
+    String error = MetadataRules.validateShard(shard, nodes.keySet());
+    if (error != null) {
+      return invalid(error);
     }
-    for (Shard known : Stream.concat(shards.values().stream(), removedShards.stream()).toList()) {
-      boolean sameId = known.getId().equals(shard.getId());
-      boolean sameGroup = known.getGroupId().equals(shard.getGroupId());
-      boolean sameNumber = known.getNumber() == shard.getNumber();
-      if (sameId && sameGroup && sameNumber && shards.containsKey(known.getNumber())) {
+    for (Shard existing :
+        Stream.concat(shards.values().stream(), removedShards.stream()).toList()) {
+      boolean sameId = existing.getId().equals(shard.getId());
+      boolean sameGroup = existing.getGroupId().equals(shard.getGroupId());
+      boolean sameNumber = existing.getNumber() == shard.getNumber();
+      if (sameId && sameGroup && sameNumber && shards.containsKey(existing.getNumber())) {
         return already();
       }
       if (sameId || sameGroup || sameNumber) {
-        return conflict("shard " + known.getNumber() + " has that id, number or group");
+        return conflict("shard " + existing.getNumber() + " has that id, number or group");
       }
     }
     if (shards.size() >= MetadataLimits.MAX_SHARDS) {
@@ -387,28 +398,29 @@ public final class MetadataMachine {
             .build());
   }
 
-  private Verdict replaceReplica(long index, ReplaceReplica ask) {
-    Shard shard = shardOfId(ask.getShard());
+  private ApplyResult replaceReplica(long index, ReplaceReplica request) {
+    Shard shard = shardOfId(request.getShard());
     if (shard == null) {
-      return conflict("no shard " + ask.getShard());
+      return conflict("no shard " + request.getShard());
     }
-    if (!nodes.containsKey(ask.getNewNode())) {
-      return conflict("no node " + ask.getNewNode());
+    if (!nodes.containsKey(request.getNewNode())) {
+      return conflict("no node " + request.getNewNode());
     }
-    boolean hasOld = shard.getReplicasList().contains(ask.getOldNode());
-    boolean hasNew = shard.getReplicasList().contains(ask.getNewNode());
+    boolean hasOld = shard.getReplicasList().contains(request.getOldNode());
+    boolean hasNew = shard.getReplicasList().contains(request.getNewNode());
     if (!hasOld && hasNew) {
       return already();
     }
     if (!hasOld || hasNew) {
-      return conflict("shard " + shard.getNumber() + " does not stand between these two replicas");
+      return conflict(
+          "shard " + shard.getNumber() + " must have the old replica and not the new one");
     }
     Shard.Builder next = shard.toBuilder();
-    next.setReplicas(shard.getReplicasList().indexOf(ask.getOldNode()), ask.getNewNode());
-    if (shard.getPreferredLeader().equals(ask.getOldNode())) {
-      next.setPreferredLeader(ask.getNewNode());
+    next.setReplicas(shard.getReplicasList().indexOf(request.getOldNode()), request.getNewNode());
+    if (shard.getPreferredLeader().equals(request.getOldNode())) {
+      next.setPreferredLeader(request.getNewNode());
     }
-    if (shard.getLeader().equals(ask.getOldNode())) {
+    if (shard.getLeader().equals(request.getOldNode())) {
       epoch++;
       next.clearLeader().setEpoch(epoch);
     }
@@ -416,24 +428,26 @@ public final class MetadataMachine {
     return applied(index);
   }
 
-  private Verdict recordLeader(long index, RecordLeader ask) {
-    Shard shard = shardOfId(ask.getShard());
+  private ApplyResult recordLeader(long index, RecordLeader request) {
+    Shard shard = shardOfId(request.getShard());
     if (shard == null) {
-      return conflict("no shard " + ask.getShard());
+      return conflict("no shard " + request.getShard());
     }
-    if (!shard.getReplicasList().contains(ask.getNode())) {
-      return conflict("node " + ask.getNode() + " is no replica of shard " + shard.getNumber());
+    if (!shard.getReplicasList().contains(request.getNode())) {
+      return conflict(
+          "node " + request.getNode() + " is not a replica of shard " + shard.getNumber());
     }
-    if (ask.getTerm() < shard.getLeaderTerm()) {
-      return conflict("term " + shard.getLeaderTerm() + " is recorded already");
+    if (request.getTerm() < shard.getLeaderTerm()) {
+      return conflict("term " + shard.getLeaderTerm() + " is already recorded");
     }
-    if (ask.getTerm() == shard.getLeaderTerm() && !shard.getLeader().isEmpty()) {
-      return ask.getNode().equals(shard.getLeader())
+    if (request.getTerm() == shard.getLeaderTerm() && !shard.getLeader().isEmpty()) {
+      return request.getNode().equals(shard.getLeader())
           ? already()
-          : conflict("another leader is recorded for term " + ask.getTerm());
+          : conflict("another leader is recorded for term " + request.getTerm());
     }
-    Shard.Builder next = shard.toBuilder().setLeader(ask.getNode()).setLeaderTerm(ask.getTerm());
-    if (!ask.getNode().equals(shard.getLeader())) {
+    Shard.Builder next =
+        shard.toBuilder().setLeader(request.getNode()).setLeaderTerm(request.getTerm());
+    if (!request.getNode().equals(shard.getLeader())) {
       epoch++;
       next.setEpoch(epoch);
     }
@@ -441,20 +455,20 @@ public final class MetadataMachine {
     return applied(index);
   }
 
-  private Verdict preferLeaders(long index, PreferLeaders ask) {
+  private ApplyResult preferLeaders(long index, PreferLeaders request) {
     List<Shard> next = new ArrayList<>();
     Set<String> seen = new LinkedHashSet<>();
-    for (PreferLeaders.Preference preference : ask.getPreferencesList()) {
+    for (PreferLeaders.Preference preference : request.getPreferencesList()) {
       Shard shard = shardOfId(preference.getShard());
       if (shard == null) {
         return conflict("no shard " + preference.getShard());
       }
       if (!shard.getReplicasList().contains(preference.getNode())) {
         return conflict(
-            "node " + preference.getNode() + " is no replica of shard " + shard.getNumber());
+            "node " + preference.getNode() + " is not a replica of shard " + shard.getNumber());
       }
       if (!seen.add(shard.getId())) {
-        return invalid("shard " + shard.getNumber() + " is named twice");
+        return invalid("shard " + shard.getNumber() + " is listed twice");
       }
       if (!shard.getPreferredLeader().equals(preference.getNode())) {
         next.add(shard.toBuilder().setPreferredLeader(preference.getNode()).build());
@@ -469,33 +483,33 @@ public final class MetadataMachine {
 
   // Settings, level, users, libraries
 
-  private Verdict putSetting(long index, PutSetting ask) {
+  private ApplyResult putSetting(long index, PutSetting request) {
     List<PutSetting> changes = new ArrayList<>();
-    changes.add(ask);
-    changes.addAll(ask.getMoreList());
+    changes.add(request);
+    changes.addAll(request.getMoreList());
     boolean same = true;
     int added = 0;
     for (PutSetting change : changes) {
-      String bad = MetadataRules.badSetting(change);
-      if (bad != null) {
-        return invalid(bad);
+      String error = MetadataRules.validateSetting(change);
+      if (error != null) {
+        return invalid(error);
       }
-      String now = settings.get(change.getName());
-      same &= change.hasValue() ? change.getValue().equals(now) : now == null;
-      added += change.hasValue() && now == null ? 1 : 0;
+      String current = settings.get(change.getName());
+      same &= change.hasValue() ? change.getValue().equals(current) : current == null;
+      added += change.hasValue() && current == null ? 1 : 0;
     }
     if (same) {
       return already();
     }
-    if (ask.getIfSettingsVersion() != 0 && ask.getIfSettingsVersion() != settingsVersion) {
+    if (request.getIfSettingsVersion() != 0 && request.getIfSettingsVersion() != settingsVersion) {
       return conflict(
-          "the settings have changed: version "
+          "the settings have changed: version is "
               + settingsVersion
-              + ", not "
-              + ask.getIfSettingsVersion());
+              + ", expected "
+              + request.getIfSettingsVersion());
     }
     if (added > 0 && settings.size() + added > MetadataLimits.MAX_OBJECTS) {
-      return conflict("there are " + settings.size() + " settings already");
+      return conflict("too many settings: " + settings.size() + " already exist");
     }
     for (PutSetting change : changes) {
       if (change.hasValue()) {
@@ -508,188 +522,198 @@ public final class MetadataMachine {
     return applied(index);
   }
 
-  private Verdict raiseLevel(long index, RaiseFeatureLevel ask) {
-    if (ask.getLevel() <= featureLevel) {
+  private ApplyResult raiseLevel(long index, RaiseFeatureLevel request) {
+    if (request.getLevel() <= featureLevel) {
       return already();
     }
     for (Node node : nodes.values()) {
-      if (node.getFeatureLevel() < ask.getLevel()) {
+      if (node.getFeatureLevel() < request.getLevel()) {
         return conflict(
-            "node " + node.getName() + " knows feature level " + node.getFeatureLevel() + " only");
+            "node " + node.getName() + " only supports feature level " + node.getFeatureLevel());
       }
     }
-    if (ask.getLevel() > FEATURE_LEVEL) {
+    if (request.getLevel() > FEATURE_LEVEL) {
       throw new IllegalStateException(
           "the cluster was raised to feature level "
-              + ask.getLevel()
-              + "; this program knows "
+              + request.getLevel()
+              + ", but this version only supports up to "
               + FEATURE_LEVEL);
     }
-    featureLevel = ask.getLevel();
+    featureLevel = request.getLevel();
     return applied(index);
   }
 
-  private Verdict putUser(long index, PutUser ask) {
-    String bad = MetadataRules.badUser(ask);
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult putUser(long index, PutUser request) {
+    String error = MetadataRules.validateUser(request);
+    if (error != null) {
+      return invalid(error);
     }
-    User now = users.get(ask.getName());
+    User current = users.get(request.getName());
     boolean same =
-        ask.hasRules() ? now != null && now.getRules().equals(ask.getRules()) : now == null;
+        request.hasRules()
+            ? current != null && current.getRules().equals(request.getRules())
+            : current == null;
     if (same) {
       return already();
     }
-    if (ask.getIfUserVersion() != 0
-        && (now == null || ask.getIfUserVersion() != now.getVersion())) {
-      return conflict("the user has changed since version " + ask.getIfUserVersion());
+    if (request.getIfUserVersion() != 0
+        && (current == null || request.getIfUserVersion() != current.getVersion())) {
+      return conflict("the user has changed since version " + request.getIfUserVersion());
     }
-    if (now == null && users.size() >= MetadataLimits.MAX_OBJECTS) {
-      return conflict("there are " + users.size() + " users already");
+    if (current == null && users.size() >= MetadataLimits.MAX_OBJECTS) {
+      return conflict("too many users: " + users.size() + " already exist");
     }
-    if (ask.hasRules()) {
+    if (request.hasRules()) {
       users.put(
-          ask.getName(),
+          request.getName(),
           User.newBuilder()
-              .setName(ask.getName())
-              .setRules(ask.getRules())
+              .setName(request.getName())
+              .setRules(request.getRules())
               .setVersion(index)
               .build());
     } else {
-      users.remove(ask.getName());
+      users.remove(request.getName());
     }
     return applied(index);
   }
 
-  private Verdict putLibrary(long index, PutLibrary ask) {
-    String bad = MetadataRules.badLibrary(ask);
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult putLibrary(long index, PutLibrary request) {
+    String error = MetadataRules.validateLibrary(request);
+    if (error != null) {
+      return invalid(error);
     }
-    Library now = libraries.byName.get(ask.getName());
-    boolean same = ask.hasCode() ? now != null && now.getCode().equals(ask.getCode()) : now == null;
+    Library current = libraries.byName.get(request.getName());
+    boolean same =
+        request.hasCode()
+            ? current != null && current.getCode().equals(request.getCode())
+            : current == null;
     if (same) {
       return already();
     }
-    if (ask.getIfLibraryVersion() != 0
-        && (now == null || ask.getIfLibraryVersion() != now.getVersion())) {
-      return conflict("the library has changed since version " + ask.getIfLibraryVersion());
+    if (request.getIfLibraryVersion() != 0
+        && (current == null || request.getIfLibraryVersion() != current.getVersion())) {
+      return conflict("the library has changed since version " + request.getIfLibraryVersion());
     }
-    if (now == null && libraries.byName.size() >= MetadataLimits.MAX_OBJECTS) {
-      return conflict("there are " + libraries.byName.size() + " libraries already");
+    if (current == null && libraries.byName.size() >= MetadataLimits.MAX_OBJECTS) {
+      return conflict("too many libraries: " + libraries.byName.size() + " already exist");
     }
-    if (ask.hasCode()) {
+    if (request.hasCode()) {
       libraries.byName.put(
-          ask.getName(),
+          request.getName(),
           Library.newBuilder()
-              .setName(ask.getName())
-              .setCode(ask.getCode())
+              .setName(request.getName())
+              .setCode(request.getCode())
               .setVersion(index)
               .build());
     } else {
-      libraries.byName.remove(ask.getName());
+      libraries.byName.remove(request.getName());
     }
     return applied(index);
   }
 
-  private Verdict replaceLibraries(long index, ReplaceLibraries ask) {
-    String bad = MetadataRules.badLibraries(ask.getLibrariesList());
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult replaceLibraries(long index, ReplaceLibraries request) {
+    String error = MetadataRules.validateLibraries(request.getLibrariesList());
+    if (error != null) {
+      return invalid(error);
     }
-    if (libraries.are(ask.getLibrariesList())) {
+    if (libraries.matches(request.getLibrariesList())) {
       return already();
     }
-    if (ask.getIfLibrariesVersion() != libraries.version()) {
-      return conflict("the libraries have changed since version " + ask.getIfLibrariesVersion());
+    if (request.getIfLibrariesVersion() != libraries.version()) {
+      return conflict(
+          "the libraries have changed since version " + request.getIfLibrariesVersion());
     }
-    libraries.replace(index, ask.getLibrariesList());
+    libraries.replace(index, request.getLibrariesList());
     return applied(index);
   }
 
-  // Operations and their migrations (ARCHITECTURE §9)
+  // Operations and their migrations (docs/architecture.md#slot-migration)
 
-  private Verdict beginOperation(long index, BeginOperation ask) {
-    if (operations.hasRequest(ask.getRequest())) {
+  private ApplyResult beginOperation(long index, BeginOperation request) {
+    if (operations.hasRequest(request.getRequest())) {
       return already();
     }
-    if (ask.hasReshaping()) {
-      return ask.getRequest().isEmpty() || ask.getReshaping().getStepsDone() != 0
-          ? invalid("a reshaping has a request, and begins with its first step")
-          : appliedUnless(reshapings.begin(ask), index);
+    if (request.hasReshaping()) {
+      return request.getRequest().isEmpty() || request.getReshaping().getStepsDone() != 0
+          ? invalid("a topology change must have a request id and start at its first step")
+          : appliedUnless(topologyChanges.begin(request), index);
     }
-    MoveSlots move = ask.getMoveSlots();
-    if (ask.getRequest().isEmpty()
+    MoveSlots move = request.getMoveSlots();
+    if (request.getRequest().isEmpty()
         || move.getSlotsCount() == 0
-        || move.getSlotsList().stream().anyMatch(MetadataRules::badRange)) {
-      return invalid("a move names slots from 0 to " + (MetadataLimits.SLOTS - 1));
+        || move.getSlotsList().stream().anyMatch(MetadataRules::isInvalidRange)) {
+      return invalid(
+          "a slot move requires a request id and slots from 0 to " + (MetadataLimits.SLOTS - 1));
     }
 
     Shard to = shardOfId(move.getToShard());
     if (to == null) {
       return conflict("no shard " + move.getToShard());
     }
-    SlotSet asked = SlotRanges.slots(move.getSlotsList());
-    String obstacle = operations.obstacle(Step.newBuilder().setMoveSlots(move).build());
-    if (obstacle != null) {
-      return conflict(obstacle);
+    SlotSet requested = SlotRanges.slots(move.getSlotsList());
+    String blocker = operations.blocker(Step.newBuilder().setMoveSlots(move).build());
+    if (blocker != null) {
+      return conflict(blocker);
     }
-    operations.begin(ask, asked.where(slot -> slots.owner(slot) != to.getNumber()));
+    operations.begin(request, requested.where(slot -> slots.owner(slot) != to.getNumber()));
     return applied(index);
   }
 
-  private Verdict stopOperation(long index, StopOperation ask) {
-    Operation operation = operations.running(ask.getNumber());
+  private ApplyResult stopOperation(long index, StopOperation request) {
+    Operation operation = operations.running(request.getNumber());
     if (operation == null) {
-      return operations.has(ask.getNumber())
+      return operations.has(request.getNumber())
           ? already()
-          : conflict("no operation " + ask.getNumber());
+          : conflict("no operation " + request.getNumber());
     }
     if (operation.hasReshaping()) {
-      reshapings.stop(operation, ask);
+      topologyChanges.stop(operation, request);
     } else {
-      operations.stop(operation, ask);
+      operations.stop(operation, request);
     }
     migrations.replaceAll((id, batch) ->
-        batch.getOperation() == ask.getNumber()
+        batch.getOperation() == request.getNumber()
                 && batch.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY
             ? batch.toBuilder().setPhase(MigrationPhase.MIGRATION_PHASE_ABORTED).build()
             : batch);
     return applied(index);
   }
 
-  private Verdict beginMigration(long index, BeginMigration ask) {
-    String bad = MetadataRules.badMigrationId(ask.getId());
-    if (bad != null) {
-      return invalid(bad);
+  private ApplyResult beginMigration(long index, BeginMigration request) {
+    String error = MetadataRules.validateMigrationId(request.getId());
+    if (error != null) {
+      return invalid(error);
     }
-    Migration known = migrations.get(ask.getId());
-    if (known != null) {
+    Migration existing = migrations.get(request.getId());
+    if (existing != null) {
       boolean same =
-          known.getSlotsList().equals(ask.getSlotsList())
-              && known.getFromShard().equals(ask.getFromShard())
-              && known.getToShard().equals(ask.getToShard());
-      return same ? already() : conflict("migration " + ask.getId() + " moves other slots");
+          existing.getSlotsList().equals(request.getSlotsList())
+              && existing.getFromShard().equals(request.getFromShard())
+              && existing.getToShard().equals(request.getToShard());
+      return same
+          ? already()
+          : conflict(
+              "migration " + request.getId() + " already exists with different slots or shards");
     }
-    if (endedMigrations.contains(ask.getId())) {
-      return conflict("migration " + ask.getId() + " has ended; its id is not used again");
+    if (endedMigrations.contains(request.getId())) {
+      return conflict("migration " + request.getId() + " has ended; its id cannot be reused");
     }
-    Shard from = shardOfId(ask.getFromShard());
-    Shard to = shardOfId(ask.getToShard());
+    Shard from = shardOfId(request.getFromShard());
+    Shard to = shardOfId(request.getToShard());
     if (from == null || to == null) {
-      return conflict("no shard " + (from == null ? ask.getFromShard() : ask.getToShard()));
+      return conflict("no shard " + (from == null ? request.getFromShard() : request.getToShard()));
     }
-    if (from.getNumber() == to.getNumber() || ask.getSlotsCount() == 0) {
-      return invalid("a migration moves at least one slot to another shard");
+    if (from.getNumber() == to.getNumber() || request.getSlotsCount() == 0) {
+      return invalid("a migration must move at least one slot to another shard");
     }
     boolean[] named = new boolean[MetadataLimits.SLOTS];
-    for (SlotRange range : ask.getSlotsList()) {
-      if (MetadataRules.badRange(range)) {
-        return invalid("slots " + range.getFirst() + " to " + range.getLast() + " are no slots");
+    for (SlotRange range : request.getSlotsList()) {
+      if (MetadataRules.isInvalidRange(range)) {
+        return invalid("invalid slot range: " + range.getFirst() + " to " + range.getLast());
       }
       for (int slot = range.getFirst(); slot <= range.getLast(); slot++) {
         if (named[slot]) {
-          return invalid("slot " + slot + " is named twice");
+          return invalid("slot " + slot + " is listed twice");
         }
         named[slot] = true;
         if (slots.owner(slot) != from.getNumber()) {
@@ -706,80 +730,81 @@ public final class MetadataMachine {
         }
       }
     }
-    String obstacle =
-        ask.getOperation() == 0 ? null : operations.obstacle(ask, migrations.values());
-    if (obstacle != null) {
-      return conflict(obstacle);
+    String blocker =
+        request.getOperation() == 0 ? null : operations.blocker(request, migrations.values());
+    if (blocker != null) {
+      return conflict(blocker);
     }
     if (migrations.size() >= MetadataLimits.MAX_MIGRATIONS) {
-      return conflict(migrations.size() + " migrations are under way");
+      return conflict(migrations.size() + " migrations are already in progress");
     }
     migrations.put(
-        ask.getId(),
+        request.getId(),
         Migration.newBuilder()
-            .setId(ask.getId())
-            .addAllSlots(ask.getSlotsList())
-            .setFromShard(ask.getFromShard())
-            .setToShard(ask.getToShard())
+            .setId(request.getId())
+            .addAllSlots(request.getSlotsList())
+            .setFromShard(request.getFromShard())
+            .setToShard(request.getToShard())
             .setPhase(MigrationPhase.MIGRATION_PHASE_COPY)
-            .setOperation(ask.getOperation())
-            .setNumber(ask.getOperation() == 0 ? 0 : index)
+            .setOperation(request.getOperation())
+            .setNumber(request.getOperation() == 0 ? 0 : index)
             .setEpoch(epoch)
             .build());
     return applied(index);
   }
 
-  private Verdict decideMigration(long index, DecideMigration ask) {
-    Migration known = migrations.get(ask.getId());
-    if (known == null) {
-      return conflict("no migration " + ask.getId() + " is under way");
+  private ApplyResult decideMigration(long index, DecideMigration request) {
+    Migration existing = migrations.get(request.getId());
+    if (existing == null) {
+      return conflict("no migration " + request.getId() + " is in progress");
     }
-    MigrationPhase asked =
-        ask.getCommit()
+    MigrationPhase requested =
+        request.getCommit()
             ? MigrationPhase.MIGRATION_PHASE_COMMITTED
             : MigrationPhase.MIGRATION_PHASE_ABORTED;
-    if (known.getPhase() == asked) {
+    if (existing.getPhase() == requested) {
       return already();
     }
-    if (known.getPhase() != MigrationPhase.MIGRATION_PHASE_COPY) {
-      return conflict("migration " + ask.getId() + " is decided otherwise");
+    if (existing.getPhase() != MigrationPhase.MIGRATION_PHASE_COPY) {
+      return conflict("migration " + request.getId() + " already has the opposite decision");
     }
-    if (ask.getCommit()) {
-      Shard from = requireShard(known.getFromShard());
-      Shard to = requireShard(known.getToShard());
+    if (request.getCommit()) {
+      Shard from = requireShard(existing.getFromShard());
+      Shard to = requireShard(existing.getToShard());
       epoch++;
-      for (SlotRange range : known.getSlotsList()) {
+      for (SlotRange range : existing.getSlotsList()) {
         slots.assign(range, to.getNumber(), epoch);
       }
       shards.put(from.getNumber(), from.toBuilder().setEpoch(epoch).build());
       shards.put(to.getNumber(), to.toBuilder().setEpoch(epoch).build());
     }
-    operations.decided(known, ask);
-    migrations.put(ask.getId(), known.toBuilder().setPhase(asked).setEpoch(epoch).build());
+    operations.decided(existing, request);
+    migrations.put(
+        request.getId(), existing.toBuilder().setPhase(requested).setEpoch(epoch).build());
     return applied(index);
   }
 
-  private Verdict endMigration(long index, EndMigration ask) {
-    if (endedMigrations.contains(ask.getId())) {
+  private ApplyResult endMigration(long index, EndMigration request) {
+    if (endedMigrations.contains(request.getId())) {
       return already();
     }
-    Migration known = migrations.get(ask.getId());
-    if (known == null) {
-      return conflict("no migration " + ask.getId() + " is under way");
+    Migration existing = migrations.get(request.getId());
+    if (existing == null) {
+      return conflict("no migration " + request.getId() + " is in progress");
     }
-    if (known.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY) {
-      return conflict("migration " + ask.getId() + " is not decided");
+    if (existing.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY) {
+      return conflict("migration " + request.getId() + " is neither committed nor aborted yet");
     }
-    migrations.remove(ask.getId());
-    operations.ended(known);
-    endedMigrations.add(ask.getId());
+    migrations.remove(request.getId());
+    operations.ended(existing);
+    endedMigrations.add(request.getId());
     if (endedMigrations.size() > MetadataLimits.MAX_ENDED_MIGRATIONS) {
       endedMigrations.removeFirst();
     }
     return applied(index);
   }
 
-  // What stands
+  // Accessors
 
   /** Whether a cluster has been formed. */
   public boolean formed() {
@@ -806,7 +831,7 @@ public final class MetadataMachine {
     return featureLevel;
   }
 
-  /** The key of the hash by which all shards place their keys; fixed at formation. */
+  /** The keyed hash that all shards use for their keys; fixed at formation. */
   public SipHash hash() {
     return new SipHash(hashKey0, hashKey1);
   }
@@ -816,7 +841,7 @@ public final class MetadataMachine {
     return Collections.unmodifiableNavigableMap(nodes);
   }
 
-  /** The ids that never come back. */
+  /** The node ids that may never be reused. */
   public SortedSet<String> retiredNodes() {
     return Collections.unmodifiableSortedSet(retiredNodes);
   }
@@ -831,7 +856,7 @@ public final class MetadataMachine {
     return slots;
   }
 
-  /** Migrations under way, by id. */
+  /** Migrations in progress, by id. */
   public NavigableMap<String, Migration> migrations() {
     return Collections.unmodifiableNavigableMap(migrations);
   }
@@ -858,7 +883,7 @@ public final class MetadataMachine {
 
   // Snapshots
 
-  /** The whole state in one message, equal states in equal bytes. */
+  /** The whole state as one message. Equal states serialize to equal bytes. */
   public MetadataState state() {
     MetadataState.Builder b =
         MetadataState.newBuilder()
@@ -885,13 +910,13 @@ public final class MetadataMachine {
     return b.build();
   }
 
-  /** A machine in this state; the state must be one that {@link #state} gave. */
+  /** Creates a state machine from a state returned by {@link #state}. */
   public static MetadataMachine of(MetadataState state) {
     return of(state, (checkId, index, digest) -> {});
   }
 
-  /** A machine with this state. */
-  public static MetadataMachine of(MetadataState state, Checks checks) {
+  /** Creates a state machine from this state, with a listener for check results. */
+  public static MetadataMachine of(MetadataState state, CheckListener checks) {
     MetadataMachine m = new MetadataMachine(checks);
     m.clusterId = state.getClusterId();
     m.version = state.getVersion();
@@ -919,28 +944,28 @@ public final class MetadataMachine {
 
   // Helpers
 
-  private Verdict applied(long index) {
+  private ApplyResult applied(long index) {
     version = index;
-    return new Verdict.Applied(version);
+    return new ApplyResult.Applied(version);
   }
 
-  private Verdict appliedUnless(@Nullable String obstacle, long index) {
-    return obstacle == null ? applied(index) : conflict(obstacle);
+  private ApplyResult appliedUnless(@Nullable String blocker, long index) {
+    return blocker == null ? applied(index) : conflict(blocker);
   }
 
-  private Verdict already() {
-    return new Verdict.Already(version);
+  private ApplyResult already() {
+    return new ApplyResult.Already(version);
   }
 
-  private Verdict conflict(String why) {
-    return new Verdict.Conflict(version, why);
+  private ApplyResult conflict(String reason) {
+    return new ApplyResult.Conflict(version, reason);
   }
 
-  private Verdict invalid(String why) {
-    return new Verdict.Invalid(version, why);
+  private ApplyResult invalid(String reason) {
+    return new ApplyResult.Invalid(version, reason);
   }
 
-  private Verdict unformed() {
+  private ApplyResult unformed() {
     return conflict("no cluster has been formed yet");
   }
 
@@ -956,7 +981,7 @@ public final class MetadataMachine {
   Shard requireShard(String id) {
     Shard shard = shardOfId(id);
     if (shard == null) {
-      throw new AssertionError("an operation names shard " + id + ", which is not there");
+      throw new AssertionError("an operation names shard " + id + ", which does not exist");
     }
     return shard;
   }
@@ -964,7 +989,7 @@ public final class MetadataMachine {
   private Node requireNode(String id) {
     Node node = nodes.get(id);
     if (node == null) {
-      throw new AssertionError("node " + id + " is not there");
+      throw new AssertionError("node " + id + " does not exist");
     }
     return node;
   }

@@ -17,61 +17,67 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a change of the metadata must look like whatever the state that it meets. Each rule answers
- * what is wrong, in words for people, or null.
+ * Stateless validation of metadata changes. Each method returns a human-readable error, or null if
+ * the change is valid.
+ *
+ * <p>The node and shard messages must not change: a failed topology change stores them in the
+ * replicated state.
  */
 final class MetadataRules {
   private MetadataRules() {}
 
-  /** Nodes, shards and slots of a new cluster: each once, and every slot with one owner. */
-  static @Nullable String badFormation(FormCluster ask) {
-    if (!isId(ask.getClusterId())) {
-      return "a cluster id is 40 lower-case hexadecimal digits";
+  /**
+   * Validates the nodes, shards and slots of a new cluster: no duplicates, and exactly one owner
+   * per slot.
+   */
+  static @Nullable String validateFormation(FormCluster request) {
+    if (!isId(request.getClusterId())) {
+      return "a cluster id must be 40 lowercase hexadecimal digits";
     }
-    if (ask.getNodesCount() == 0 || ask.getNodesCount() > MetadataLimits.MAX_NODES) {
-      return "a cluster is formed of 1 to " + MetadataLimits.MAX_NODES + " nodes";
+    if (request.getNodesCount() == 0 || request.getNodesCount() > MetadataLimits.MAX_NODES) {
+      return "a cluster must have 1 to " + MetadataLimits.MAX_NODES + " nodes";
     }
     Set<String> ids = new LinkedHashSet<>();
     Set<String> names = new LinkedHashSet<>();
     int voters = 0;
-    for (Node node : ask.getNodesList()) {
-      String bad = badNode(node);
-      if (bad != null) {
-        return bad;
+    for (Node node : request.getNodesList()) {
+      String error = validateNode(node);
+      if (error != null) {
+        return error;
       }
       if (!ids.add(node.getId()) || !names.add(node.getName())) {
-        return "two nodes have one id or one name";
+        return "duplicate node id or name";
       }
       voters += node.getMetadataVoter() ? 1 : 0;
     }
     if (voters == 0 || voters > MetadataLimits.MAX_METADATA_VOTERS) {
-      return "the metadata group has 1 to " + MetadataLimits.MAX_METADATA_VOTERS + " voters";
+      return "the metadata group must have 1 to " + MetadataLimits.MAX_METADATA_VOTERS + " voters";
     }
-    if (ask.getShardsCount() == 0 || ask.getShardsCount() > MetadataLimits.MAX_SHARDS) {
-      return "a cluster is formed of 1 to " + MetadataLimits.MAX_SHARDS + " shards";
+    if (request.getShardsCount() == 0 || request.getShardsCount() > MetadataLimits.MAX_SHARDS) {
+      return "a cluster must have 1 to " + MetadataLimits.MAX_SHARDS + " shards";
     }
     Set<Integer> numbers = new LinkedHashSet<>();
     Set<String> shardIds = new LinkedHashSet<>();
-    for (Shard shard : ask.getShardsList()) {
-      String bad = badShard(shard, ids);
-      if (bad != null) {
-        return bad;
+    for (Shard shard : request.getShardsList()) {
+      String error = validateShard(shard, ids);
+      if (error != null) {
+        return error;
       }
       if (!numbers.add(shard.getNumber())
           || !shardIds.add(shard.getId())
           || !shardIds.add(shard.getGroupId())) {
-        return "two shards have one id, one number or one group";
+        return "duplicate shard id, number or group";
       }
     }
     SlotOwners owners = new SlotOwners();
-    for (OwnedSlots owned : ask.getSlotsList()) {
+    for (OwnedSlots owned : request.getSlotsList()) {
       SlotRange range = owned.getRange();
-      if (badRange(range) || !numbers.contains(owned.getShardNumber())) {
+      if (isInvalidRange(range) || !numbers.contains(owned.getShardNumber())) {
         return "slots "
             + range.getFirst()
             + " to "
             + range.getLast()
-            + " have no such shard, or are no slots";
+            + " are out of range or assigned to an unknown shard";
       }
       if (!owners.isFree(range)) {
         return "slots " + range.getFirst() + " to " + range.getLast() + " have two owners";
@@ -81,18 +87,19 @@ final class MetadataRules {
     if (owners.assigned() != MetadataLimits.SLOTS) {
       return "only " + owners.assigned() + " of " + MetadataLimits.SLOTS + " slots have an owner";
     }
-    if (ask.getFeatureLevel() < 1
-        || ask.getNodesList().stream().anyMatch(n -> n.getFeatureLevel() < ask.getFeatureLevel())) {
-      return "the feature level is above a node's";
+    if (request.getFeatureLevel() < 1
+        || request.getNodesList().stream()
+            .anyMatch(n -> n.getFeatureLevel() < request.getFeatureLevel())) {
+      return "the feature level must be at least 1 and supported by every node";
     }
     return null;
   }
 
-  static @Nullable String badNode(Node node) {
+  static @Nullable String validateNode(Node node) {
     if (!isId(node.getId())) {
       return "a node id is 40 lower-case hexadecimal digits";
     }
-    if (badName(node.getName())) {
+    if (isInvalidName(node.getName())) {
       return "a node's name has 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes";
     }
     for (var e :
@@ -108,7 +115,7 @@ final class MetadataRules {
     return null;
   }
 
-  static @Nullable String badShard(Shard shard, Set<String> nodeIds) {
+  static @Nullable String validateShard(Shard shard, Set<String> nodeIds) {
     if (!isId(shard.getId()) || !isGroup(shard.getGroupId())) {
       return "a shard has an id of 40 lower-case hexadecimal digits and a UUID as group";
     }
@@ -128,46 +135,49 @@ final class MetadataRules {
     return null;
   }
 
-  static boolean badRange(SlotRange range) {
+  static boolean isInvalidRange(SlotRange range) {
     return range.getFirst() < 0
         || range.getLast() < range.getFirst()
         || range.getLast() >= MetadataLimits.SLOTS;
   }
 
-  static @Nullable String badSetting(PutSetting ask) {
-    return badName(ask.getName()) || bytes(ask.getValue()) > MetadataLimits.MAX_VALUE_BYTES
+  static @Nullable String validateSetting(PutSetting request) {
+    return isInvalidName(request.getName())
+            || bytes(request.getValue()) > MetadataLimits.MAX_VALUE_BYTES
         ? "the setting's name or value is empty or too long"
         : null;
   }
 
-  static @Nullable String badUser(PutUser ask) {
-    return badName(ask.getName()) || ask.getRules().size() > MetadataLimits.MAX_VALUE_BYTES
+  static @Nullable String validateUser(PutUser request) {
+    return isInvalidName(request.getName())
+            || request.getRules().size() > MetadataLimits.MAX_VALUE_BYTES
         ? "the user's name is empty, or its name or rules are too long"
         : null;
   }
 
-  static @Nullable String badLibrary(PutLibrary ask) {
-    return badName(ask.getName()) || ask.getCode().size() > MetadataLimits.MAX_LIBRARY_BYTES
+  static @Nullable String validateLibrary(PutLibrary request) {
+    return isInvalidName(request.getName())
+            || request.getCode().size() > MetadataLimits.MAX_LIBRARY_BYTES
         ? "the library's name is empty, or its name or code is too long"
         : null;
   }
 
-  static @Nullable String badLibraries(List<Library> all) {
-    if (all.stream().anyMatch(library -> badName(library.getName()))) {
-      return "a library's name has 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes";
+  static @Nullable String validateLibraries(List<Library> all) {
+    if (all.stream().anyMatch(library -> isInvalidName(library.getName()))) {
+      return "a library name must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes";
     }
     return all.size() > MetadataLimits.MAX_LIBRARIES
         ? "a cluster has at most " + MetadataLimits.MAX_LIBRARIES + " libraries"
         : null;
   }
 
-  static @Nullable String badMigrationId(String id) {
+  static @Nullable String validateMigrationId(String id) {
     return id.isEmpty() || bytes(id) > MetadataLimits.MAX_MIGRATION_ID_BYTES
-        ? "a migration's id has 1 to " + MetadataLimits.MAX_MIGRATION_ID_BYTES + " bytes"
+        ? "a migration id must have 1 to " + MetadataLimits.MAX_MIGRATION_ID_BYTES + " bytes"
         : null;
   }
 
-  private static boolean badName(String name) {
+  private static boolean isInvalidName(String name) {
     return name.isEmpty() || bytes(name) > MetadataLimits.MAX_NAME_BYTES;
   }
 

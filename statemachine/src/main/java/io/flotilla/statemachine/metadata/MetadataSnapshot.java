@@ -9,24 +9,24 @@ import java.util.HexFormat;
 import java.util.zip.CRC32C;
 
 /**
- * The metadata machine's state as bytes: in Raft snapshots, and under its digest.
+ * Serializes the metadata state for Raft snapshots and digests.
  *
  * <pre>
  *   "FLMD" | format: 2 bytes | length of body: 4 bytes | body: MetadataState | CRC32C of all before: 4 bytes
  * </pre>
  *
- * <p>Big-endian. The state is small (some hundred bytes a node and a shard), so it is taken in one
- * step on the loop and needs no chunks. What does not read back exactly is refused, never guessed.
+ * <p>Big-endian. The state is small (a few hundred bytes per node and shard), so it is serialized
+ * in one step on the loop and needs no chunks. Any input that fails validation is rejected.
  */
 public final class MetadataSnapshot {
   private MetadataSnapshot() {}
 
-  /** The format that this program writes; it reads this one and all before. */
+  /** The format that this version writes. It reads this format and all earlier ones. */
   public static final int FORMAT = 1;
 
   /**
-   * A bound for what is read at once: MAX_OBJECTS libraries would exceed it, and so would no
-   * snapshot that people make.
+   * Maximum size read at once. MAX_OBJECTS libraries could exceed it, but no realistic snapshot
+   * does.
    */
   public static final int MAX_BYTES = 1 << 30;
 
@@ -34,16 +34,16 @@ public final class MetadataSnapshot {
   private static final int HEADER_BYTES = 10;
   private static final int TRAILER_BYTES = 4;
 
-  /** Thrown when bytes are no snapshot that can be trusted. */
+  /** Thrown when the bytes are not a valid snapshot. */
   public static final class Corrupt extends Exception {
     private static final long serialVersionUID = 1L;
 
-    Corrupt(String what) {
-      super(what);
+    Corrupt(String message) {
+      super(message);
     }
   }
 
-  /** The state as bytes. */
+  /** Encodes the state. */
   public static byte[] encode(MetadataState state) {
     byte[] body = state.toByteArray();
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + body.length + TRAILER_BYTES);
@@ -54,10 +54,10 @@ public final class MetadataSnapshot {
     return out.array();
   }
 
-  /** The state of these bytes, checked for damage, for its format and for its invariants. */
+  /** Decodes a state, verifying its checksum, format and invariants. */
   public static MetadataState decode(byte[] bytes) throws Corrupt {
     if (bytes.length < HEADER_BYTES + TRAILER_BYTES) {
-      throw new Corrupt("a metadata snapshot of " + bytes.length + " bytes is cut short");
+      throw new Corrupt("metadata snapshot of " + bytes.length + " bytes is truncated");
     }
     ByteBuffer in = ByteBuffer.wrap(bytes);
     if (in.getInt() != MAGIC) {
@@ -66,20 +66,20 @@ public final class MetadataSnapshot {
     int format = Short.toUnsignedInt(in.getShort());
     if (format != FORMAT) {
       throw new Corrupt(
-          "metadata snapshot of format " + format + "; this program reads up to " + FORMAT);
+          "metadata snapshot has format "
+              + format
+              + ", but this version only reads up to "
+              + FORMAT);
     }
     int length = in.getInt();
     if (length != bytes.length - HEADER_BYTES - TRAILER_BYTES) {
       throw new Corrupt(
-          "a metadata snapshot's body should have "
-              + length
-              + " bytes, the file has "
-              + bytes.length);
+          "metadata snapshot body should have " + length + " bytes, the file has " + bytes.length);
     }
     CRC32C crc = new CRC32C();
     crc.update(bytes, 0, HEADER_BYTES + length);
     if ((int) crc.getValue() != ByteBuffer.wrap(bytes).getInt(HEADER_BYTES + length)) {
-      throw new Corrupt("a metadata snapshot's checksum does not fit its bytes");
+      throw new Corrupt("metadata snapshot checksum mismatch");
     }
     try {
       MetadataState state = MetadataState.parseFrom(ByteBuffer.wrap(bytes, HEADER_BYTES, length));
@@ -87,15 +87,15 @@ public final class MetadataSnapshot {
         throw new Corrupt(
             "the metadata snapshot has feature level "
                 + state.getFeatureLevel()
-                + "; this program knows "
+                + ", but this version only supports up to "
                 + MetadataMachine.FEATURE_LEVEL);
       }
       MetadataInvariants.check(state);
       return state;
     } catch (InvalidProtocolBufferException e) {
-      throw new Corrupt("a metadata snapshot's body cannot be read: " + e.getMessage());
-    } catch (MetadataInvariants.Broken e) {
-      throw new Corrupt("a metadata snapshot contradicts itself: " + e.getMessage());
+      throw new Corrupt("cannot parse metadata snapshot body: " + e.getMessage());
+    } catch (MetadataInvariants.ViolationException e) {
+      throw new Corrupt("metadata snapshot is inconsistent: " + e.getMessage());
     }
   }
 

@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of what takes long: what was asked for, and how far it has come. A slot is in one
- * running operation at most.
+ * Registry of long-running operations, with their requests and progress. A slot is part of at most
+ * one running operation.
  */
 final class Operations {
   private final NavigableMap<Long, Operation> byNumber = new TreeMap<>();
@@ -42,31 +42,31 @@ final class Operations {
 
   @Nullable Operation running(long number) {
     Operation operation = byNumber.get(number);
-    return operation != null && runs(operation) ? operation : null;
+    return operation != null && isRunning(operation) ? operation : null;
   }
 
-  private static boolean runs(Operation operation) {
+  private static boolean isRunning(Operation operation) {
     return operation.getState() == State.STATE_RUNNING;
   }
 
-  /** Why a step cannot be taken beside the operations that run; null if it can. */
-  @Nullable String obstacle(Step step) {
+  /** Returns the reason a step conflicts with the running operations, or null if it does not. */
+  @Nullable String blocker(Step step) {
     SlotSet slots = SlotRanges.slots(step.getMoveSlots().getSlotsList());
-    List<Operation> running = all().stream().filter(Operations::runs).toList();
+    List<Operation> running = all().stream().filter(Operations::isRunning).toList();
     for (Operation other : running) {
-      for (Step its : stepsOf(other)) {
-        SlotSet both = SlotRanges.slots(its.getMoveSlots().getSlotsList()).where(slots::has);
+      for (Step otherStep : stepsOf(other)) {
+        SlotSet both = SlotRanges.slots(otherStep.getMoveSlots().getSlotsList()).where(slots::has);
         if (!both.isEmpty()) {
           return "slot " + both.first() + " is moving already, in operation " + other.getNumber();
         }
-        if (feeds(step, its) || feeds(its, step)) {
+        if (movesSlotsToShardOf(step, otherStep) || movesSlotsToShardOf(otherStep, step)) {
           return "the shard is being changed by operation " + other.getNumber();
         }
       }
     }
     return running.size() < MetadataLimits.MAX_OPERATIONS
         ? null
-        : running.size() + " operations are under way";
+        : running.size() + " operations are already in progress";
   }
 
   private static List<Step> stepsOf(Operation operation) {
@@ -75,48 +75,50 @@ final class Operations {
         : List.of(Step.newBuilder().setMoveSlots(operation.getMoveSlots()).build());
   }
 
-  /** Whether the one moves slots to a shard that the other adds or removes. */
-  private static boolean feeds(Step one, Step other) {
+  /** Whether the first step moves slots to a shard that the second adds or removes. */
+  private static boolean movesSlotsToShardOf(Step one, Step other) {
     return one.hasMoveSlots()
         && List.of(other.getAddShard().getId(), other.getRemoveShard())
             .contains(one.getMoveSlots().getToShard());
   }
 
-  /** Why a batch cannot begin beside those under way; null if it can. */
-  @Nullable String obstacle(BeginMigration batch, Collection<Migration> underWay) {
+  /** Returns the reason a batch cannot start alongside those in progress, or null if it can. */
+  @Nullable String blocker(BeginMigration batch, Collection<Migration> inProgress) {
     Operation operation = running(batch.getOperation());
     if (operation == null) {
-      return "operation " + batch.getOperation() + " does not run";
+      return "operation " + batch.getOperation() + " is not running";
     }
-    MoveSlots asked = operation.getMoveSlots();
-    if (!asked.getToShard().equals(batch.getToShard())
+    MoveSlots requested = operation.getMoveSlots();
+    if (!requested.getToShard().equals(batch.getToShard())
         || !SlotRanges.slots(batch.getSlotsList()).stream()
-            .allMatch(SlotRanges.slots(asked.getSlotsList())::has)) {
-      return "operation " + batch.getOperation() + " asks for something else";
+            .allMatch(SlotRanges.slots(requested.getSlotsList())::has)) {
+      return "operation "
+          + batch.getOperation()
+          + " does not cover these slots or this destination";
     }
     List<String> shards = List.of(batch.getFromShard(), batch.getToShard());
     boolean busy =
-        underWay.stream()
+        inProgress.stream()
             .anyMatch(other ->
                 shards.contains(other.getFromShard()) || shards.contains(other.getToShard()));
-    return busy ? "a shard is in one migration at a time" : null;
+    return busy ? "a shard can be in only one migration at a time" : null;
   }
 
-  /** Begins to move these of the slots that were asked for. */
-  void begin(BeginOperation ask, SlotSet slots) {
+  /** Starts an operation that moves this subset of the requested slots. */
+  void begin(BeginOperation request, SlotSet slots) {
     put(
-        begin(ask)
+        begin(request)
             .setState(slots.isEmpty() ? State.STATE_DONE : State.STATE_RUNNING)
             .setMoveSlots(
-                ask.getMoveSlots().toBuilder().clearSlots().addAllSlots(SlotRanges.of(slots)))
+                request.getMoveSlots().toBuilder().clearSlots().addAllSlots(SlotRanges.of(slots)))
             .build());
   }
 
-  /** The record of the next operation, for which old ones make room. */
-  Operation.Builder begin(BeginOperation ask) {
+  /** Returns the record for the next operation, after pruning old ended ones. */
+  Operation.Builder begin(BeginOperation request) {
     long number = byNumber.isEmpty() ? 1 : byNumber.lastKey() + 1;
     all().stream()
-        .filter(each -> !runs(each))
+        .filter(each -> !isRunning(each))
         .sorted(
             Comparator.comparingLong(Operation::getUpdatedMillis)
                 .thenComparingLong(Operation::getNumber)
@@ -126,18 +128,18 @@ final class Operations {
         .forEach(old -> byNumber.remove(old.getNumber()));
     return Operation.newBuilder()
         .setNumber(number)
-        .setRequest(ask.getRequest())
+        .setRequest(request.getRequest())
         .setState(State.STATE_RUNNING)
-        .setBegunMillis(ask.getNowMillis())
-        .setUpdatedMillis(ask.getNowMillis());
+        .setBegunMillis(request.getNowMillis())
+        .setUpdatedMillis(request.getNowMillis());
   }
 
-  void stop(Operation operation, StopOperation ask) {
+  void stop(Operation operation, StopOperation request) {
     put(
         operation.toBuilder()
-            .setState(ask.getFailure().isEmpty() ? State.STATE_CANCELLED : State.STATE_FAILED)
-            .setNote(ask.getFailure())
-            .setUpdatedMillis(ask.getNowMillis())
+            .setState(request.getFailure().isEmpty() ? State.STATE_CANCELLED : State.STATE_FAILED)
+            .setNote(request.getFailure())
+            .setUpdatedMillis(request.getNowMillis())
             .build());
   }
 
@@ -160,12 +162,12 @@ final class Operations {
             .build());
   }
 
-  /** A move is done when both shards have followed its last batch. */
+  /** A move is done when both shards have applied the outcome of its last batch. */
   void ended(Migration batch) {
     Operation operation = running(batch.getOperation());
     if (operation != null
         && !operation.hasReshaping()
-        && Steps.hasMovedSlots(operation, List.of())) {
+        && TopologySteps.hasMovedSlots(operation, List.of())) {
       put(operation.toBuilder().setState(State.STATE_DONE).build());
     }
   }

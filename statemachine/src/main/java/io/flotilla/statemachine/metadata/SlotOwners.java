@@ -6,39 +6,43 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Slot → (shard number, epoch since when): two plain arrays, 160 KiB, and their view as ranges. */
+/**
+ * Maps each slot to its shard number and the epoch of that assignment. Stored as two arrays (160
+ * KiB), with a view as ranges.
+ */
 public final class SlotOwners {
   /** No shard owns the slot. */
-  public static final int NOBODY = -1;
+  public static final int NO_OWNER = -1;
 
   private final short[] owners = new short[MetadataLimits.SLOTS];
   private final long[] epochs = new long[MetadataLimits.SLOTS];
 
   SlotOwners() {
-    Arrays.fill(owners, (short) NOBODY);
+    Arrays.fill(owners, (short) NO_OWNER);
   }
 
-  /** The number of the shard that owns the slot, or {@link #NOBODY}. */
+  /** The number of the shard that owns the slot, or {@link #NO_OWNER}. */
   public int owner(int slot) {
     return owners[slot];
   }
 
-  /** The epoch at which the owner came to own the slot; 0 if nobody does. */
+  /** The epoch at which the owner acquired the slot; 0 if it has no owner. */
   public long epoch(int slot) {
     return epochs[slot];
   }
 
-  /** How many slots have an owner. */
+  /** The number of slots that have an owner. */
   public int assigned() {
     int n = 0;
     for (short owner : owners) {
-      n += owner == NOBODY ? 0 : 1;
+      n += owner == NO_OWNER ? 0 : 1;
     }
     return n;
   }
 
   /**
-   * The longest ranges of one owner and one epoch, ascending; slots without an owner are left out.
+   * The maximal ranges with one owner and one epoch, in ascending order. Slots without an owner are
+   * skipped.
    */
   public List<OwnedSlots> ranges() {
     List<OwnedSlots> ranges = new ArrayList<>();
@@ -49,7 +53,7 @@ public final class SlotOwners {
           && epochs[last + 1] == epochs[first]) {
         last++;
       }
-      if (owners[first] != NOBODY) {
+      if (owners[first] != NO_OWNER) {
         ranges.add(
             OwnedSlots.newBuilder()
                 .setRange(SlotRange.newBuilder().setFirst(first).setLast(last))
@@ -64,7 +68,7 @@ public final class SlotOwners {
 
   boolean isFree(SlotRange range) {
     for (int slot = range.getFirst(); slot <= range.getLast(); slot++) {
-      if (owners[slot] != NOBODY) {
+      if (owners[slot] != NO_OWNER) {
         return false;
       }
     }

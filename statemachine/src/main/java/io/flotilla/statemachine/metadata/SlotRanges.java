@@ -7,7 +7,7 @@ import io.flotilla.proto.metadata.SlotRange;
 import io.flotilla.statemachine.bytes.SlotSet;
 import java.util.List;
 
-/** Sets of slots as the metadata's messages have them. */
+/** Converts between slot sets and the slot ranges of metadata messages. */
 public final class SlotRanges {
   private SlotRanges() {}
 

@@ -1,6 +1,6 @@
 /**
- * The other machine: nodes, shards, slot owners, epochs, users, functions and settings, on which
- * the whole cluster agrees.
+ * The metadata state machine: the nodes, shards, slot owners, epochs, users, functions and settings
+ * that the whole cluster agrees on.
  */
 @NullMarked
 package io.flotilla.statemachine.metadata;

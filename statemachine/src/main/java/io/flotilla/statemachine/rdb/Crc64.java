@@ -1,17 +1,14 @@
 package io.flotilla.statemachine.rdb;
 
 /**
- * The 64-bit cyclic checksum of RDB payloads and files: the polynomial of Jones, reflected, begun
- * at 0. Source: D. T. Jones, "An improved 64-bit cyclic redundancy check for protein sequences".
+ * CRC-64 of RDB payloads and files: Jones polynomial, reflected, initial value 0. Source: D. T.
+ * Jones, "An improved 64-bit cyclic redundancy check for protein sequences".
  */
 final class Crc64 {
   /** The polynomial 0xad93d23594c935a9, its bits reversed. */
   private static final long POLYNOMIAL = 0x95ac9329ac4bc9b5L;
 
-  /**
-   * At 256 n + b: the checksum of the byte b with n zeros behind it, so that eight bytes are one
-   * step.
-   */
+  /** Slicing-by-8 table: index 256 n + b holds the checksum of byte b followed by n zero bytes. */
   private static final long[] TABLE = table();
 
   private Crc64() {}
@@ -32,7 +29,7 @@ final class Crc64 {
     return table;
   }
 
-  /** The checksum of what had this one, with these bytes behind it. */
+  /** Updates the checksum with a range of bytes. */
   static long update(long crc, byte[] bytes, int from, int length) {
     long next = crc;
     int at = from;
@@ -50,7 +47,7 @@ final class Crc64 {
     return next;
   }
 
-  /** The checksum with one byte more. */
+  /** Updates the checksum with one byte. */
   static long update(long crc, int one) {
     return TABLE[(int) (crc ^ one) & 0xff] ^ (crc >>> Byte.SIZE);
   }

@@ -14,90 +14,88 @@ import java.util.List;
 import java.util.function.LongConsumer;
 
 /**
- * What DUMP answers and RESTORE takes: one value, the version of the notation, a checksum.
+ * Payload of DUMP and RESTORE: one value, the RDB version and a checksum.
  *
  * <pre>
- *   kind:u8 value | version:u16 | crc64 of all before      numbers little-endian
+ *   type:u8 value | version:u16 | crc64 of the preceding bytes      numbers little-endian
  * </pre>
  *
- * <p>The version that is written is the lowest whose readers know the value's kind: 10, that of
- * Redis 7.0, or 12, that of 7.4, for a hash whose fields have deadlines. Redis refuses a version
- * above its own, so payloads go to 7.0 and 7.2 alike. Up to {@value #NEWEST} is read.
+ * <p>Writes the lowest version that supports the value's type: 10 (Redis 7.0), or 12 (Redis 7.4)
+ * for a hash with field TTLs. Redis rejects versions above its own, so this lets both 7.0 and 7.2
+ * accept the payloads. Reads versions up to {@value #MAX_VERSION}.
  */
 public final class DumpPayload {
-  private static final int OF_REDIS_7_0 = 10;
-  private static final int OF_REDIS_7_4 = 12;
-  private static final int NEWEST = OF_REDIS_7_4;
+  private static final int VERSION_REDIS_7_0 = 10;
+  private static final int VERSION_REDIS_7_4 = 12;
+  private static final int MAX_VERSION = VERSION_REDIS_7_4;
   private static final int VERSION_BYTES = 2;
   private static final int FOOTER_BYTES = VERSION_BYTES + Long.BYTES;
 
   private DumpPayload() {}
 
-  /** A value as a payload. */
+  /** Serializes a value. */
   public static byte[] of(Value value) {
     return of(value, bytes -> {});
   }
 
   /**
-   * A value as a payload, built in pieces that are joined at the end.
+   * Serializes a value in chunks that are joined at the end.
    *
-   * @param beforePiece is told the length of each piece before it is kept, and may throw
+   * @param beforeChunk receives the length of each chunk before it is stored, and may throw
    */
-  public static byte[] of(Value value, LongConsumer beforePiece) {
-    List<byte[]> pieces = new ArrayList<>();
+  public static byte[] of(Value value, LongConsumer beforeChunk) {
+    List<byte[]> chunks = new ArrayList<>();
     RdbWriter writer =
         new RdbWriter(
             new ByteSink(256),
             (bytes, from, length) -> {
-              beforePiece.accept(length);
-              pieces.add(Arrays.copyOfRange(bytes, from, from + length));
+              beforeChunk.accept(length);
+              chunks.add(Arrays.copyOfRange(bytes, from, from + length));
             });
     writer.write(value);
-    boolean deadlines = value instanceof HashValue hash && hash.deadlines() > 0;
-    writer.littleEndian(deadlines ? OF_REDIS_7_4 : OF_REDIS_7_0, VERSION_BYTES);
+    boolean hasFieldTtls = value instanceof HashValue hash && hash.expiringFields() > 0;
+    writer.littleEndian(hasFieldTtls ? VERSION_REDIS_7_4 : VERSION_REDIS_7_0, VERSION_BYTES);
     writer.flush();
-    long length = pieces.stream().mapToLong(piece -> piece.length).sum();
+    long length = chunks.stream().mapToLong(chunk -> chunk.length).sum();
     ByteBuffer payload =
         ByteBuffer.allocate(Math.toIntExact(length + Long.BYTES)).order(ByteOrder.LITTLE_ENDIAN);
-    pieces.forEach(payload::put);
+    chunks.forEach(payload::put);
     return payload.putLong(Crc64.update(0, payload.array(), 0, (int) length)).array();
   }
 
-  /**
-   * The texts of libraries as the payload of FUNCTION DUMP, which has them in the place of a value.
-   */
-  public static byte[] ofLibraries(List<byte[]> texts) {
+  /** Builds the FUNCTION DUMP payload, which holds function library sources instead of a value. */
+  public static byte[] ofLibraries(List<byte[]> sources) {
     ByteSink sink = new ByteSink(256);
     RdbWriter writer = new RdbWriter(sink);
-    for (byte[] text : texts) {
+    for (byte[] text : sources) {
       sink.u8(RdbFile.FUNCTION);
       writer.string(text);
     }
-    writer.littleEndian(OF_REDIS_7_0, VERSION_BYTES);
+    writer.littleEndian(VERSION_REDIS_7_0, VERSION_BYTES);
     writer.littleEndian(Crc64.update(0, sink.array(), 0, sink.size()), Long.BYTES);
     return sink.toByteArray();
   }
 
   /**
-   * The texts of the libraries in a payload that {@link #isWhole}.
+   * Returns the function library sources from a payload that passed {@link #hasValidFooter}.
    *
-   * @throws CorruptException if it has anything else
+   * @throws CorruptException if it contains anything else
    */
   public static List<byte[]> libraries(byte[] payload) {
     int length = payload.length - FOOTER_BYTES;
     RdbSource source = new RdbSource(payload, 0, length);
-    List<byte[]> texts = new ArrayList<>();
+    List<byte[]> sources = new ArrayList<>();
     while (source.position() < length) {
       if (source.u8() != RdbFile.FUNCTION) {
         throw new CorruptException("given type is not a function");
       }
-      texts.add(source.string());
+      sources.add(source.string());
     }
-    return texts;
+    return sources;
   }
 
-  /** Whether a payload has a version that is known here and the checksum that it tells. */
-  public static boolean isWhole(byte[] payload) {
+  /** Whether a payload has a supported version and a valid checksum. */
+  public static boolean hasValidFooter(byte[] payload) {
     int length = payload.length;
     if (length < FOOTER_BYTES) {
       return false;
@@ -108,32 +106,33 @@ public final class DumpPayload {
     for (int i = 1; i <= Long.BYTES; i++) {
       crc = (crc << Byte.SIZE) | (payload[length - i] & 0xff);
     }
-    return version <= NEWEST && crc == Crc64.update(0, payload, 0, length - Long.BYTES);
+    return version <= MAX_VERSION && crc == Crc64.update(0, payload, 0, length - Long.BYTES);
   }
 
   /**
-   * A value out of its payload.
+   * Result of deserializing a payload.
    *
    * @param value the value
-   * @param expandedBytes the bytes that it has and the payload had not: of compressed strings
+   * @param expandedBytes the bytes added by decompressing strings
    */
   public record Restored(Value value, long expandedBytes) {}
 
   /**
-   * The value of a payload that {@link #isWhole}.
+   * Deserializes a payload that passed {@link #hasValidFooter}.
    *
-   * @throws CorruptException if it is none, in whatever way
+   * @throws CorruptException if it does not hold a valid value
    */
   public static Restored restore(byte[] payload, SipHash hash, EncodingLimits limits) {
     return restore(payload, hash, limits, RestoreMeter.UNLIMITED);
   }
 
-  /** The same, within what a meter allows. */
+  /** Deserializes a payload within the limits of a meter. */
   public static Restored restore(
       byte[] payload, SipHash hash, EncodingLimits limits, RestoreMeter meter) {
     RdbSource source = new RdbSource(payload, 0, payload.length - FOOTER_BYTES);
     source.meter = meter;
-    Value value = new RdbReader(source, hash, limits, Objections.thrown()).read(source.u8());
+    Value value =
+        new RdbReader(source, hash, limits, RdbValidationErrors.throwing()).read(source.u8());
     return new Restored(value, source.expanded());
   }
 }

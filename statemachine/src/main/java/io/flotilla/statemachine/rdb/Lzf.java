@@ -3,28 +3,28 @@ package io.flotilla.statemachine.rdb;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 
 /**
- * Reads what LZF has compressed, as Redis does with long strings.
+ * LZF decompressor for the long strings that Redis compresses.
  *
  * <pre>
- *   000nnnnn  n + 1 bytes as they are
- *   nnnooooo oooooooo           n + 2 bytes of before, o + 1 back
- *   111ooooo nnnnnnnn oooooooo  n + 9 bytes of before, o + 1 back
+ *   000nnnnn  n + 1 literal bytes
+ *   nnnooooo oooooooo           copy n + 2 bytes from o + 1 back
+ *   111ooooo nnnnnnnn oooooooo  copy n + 9 bytes from o + 1 back
  * </pre>
  *
- * <p>Source: M. Lehmann's description of liblzf. Nothing is compressed here: who reads an RDB takes
- * plain strings as well.
+ * <p>Source: M. Lehmann's description of liblzf. Flotilla never compresses, because RDB readers
+ * also accept plain strings.
  */
 final class Lzf {
-  private static final int LONGEST_SHORT = 7;
+  private static final int LONG_MATCH_MARKER = 7;
 
-  /** Three bytes stand for 264 at most: whoever says more is not believed, nor given the room. */
-  private static final long MOST_PER_BYTE = 88;
+  /** Three bytes expand to at most 264. A larger claimed length is rejected before allocating. */
+  private static final long MAX_EXPANSION = 88;
 
   private Lzf() {}
 
-  /** The bytes, which are this many. */
+  /** Decompresses the input, which must expand to exactly {@code length} bytes. */
   static byte[] expand(byte[] in, int length) {
-    check(length <= MOST_PER_BYTE * in.length);
+    check(length <= MAX_EXPANSION * in.length);
     byte[] out = new byte[length];
     int at = 0;
     int to = 0;
@@ -38,7 +38,7 @@ final class Lzf {
         at += count;
       } else {
         check(at < in.length);
-        if (count == LONGEST_SHORT) {
+        if (count == LONG_MATCH_MARKER) {
           count += in[at++] & 0xff;
           check(at < in.length);
         }
@@ -55,8 +55,8 @@ final class Lzf {
     return out;
   }
 
-  private static void check(boolean fits) {
-    if (!fits) {
+  private static void check(boolean condition) {
+    if (!condition) {
       throw new CorruptException("a compressed string is not what it says");
     }
   }

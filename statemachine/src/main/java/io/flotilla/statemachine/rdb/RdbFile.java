@@ -14,56 +14,56 @@ import java.io.UncheckedIOException;
 import java.util.Locale;
 
 /**
- * A dump of a whole Redis, read from its beginning to its end, one key at a time.
+ * Streaming reader for an RDB file, one key at a time.
  *
  * <pre>
- *   "REDIS" version:4 digits, or "VALKEY" version:3 digits  part*  255 crc64
+ *   "REDIS" version:4 digits, or "VALKEY" version:3 digits  record*  255 crc64
  *
- *   part   250 name value             what wrote it, and when
- *          254 database               the keys that follow are in this one
- *          251 keys deadlines         how many there will be
- *          244 slot keys deadlines    likewise, of a slot
- *          253 seconds:u32            the deadline of the next key
- *          252 milliseconds:u64       likewise
- *          249 u8, 248 length         how often, or when, the next key was used
- *          245 library                a library of functions
- *          246 name engine [about] code   likewise, of release candidates of Redis 7.0
- *          247 id length length …     what a module wants to remember
- *          241                        the next key is not to be evicted; of Redis, as the next two
- *          242 id fields              what hashes behind it have in common
- *          243 (class:u32 …)*         what modules remember of the next key
- *          243 name (first last)*     slots that were on their way to this node; of Valkey
- *          kind key value             a key
+ *   record 250 name value             aux field, such as the writer's version and time
+ *          254 database               database of the following keys
+ *          251 keys expires           size hints
+ *          244 slot keys expires      size hints for a slot
+ *          253 seconds:u32            expiration time of the next key
+ *          252 milliseconds:u64       the same in milliseconds
+ *          249 u8, 248 length         LFU counter or idle time of the next key
+ *          245 library                function library
+ *          246 name engine [description] code   the same in Redis 7.0 release candidates
+ *          247 id length length …     module aux data
+ *          241                        the next key must not be evicted (Redis, like the next two)
+ *          242 id fields              field template shared by later hashes
+ *          243 (class:u32 …)*         module metadata of the next key
+ *          243 name (first last)*     slots being imported by this node (Valkey)
+ *          type key value             a key
  * </pre>
  *
- * <p>The version says little: each value names its own kind. So a file of any version is read,
- * until there is something in it that is not known here.
+ * <p>Each value carries its own type, so a file of any version is read until it contains something
+ * unsupported.
  *
- * <p>A file may be somebody's only copy, so one key that cannot be loaded is left out and told of:
- * of a module, with a string that is too long, or with something wrong in a value whose end is
- * known. Where nobody knows where a value ends, or the checksum is another, the file is a {@link
- * CorruptException} that names the byte; by then its listener has heard of what stood before, since
- * the checksum stands at the end. Who must not have heard of it reads twice.
+ * <p>A file may be the user's only copy, so a key that cannot be loaded is skipped and reported: a
+ * module value, an overlong string, or an invalid value whose end is known. If the end of a value
+ * cannot be determined or the checksum is wrong, the reader throws a {@link CorruptException} with
+ * the byte offset. The checksum is at the end, so the listener has already received the earlier
+ * records by then. A caller that cannot accept this must read the file twice.
  *
- * <p>Nothing is read behind the end; redis-cli leaves something there, and in an append-only file
+ * <p>Bytes after the end are not read: redis-cli leaves a marker there, and in an append-only file
  * commands follow.
  *
- * <p><b>Places.</b> Between two keys nothing is remembered but a {@link Place}: with it, reading
- * goes on in the middle of a file, and the checksum at the end still covers all of it. Source:
+ * <p><b>Resuming.</b> The only state between two keys is a {@link Position}. Reading can resume
+ * from it in the middle of a file, and the final checksum still covers the whole file. Source:
  * Redis, Valkey.
  */
 public final class RdbFile {
   private static final int HEADER_BYTES = 9;
-  private static final String OF_REDIS = "REDIS[0-9]{4}";
-  private static final String OF_VALKEY = "VALKEY[0-9]{3}";
+  private static final String REDIS_MAGIC = "REDIS[0-9]{4}";
+  private static final String VALKEY_MAGIC = "VALKEY[0-9]{3}";
 
-  /** Valkey's versions begin here, and Redis's stay below. */
-  private static final int FIRST_OF_VALKEY = 80;
+  /** Valkey's versions start here; Redis's are lower. */
+  private static final int FIRST_VALKEY_VERSION = 80;
 
-  /** From this version on there is a checksum; it is 0 where Redis was told to compute none. */
-  private static final int CHECKSUMMED = 5;
+  /** First version with a checksum. The checksum is 0 if it was disabled in Redis. */
+  private static final int FIRST_CHECKSUM_VERSION = 5;
 
-  private static final int FIRST_PART = 241;
+  private static final int FIRST_OPCODE = 241;
   private static final int NOT_EVICTED = 241;
   private static final int TEMPLATE = 242;
   private static final int KEY_METADATA_OR_SLOTS = 243;
@@ -75,13 +75,13 @@ public final class RdbFile {
   private static final int FREQUENCY = 249;
   static final int AUX = 250;
   static final int SIZES = 251;
-  static final int DEADLINE_MILLIS = 252;
-  private static final int DEADLINE_SECONDS = 253;
+  static final int EXPIRETIME_MILLIS = 252;
+  private static final int EXPIRETIME_SECONDS = 253;
   static final int DATABASE = 254;
   static final int END = 255;
 
-  /** Above this no value of Redis or Valkey has its kind. */
-  private static final int HIGHEST_KIND = 63;
+  /** Upper bound on the value types of Redis and Valkey. */
+  private static final int MAX_VALUE_TYPE = 63;
 
   private static final int ARRAY_NUMBER = 1;
   private static final int ARRAY_FLOAT = 2;
@@ -93,131 +93,132 @@ public final class RdbFile {
   private static final int MODULE_DOUBLE = 4;
   private static final int MODULE_STRING = 5;
 
-  /** A module's name is nine letters of six bits, above ten bits of its version. */
+  /** A module ID is nine 6-bit characters followed by a 10-bit version. */
   private static final String MODULE_LETTERS =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
   /**
-   * Where a reader stands between two keys.
+   * Reader position between two keys.
    *
-   * @param version the version of the notation; 0 before it was read
-   * @param offset the bytes before this place
-   * @param crc their checksum
-   * @param database what keys that follow are in
+   * @param version the RDB version; 0 before the header is read
+   * @param offset the number of bytes before this position
+   * @param crc the checksum of those bytes
+   * @param database the database of the following keys
    */
-  public record Place(int version, long offset, long crc, long database) {
+  public record Position(int version, long offset, long crc, long database) {
     /** Before the first byte. */
-    public static final Place BEGINNING = new Place(0, 0, 0, 0);
+    public static final Position START = new Position(0, 0, 0, 0);
   }
 
   private final RdbSource source;
-  private final Objections objections = Objections.kept();
+  private final RdbValidationErrors errors = RdbValidationErrors.collecting();
   private final RdbReader reader;
-  private Place place;
+  private Position position;
 
-  /** Reads a file from this stream; values take their encodings by these limits. */
+  /** Creates a reader for the stream. The limits determine the encodings of the values. */
   public RdbFile(InputStream in, SipHash hash, EncodingLimits limits) {
-    this(in, Place.BEGINNING, hash, limits);
+    this(in, Position.START, hash, limits);
   }
 
-  /** Reads a file on from a place; the stream begins there. */
-  public RdbFile(InputStream in, Place from, SipHash hash, EncodingLimits limits) {
-    place = from;
+  /** Creates a reader that resumes at a position. The stream must start at that position. */
+  public RdbFile(InputStream in, Position from, SipHash hash, EncodingLimits limits) {
+    position = from;
     source = new RdbSource(new BufferedInputStream(in), from.offset(), from.crc());
-    reader = new RdbReader(source, hash, limits, objections);
+    reader = new RdbReader(source, hash, limits, errors);
   }
 
-  /**
-   * The last place that was reached. While a listener hears of a key, that is the place behind it.
-   */
-  public Place place() {
-    return place;
+  /** The last position reached. During a listener callback for a key, it is just after that key. */
+  public Position position() {
+    return position;
   }
 
-  /** Hears what stands in the file, in its order. */
+  /** Receives the records of the file in order. */
   public interface Listener {
-    /** Something about the file, such as {@code redis-ver}. */
-    void about(String name, byte[] value);
+    /** Receives an aux field, such as {@code redis-ver}. */
+    void aux(String name, byte[] value);
 
-    /** About how many keys will come, and how many of them with a deadline. */
-    void sizes(long keys, long deadlines);
+    /** Receives the approximate number of keys that follow, and how many of them have a TTL. */
+    void sizes(long keys, long expires);
 
     /**
-     * A key with its value, and its deadline in Unix milliseconds or {@link Expirable#NEVER}; the
-     * deadline may have passed.
+     * Receives a key, its value, and its expiration time in Unix milliseconds or {@link
+     * Expirable#NEVER}. The time may be in the past.
      */
-    void key(long database, byte[] key, Value value, long deadlineMillis);
+    void key(long database, byte[] key, Value value, long expiresAtMillis);
 
-    /** The source of a library of functions. */
+    /** Receives the source of a function library. */
     void functions(byte[] library);
 
-    /** A key that is not read, since there is nothing like its value here, and why. */
-    void skipped(long database, byte[] key, String why);
+    /** Reports a key that was skipped because its type is unsupported, with the reason. */
+    void skipped(long database, byte[] key, String reason);
 
-    /** A key whose value is damaged, and how. */
-    default void damaged(long database, byte[] key, String how) {
-      skipped(database, key, how);
+    /** Reports a key whose value is corrupt, with the reason. */
+    default void damaged(long database, byte[] key, String reason) {
+      skipped(database, key, reason);
     }
 
-    /** A key with a collection of nothing, as old versions of Redis left behind. Redis skips it. */
+    /**
+     * Reports a key with an empty collection, as old Redis versions could write. Redis skips it.
+     */
     default void empty(long database, byte[] key) {}
 
-    /** Slots were on their way to the node that wrote this: of their keys some may be missing. */
+    /** Reports that the writer was importing slots, so some of their keys may be missing. */
     default void unfinishedMove() {}
 
-    /** What a module has put beside the keys is not read. */
+    /** Reports that a module's aux data was skipped. */
     void skippedOfModule(String module);
   }
 
   /**
    * Reads the whole file.
    *
-   * @return the version of its notation
+   * @return the RDB version
    * @throws IOException if the stream fails
-   * @throws CorruptException if this is no whole RDB file, or has something that is not known here
+   * @throws CorruptException if the file is truncated, corrupt or contains something unsupported
    */
   public int read(Listener listener) throws IOException {
     try {
       return readAll(listener);
     } catch (UncheckedIOException failed) {
       throw failed.getCause();
-    } catch (CorruptException what) {
-      String words =
+    } catch (CorruptException corrupt) {
+      String message =
           !source.hasEnded()
-              ? what.getMessage()
+              ? corrupt.getMessage()
               : source.position() == 0
                   ? "the file is empty"
-                  : "the file ends in the middle: it was cut off, or is damaged. Compare its size with the original's";
-      throw new CorruptException(words + " (at byte " + source.position() + ")");
+                  : "the file ends in the middle: it is truncated or corrupt. Compare its size with"
+                      + " the original's";
+      throw new CorruptException(message + " (at byte " + source.position() + ")");
     }
   }
 
   private int readAll(Listener listener) {
-    int version = place.version() == 0 ? version() : place.version();
-    long database = place.database();
-    long deadline = Expirable.NEVER;
+    int version = position.version() == 0 ? version() : position.version();
+    long database = position.database();
+    long expiresAtMillis = Expirable.NEVER;
     while (true) {
-      if (deadline == Expirable.NEVER) {
-        reached(version, database);
+      if (expiresAtMillis == Expirable.NEVER) {
+        updatePosition(version, database);
       }
-      int part = source.u8();
-      switch (part) {
+      int opcode = source.u8();
+      switch (opcode) {
         case DATABASE -> database = source.length();
-        case AUX -> listener.about(Ascii.text(source.string()), source.string());
+        case AUX -> listener.aux(Ascii.text(source.string()), source.string());
         case SIZES -> listener.sizes(source.length(), source.length());
         case SLOT_INFO -> {
           source.length();
           source.length();
           source.length();
         }
-        case DEADLINE_SECONDS -> deadline = 1000 * source.littleEndian(Integer.BYTES);
-        case DEADLINE_MILLIS -> deadline = source.littleEndian(Long.BYTES);
+        case EXPIRETIME_SECONDS -> expiresAtMillis = 1000 * source.littleEndian(Integer.BYTES);
+        case EXPIRETIME_MILLIS -> expiresAtMillis = source.littleEndian(Long.BYTES);
         case FREQUENCY -> source.u8();
         case IDLE -> source.length();
         case FUNCTION -> listener.functions(source.string());
         case FUNCTION_EARLY -> listener.functions(earlyFunction());
         case KEY_METADATA_OR_SLOTS -> {
-          if (version >= FIRST_OF_VALKEY) {
+          if (version >= FIRST_VALKEY_VERSION) {
             skipMovingSlots();
             listener.unfinishedMove();
           } else {
@@ -236,51 +237,53 @@ public final class RdbFile {
           return version;
         }
         case NOT_EVICTED, TEMPLATE -> {
-          if (version >= FIRST_OF_VALKEY) {
-            throw unknownPart(part);
+          if (version >= FIRST_VALKEY_VERSION) {
+            throw unknownOpcode(opcode);
           }
-          if (part == TEMPLATE) {
+          if (opcode == TEMPLATE) {
             reader.template();
           }
         }
         default -> {
-          if (part > HIGHEST_KIND) {
-            throw unknownPart(part);
+          if (opcode > MAX_VALUE_TYPE) {
+            throw unknownOpcode(opcode);
           }
-          key(part, version, database, deadline, listener);
-          deadline = Expirable.NEVER;
+          key(opcode, version, database, expiresAtMillis, listener);
+          expiresAtMillis = Expirable.NEVER;
         }
       }
     }
   }
 
-  private static CorruptException unknownPart(int part) {
+  private static CorruptException unknownOpcode(int opcode) {
     return new CorruptException(
-        "a part of the kind "
-            + part
-            + (part < FIRST_PART
-                ? ", which neither Redis nor Valkey has"
-                : ", which came with a later version than is known here"));
+        "unknown opcode "
+            + opcode
+            + (opcode < FIRST_OPCODE
+                ? ", which neither Redis nor Valkey uses"
+                : ", from a newer RDB version than Flotilla supports"));
   }
 
-  private void reached(int version, long database) {
-    place = new Place(version, source.position(), source.crc(), database);
+  private void updatePosition(int version, long database) {
+    position = new Position(version, source.position(), source.crc(), database);
   }
 
   private int version() {
-    String head = Ascii.text(source.raw(HEADER_BYTES));
-    boolean valkeys = head.matches(OF_VALKEY);
-    if (!valkeys && !head.matches(OF_REDIS)) {
-      throw new CorruptException("this is no RDB file");
+    String header = Ascii.text(source.raw(HEADER_BYTES));
+    boolean isValkey = header.matches(VALKEY_MAGIC);
+    if (!isValkey && !header.matches(REDIS_MAGIC)) {
+      throw new CorruptException("not an RDB file");
     }
-    int version = Integer.parseInt(head.replaceAll("[^0-9]", ""));
-    if (version < 1 || valkeys != (version >= FIRST_OF_VALKEY)) {
-      throw new CorruptException("no RDB file has the version " + head);
+    int version = Integer.parseInt(header.replaceAll("[^0-9]", ""));
+    if (version < 1 || isValkey != (version >= FIRST_VALKEY_VERSION)) {
+      throw new CorruptException("invalid RDB version " + header);
     }
     return version;
   }
 
-  /** As later versions write it: what stood beside the code is its first line. */
+  /**
+   * Converts to the current format, which has the engine and name in the first line of the code.
+   */
   private byte[] earlyFunction() {
     String name = Ascii.text(source.string());
     String engine = Ascii.text(source.string()).toLowerCase(Locale.ROOT);
@@ -307,72 +310,74 @@ public final class RdbFile {
 
   private void end(int version) {
     long computed = source.crc();
-    long said = version < CHECKSUMMED ? 0 : source.littleEndian(Long.BYTES);
-    if (said != 0 && said != computed) {
-      throw new CorruptException("the checksum of the RDB file does not match its bytes");
+    long stored = version < FIRST_CHECKSUM_VERSION ? 0 : source.littleEndian(Long.BYTES);
+    if (stored != 0 && stored != computed) {
+      throw new CorruptException("RDB file checksum mismatch");
     }
   }
 
-  private void key(int read, int version, long database, long deadline, Listener listener) {
-    int type = version >= FIRST_OF_VALKEY ? RdbType.ofValkey(read) : read;
+  private void key(int read, int version, long database, long expiresAtMillis, Listener listener) {
+    int type = version >= FIRST_VALKEY_VERSION ? RdbType.ofValkey(read) : read;
     byte[] key = source.string();
     if (source.takeTooLong() > 0) {
-      throw new CorruptException("a key of over " + source.longestBytes + " bytes");
+      throw new CorruptException("key is longer than " + source.maxStringBytes + " bytes");
     }
     switch (type) {
       case RdbType.MODULE_2 -> {
         String module = moduleName(source.length());
         skipModule();
-        reached(version, database);
+        updatePosition(version, database);
         listener.skipped(database, key, "a value of the module " + module);
       }
       case RdbType.ARRAY -> {
         skipArray();
-        reached(version, database);
+        updatePosition(version, database);
         listener.skipped(database, key, "an array, which Redis 8.8 introduced");
       }
       default -> {
-        if (!RdbReader.knows(type)) {
+        if (!RdbReader.supports(type)) {
           throw new CorruptException(
-              "the key "
+              "key "
                   + Printable.quoted(key)
-                  + " has a value of the kind "
+                  + " has value type "
                   + read
-                  + (version >= FIRST_OF_VALKEY
-                      ? ", which came after Valkey 9.1"
+                  + (version >= FIRST_VALKEY_VERSION
+                      ? ", which is newer than Valkey 9.1"
                       : read == RdbType.MODULE
-                          ? ", of a module in a release candidate of Redis 4.0"
-                          : ", which there is not here")
-                  + ". Where it ends is not known here, so the file can only be read without it:"
-                  + " delete that key there, and save again");
+                          ? ", a module value from a Redis 4.0 release candidate"
+                          : ", which Flotilla does not support")
+                  + ". Its length is unknown, so it cannot be skipped: delete the key on the source"
+                  + " server and save again");
         }
-        value(type, key, version, database, deadline, listener);
+        value(type, key, version, database, expiresAtMillis, listener);
       }
     }
   }
 
   private void value(
-      int type, byte[] key, int version, long database, long deadline, Listener listener) {
+      int type, byte[] key, int version, long database, long expiresAtMillis, Listener listener) {
     Value value = reader.read(type);
-    reached(version, database);
-    String objection = objections.take();
+    updatePosition(version, database);
+    String error = errors.take();
     long tooLong = source.takeTooLong();
     if (tooLong > 0) {
       listener.damaged(
-          database, key, "a string of " + tooLong + " bytes; the most is " + source.longestBytes);
-    } else if (objection != null) {
-      listener.damaged(database, key, objection);
+          database,
+          key,
+          "string of " + tooLong + " bytes exceeds the limit of " + source.maxStringBytes);
+    } else if (error != null) {
+      listener.damaged(database, key, error);
     } else if (value.isEmpty()) {
       listener.empty(database, key);
     } else {
-      listener.key(database, key, value, deadline);
+      listener.key(database, key, value, expiresAtMillis);
     }
   }
 
   private void skipArray() {
     long elements = source.count();
     if (source.length() != 0) {
-      source.length(); // where the next one goes
+      source.length(); // the next insert index
     }
     for (; elements > 0; elements--) {
       source.length();
@@ -393,11 +398,11 @@ public final class RdbFile {
 
   private void skipModule() {
     while (true) {
-      long kind = source.length();
-      if (kind < MODULE_END || kind > MODULE_STRING) {
-        throw new CorruptException("a module's content of the kind " + kind);
+      long opcode = source.length();
+      if (opcode < MODULE_END || opcode > MODULE_STRING) {
+        throw new CorruptException("unknown module opcode " + opcode);
       }
-      switch ((int) kind) {
+      switch ((int) opcode) {
         case MODULE_END -> {
           return;
         }
@@ -409,9 +414,9 @@ public final class RdbFile {
     }
   }
 
-  /** Strings up to this length are read too, though none may grow so long. */
+  /** Also accepts strings up to this length, even though commands cannot grow a string that far. */
   public RdbFile withStringsUpTo(int bytes) {
-    source.longestBytes = Math.max(source.longestBytes, bytes);
+    source.maxStringBytes = Math.max(source.maxStringBytes, bytes);
     return this;
   }
 }

@@ -4,85 +4,85 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 
 /**
- * An RDB file around keys that a {@link RdbKeyWriter} has written, here or elsewhere.
+ * Writes an RDB file around keys that a {@link RdbKeyWriter} serialized on this or another node.
  *
  * <pre>
- *   "REDIS" version · about* · library* · database 0 · sizes · keys · about* · 255 crc64
+ *   "REDIS" version · aux* · library* · database 0 · sizes · keys · aux* · 255 crc64
  * </pre>
  *
- * <p>What is said {@link #about} the file under a name that a reader does not know, it skips: Redis
- * does, of any version, and so do its tools. The version stands before the keys and depends on
- * them: Redis refuses one above its own, so a file has the lowest whose readers know all that is in
- * it. Methods are called in the order of the picture. Source: Redis.
+ * <p>Every Redis version and its tools skip {@link #aux} fields with unknown names. The version
+ * precedes the keys but depends on them: Redis rejects versions above its own, so a file uses the
+ * lowest version that supports its contents. Call the methods in the order shown above. Source:
+ * Redis.
  */
 public final class RdbFileWriter {
-  /** Read by Redis 7.0 and all after it, and by Valkey. */
+  /** Readable by Redis 7.0 and later, and by Valkey. */
   public static final int VERSION = 10;
 
-  /** Where fields of hashes have deadlines: read by Redis 7.4 and all after it. */
-  public static final int VERSION_WITH_FIELD_DEADLINES = 12;
+  /** Required for hash field TTLs. Readable by Redis 7.4 and later. */
+  public static final int VERSION_WITH_FIELD_TTLS = 12;
 
-  private final RdbOutlet outlet;
+  private final RdbSink output;
   private final ByteSink sink = new ByteSink(256);
   private final RdbWriter writer = new RdbWriter(sink);
   private long crc;
   private long bytes;
 
-  /** A file on its way to this outlet. */
-  public RdbFileWriter(RdbOutlet outlet) {
-    this.outlet = outlet;
+  /** Creates a writer for the given output. */
+  public RdbFileWriter(RdbSink output) {
+    this.output = output;
   }
 
-  /** Begins the file. */
+  /** Writes the file header. */
   public void begin(int version) {
     byte[] magic = Ascii.bytes(String.format(java.util.Locale.ROOT, "REDIS%04d", version));
     sink.raw(magic, 0, magic.length);
     send();
   }
 
-  /** Says something about the file. */
-  public void about(String name, byte[] value) {
+  /** Writes an aux field. */
+  public void aux(String name, byte[] value) {
     sink.u8(RdbFile.AUX);
     writer.string(Ascii.bytes(name));
     writer.string(value);
     send();
   }
 
-  /** Writes the text of a library of functions. */
+  /** Writes the source of a function library. */
   public void library(byte[] text) {
     sink.u8(RdbFile.FUNCTION);
     writer.string(text);
     send();
   }
 
-  /** Says how many keys will come, and how many of them have a deadline. */
-  public void sizes(long keys, long deadlines) {
+  /** Writes the number of keys that follow, and how many of them have a TTL. */
+  public void sizes(long keys, long expires) {
     sink.u8(RdbFile.DATABASE);
     writer.length(0);
     sink.u8(RdbFile.SIZES);
     writer.length(keys);
-    writer.length(deadlines);
+    writer.length(expires);
     send();
   }
 
-  /** Passes on what a {@link RdbKeyWriter} has written. */
+  /** Appends the output of a {@link RdbKeyWriter}. */
   public void keys(byte[] written, int from, int length) {
     crc = Crc64.update(crc, written, from, length);
     bytes += length;
-    outlet.write(written, from, length);
+    output.write(written, from, length);
   }
 
-  /** Ends the file: without this it is none. */
+  /** Writes the end marker and checksum. The file is invalid without them. */
   public void end() {
     sink.u8(RdbFile.END);
     crc = Crc64.update(crc, sink.array(), 0, sink.size());
     writer.littleEndian(crc, Long.BYTES);
     bytes += sink.size();
-    outlet.write(sink.array(), 0, sink.size());
+    output.write(sink.array(), 0, sink.size());
     sink.clear();
   }
 
-  /** How many bytes the file has so far. */
+  /** The number of bytes written so far. */
   public long bytes() {
     return bytes;
   }

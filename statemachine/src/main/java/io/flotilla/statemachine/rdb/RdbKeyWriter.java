@@ -5,30 +5,30 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 
 /**
- * Keys as they stand in an RDB file, without the file around them: parts that several writers have
- * made, put side by side, are the keys of one file ({@link RdbFileWriter}).
+ * Serializes keys in RDB format without the file header and footer. The output of several writers
+ * can be concatenated into one file ({@link RdbFileWriter}).
  *
- * <p>Bytes go on in runs of some 64 KB, so a value of any size takes little room beside itself.
+ * <p>Output is flushed about every 64 KB, so a value of any size needs little extra memory.
  */
 public final class RdbKeyWriter {
   private final RdbWriter writer;
   private final ByteSink sink = new ByteSink(2 * RdbWriter.SPILL_BYTES);
 
-  /** Keys on their way to this outlet. */
-  public RdbKeyWriter(RdbOutlet outlet) {
-    this.writer = new RdbWriter(sink, outlet);
+  /** Creates a writer for the given output. */
+  public RdbKeyWriter(RdbSink output) {
+    this.writer = new RdbWriter(sink, output);
   }
 
-  /** Writes a key; its deadline in Unix milliseconds, or {@link Expirable#NEVER}. */
-  public void key(byte[] key, Value value, long deadlineMillis) {
-    if (deadlineMillis != Expirable.NEVER) {
-      sink.u8(RdbFile.DEADLINE_MILLIS);
-      writer.littleEndian(deadlineMillis, Long.BYTES);
+  /** Writes a key. The expiration time is in Unix milliseconds, or {@link Expirable#NEVER}. */
+  public void key(byte[] key, Value value, long expiresAtMillis) {
+    if (expiresAtMillis != Expirable.NEVER) {
+      sink.u8(RdbFile.EXPIRETIME_MILLIS);
+      writer.littleEndian(expiresAtMillis, Long.BYTES);
     }
     writer.key(key, value);
   }
 
-  /** Hands on what has gathered. */
+  /** Flushes the buffered bytes. */
   public void flush() {
     writer.flush();
   }

@@ -21,38 +21,38 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Values out of their RDB notation: all kinds that Redis 2.6 to 8.10 and Valkey write, but modules'
- * and arrays.
+ * Deserializes RDB values of all types that Redis 2.6 to 8.10 and Valkey write, except modules and
+ * arrays.
  *
- * <p>A value takes the encoding that Redis would give it by the limits of here. Members and fields
- * that come twice, scores that are no numbers and whatever the notation does not allow are {@link
- * Objections}: nobody but a value's own commands may make it.
+ * <p>A value gets the encoding that Redis would choose under this cluster's limits. Duplicate
+ * members or fields, NaN scores and other format violations are reported to {@link
+ * RdbValidationErrors}, so that no value is loaded that commands could not have produced.
  */
 final class RdbReader {
   private static final int CONTAINER_PLAIN = 1;
   private static final int CONTAINER_PACKED = 2;
 
-  /** Deadlines are read from doubles and kept so. Source: Redis, 48 bits. */
-  private static final long LATEST = 0xffff_ffff_ffffL;
+  /** Maximum field expiration time; these are stored as doubles. Source: Redis, 48 bits. */
+  private static final long MAX_EXPIRES_AT_MILLIS = 0xffff_ffff_ffffL;
 
   private final RdbSource source;
   private final SipHash hash;
   private final EncodingLimits limits;
-  private final Objections objections;
+  private final RdbValidationErrors errors;
 
-  /** Fields that hashes share, by the number by which those name them. */
+  /** Field templates shared by hashes, by template ID. */
   private final Map<Long, List<byte[]>> templates = new TreeMap<>();
 
-  RdbReader(RdbSource source, SipHash hash, EncodingLimits limits, Objections objections) {
-    this.objections = objections;
+  RdbReader(RdbSource source, SipHash hash, EncodingLimits limits, RdbValidationErrors errors) {
+    this.errors = errors;
     this.source = source;
     this.hash = hash;
     this.limits = limits;
   }
 
-  /** The value of this kind that comes next; it counts for nothing if there are objections. */
+  /** Reads the next value of the given type. The result is invalid if an error was recorded. */
   Value read(int type) {
-    if (!objections.areKept() && !RdbType.isInPayloads(type)) {
+    if (!errors.isCollecting() && !RdbType.isInPayloads(type)) {
       throw unknown(type);
     }
     Value value =
@@ -62,7 +62,7 @@ final class RdbReader {
           case RdbType.LIST_ZIPLIST -> {
             ListValue list = ListValue.restoring(true);
             byte[] packed = source.string();
-            objections.within(() -> Blob.ziplist(packed, list::restore));
+            errors.runChecked(() -> PackedEncodings.ziplist(packed, list::restore));
             list.fit(limits);
             yield list;
           }
@@ -72,100 +72,100 @@ final class RdbReader {
           case RdbType.SET_INTSET -> {
             SetValue set = SetValue.empty(hash, SetValue.Form.INTEGERS);
             byte[] packed = source.string();
-            objections.within(() -> Blob.intset(packed, member -> set.add(member, limits)));
+            errors.runChecked(
+                () -> PackedEncodings.intset(packed, member -> set.add(member, limits)));
             yield set;
           }
           case RdbType.SET_LISTPACK -> packedSet();
           case RdbType.SORTED_SET -> sortedSet(false);
           case RdbType.SORTED_SET_2 -> sortedSet(true);
-          case RdbType.SORTED_SET_ZIPLIST -> packedSortedSet(elements(Blob::ziplist));
-          case RdbType.SORTED_SET_LISTPACK -> packedSortedSet(elements(Blob::listpack));
+          case RdbType.SORTED_SET_ZIPLIST -> packedSortedSet(elements(PackedEncodings::ziplist));
+          case RdbType.SORTED_SET_LISTPACK -> packedSortedSet(elements(PackedEncodings::listpack));
           case RdbType.HASH -> hash();
           case RdbType.HASH_ZIPMAP -> zipmap();
-          case RdbType.HASH_ZIPLIST -> packedHash(elements(Blob::ziplist));
-          case RdbType.HASH_LISTPACK -> packedHash(elements(Blob::listpack));
-          case RdbType.HASH_DEADLINES -> hashWithDeadlines(source.littleEndian(Long.BYTES) - 1);
-          case RdbType.HASH_DEADLINES_EARLY -> hashWithDeadlines(0);
-          case RdbType.HASH_LISTPACK_DEADLINES -> {
-            source.littleEndian(Long.BYTES); // the first deadline, which is found anyway
-            yield packedHashWithDeadlines();
+          case RdbType.HASH_ZIPLIST -> packedHash(elements(PackedEncodings::ziplist));
+          case RdbType.HASH_LISTPACK -> packedHash(elements(PackedEncodings::listpack));
+          case RdbType.HASH_TTLS -> hashWithTtls(source.littleEndian(Long.BYTES) - 1);
+          case RdbType.HASH_TTLS_PRE_GA -> hashWithTtls(0);
+          case RdbType.HASH_LISTPACK_TTLS -> {
+            source.littleEndian(Long.BYTES); // the earliest expiration time; recomputed
+            yield packedHashWithTtls();
           }
-          case RdbType.HASH_LISTPACK_DEADLINES_EARLY -> packedHashWithDeadlines();
-          case RdbType.VALKEY_HASH_DEADLINES -> hashOfValkey();
+          case RdbType.HASH_LISTPACK_TTLS_PRE_GA -> packedHashWithTtls();
+          case RdbType.VALKEY_HASH_TTLS -> valkeyHash();
           case RdbType.HASH_TEMPLATE_LISTPACK -> {
-            List<byte[]> elements = elements(Blob::listpack);
+            List<byte[]> elements = elements(PackedEncodings::listpack);
             boolean named = !elements.isEmpty() && Integers.isStrict(elements.getFirst());
-            objections.check(named, "a hash that does not say which fields it has");
+            errors.check(named, "hash has no template ID");
             yield named
-                ? shared(
+                ? hashFromTemplate(
                     Integers.parseStrict(elements.getFirst()), elements.subList(1, elements.size()))
                 : HashValue.empty(hash);
           }
           case RdbType.HASH_TEMPLATE -> {
             long template = source.length();
             List<byte[]> contents = new ArrayList<>();
-            for (int left = fields(template).size(); left > 0; left--) {
+            for (int remaining = fields(template).size(); remaining > 0; remaining--) {
               contents.add(source.string());
             }
-            yield shared(template, contents);
+            yield hashFromTemplate(template, contents);
           }
           case RdbType.STREAM,
               RdbType.STREAM_2,
               RdbType.STREAM_3,
               RdbType.STREAM_4,
               RdbType.STREAM_5 ->
-              new RdbStream(source, limits, type, objections).read();
+              new RdbStream(source, limits, type, errors).read();
           default -> throw unknown(type);
         };
-    if (value.isEmpty() && !objections.areKept()) {
-      throw new CorruptException("an empty collection");
+    if (value.isEmpty() && !errors.isCollecting()) {
+      throw new CorruptException("empty collection");
     }
     return value;
   }
 
-  /** Whether a file may have this kind of value, and {@link #read} takes it. */
-  static boolean knows(int type) {
+  /** Whether {@link #read} supports this value type in a file. */
+  static boolean supports(int type) {
     return switch (type) {
       case RdbType.MODULE, RdbType.MODULE_2, RdbType.ARRAY, 8 -> false;
-      case RdbType.HASH_TEMPLATE_LISTPACK, RdbType.HASH_TEMPLATE, RdbType.VALKEY_HASH_DEADLINES ->
-          true;
+      case RdbType.HASH_TEMPLATE_LISTPACK, RdbType.HASH_TEMPLATE, RdbType.VALKEY_HASH_TTLS -> true;
       default -> type <= RdbType.STREAM_5;
     };
   }
 
   private static CorruptException unknown(int type) {
-    return new CorruptException("a value of the kind " + type);
+    return new CorruptException("unsupported value type " + type);
   }
 
-  private interface Form {
+  private interface Parser {
     long read(byte[] bytes, java.util.function.Consumer<byte[]> elements);
   }
 
-  private List<byte[]> elements(Form form) {
+  private List<byte[]> elements(Parser parser) {
     List<byte[]> elements = new ArrayList<>();
     byte[] packed = source.string();
-    objections.within(() -> {
-      form.read(packed, source.collecting(elements));
+    errors.runChecked(() -> {
+      parser.read(packed, source.collecting(elements));
     });
     return elements;
   }
 
-  private void isNew(boolean added) {
-    objections.check(added, "a member comes twice");
+  private void checkNotDuplicate(boolean added) {
+    errors.check(added, "duplicate member");
   }
 
-  /** All elements but those of a last group that is none. */
-  private int inGroups(List<byte[]> elements, int each) {
-    int left = elements.size() % each;
-    objections.check(left == 0, "the last of the pairs is none");
-    return elements.size() - left;
+  /** Returns the number of elements in complete tuples, and reports an incomplete last tuple. */
+  private int completeLength(List<byte[]> elements, int tupleSize) {
+    int remaining = elements.size() % tupleSize;
+    errors.check(remaining == 0, "incomplete last pair");
+    return elements.size() - remaining;
   }
 
   // ---------------------------------------------------------------- lists
 
   private ListValue list() {
     ListValue list = ListValue.restoring(true);
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       list.restore(source.string());
     }
     list.fit(limits);
@@ -174,19 +174,19 @@ final class RdbReader {
 
   private ListValue quicklist(boolean second) {
     ListValue list = ListValue.restoring(true);
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       long container = second ? source.length() : CONTAINER_PACKED;
       if (container != CONTAINER_PLAIN && container != CONTAINER_PACKED) {
-        throw new CorruptException("a container of the kind " + container);
+        throw new CorruptException("unknown quicklist container type " + container);
       }
       byte[] node = source.string();
-      objections.check(node.length > 0, "a node without content");
+      errors.check(node.length > 0, "empty quicklist node");
       if (container == CONTAINER_PLAIN) {
         list.restore(node);
       } else if (second) {
-        objections.within(() -> Blob.listpack(node, list::restore));
+        errors.runChecked(() -> PackedEncodings.listpack(node, list::restore));
       } else {
-        objections.within(() -> Blob.ziplist(node, list::restore));
+        errors.runChecked(() -> PackedEncodings.ziplist(node, list::restore));
       }
     }
     list.fit(limits);
@@ -201,14 +201,14 @@ final class RdbReader {
         SetValue.empty(
             hash,
             count > limits.setMaxIntsetEntries() ? SetValue.Form.LARGE : SetValue.Form.INTEGERS);
-    for (long left = count; left > 0; left--) {
-      isNew(set.add(source.string(), limits));
+    for (long remaining = count; remaining > 0; remaining--) {
+      checkNotDuplicate(set.add(source.string(), limits));
     }
     return set;
   }
 
   private SetValue packedSet() {
-    List<byte[]> members = elements(Blob::listpack);
+    List<byte[]> members = elements(PackedEncodings::listpack);
     SetValue set =
         SetValue.empty(
             hash,
@@ -217,7 +217,7 @@ final class RdbReader {
                 : SetValue.Form.SMALL);
     for (byte[] member : members) {
       boolean fresh = !set.contains(member);
-      isNew(fresh);
+      checkNotDuplicate(fresh);
       if (fresh) {
         set.restore(member);
       }
@@ -229,27 +229,30 @@ final class RdbReader {
 
   private SortedSetValue sortedSet(boolean binary) {
     SortedSetValue set = SortedSetValue.empty(hash, true);
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       byte[] member = source.string();
-      put(set, member, binary ? source.score() : Doubles.bound(Ascii.bytes(source.scoreAsText())));
+      put(
+          set,
+          member,
+          binary ? source.score() : Doubles.parseRangeBound(Ascii.bytes(source.scoreAsText())));
     }
-    set.settle(limits);
+    set.compactIfFits(limits);
     return set;
   }
 
   private SortedSetValue packedSortedSet(List<byte[]> elements) {
-    int size = inGroups(elements, 2);
+    int size = completeLength(elements, 2);
     SortedSetValue set = SortedSetValue.empty(hash, size / 2 > limits.zsetMaxListpackEntries());
     for (int i = 0; i < size; i += 2) {
-      put(set, elements.get(i), Doubles.bound(elements.get(i + 1)));
+      put(set, elements.get(i), Doubles.parseRangeBound(elements.get(i + 1)));
     }
     return set;
   }
 
   private void put(SortedSetValue set, byte[] member, double score) {
-    objections.check(!Double.isNaN(score), "a score that is no number");
+    errors.check(!Double.isNaN(score), "score is not a number");
     boolean fresh = Double.isNaN(set.score(member));
-    isNew(fresh);
+    checkNotDuplicate(fresh);
     if (fresh && !Double.isNaN(score)) {
       set.restore(member, score);
     }
@@ -260,17 +263,17 @@ final class RdbReader {
   private HashValue hash() {
     long count = source.count();
     HashValue value = HashValue.restoring(hash, count > limits.hashMaxListpackEntries());
-    for (long left = count; left > 0; left--) {
-      isNew(value.set(source.string(), source.string(), limits));
+    for (long remaining = count; remaining > 0; remaining--) {
+      checkNotDuplicate(value.set(source.string(), source.string(), limits));
     }
     return value;
   }
 
-  /** Fields that hashes behind them share. */
+  /** Reads a field template that later hashes share. */
   void template() {
     long template = source.length();
     List<byte[]> fields = new ArrayList<>();
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       fields.add(source.string());
     }
     templates.put(template, fields);
@@ -280,34 +283,34 @@ final class RdbReader {
     List<byte[]> fields = templates.get(template);
     if (fields == null) {
       throw new CorruptException(
-          "a hash whose fields stand farther ahead in the file than reading began; it must be read"
-              + " from its beginning (--restart)");
+          "hash uses a field template that precedes the resume position; read the file"
+              + " from the beginning (--restart)");
     }
     return fields;
   }
 
-  private HashValue shared(long template, List<byte[]> contents) {
+  private HashValue hashFromTemplate(long template, List<byte[]> contents) {
     List<byte[]> fields = fields(template);
-    objections.check(fields.size() == contents.size(), "a hash of another number of fields");
+    errors.check(fields.size() == contents.size(), "hash field count does not match its template");
     HashValue value = HashValue.restoring(hash, fields.size() > limits.hashMaxListpackEntries());
     for (int i = 0; i < Math.min(fields.size(), contents.size()); i++) {
-      isNew(value.set(fields.get(i), contents.get(i), limits));
+      checkNotDuplicate(value.set(fields.get(i), contents.get(i), limits));
     }
     return value;
   }
 
   private HashValue zipmap() {
-    List<byte[]> elements = elements(Blob::zipmap);
-    int size = inGroups(elements, 2);
+    List<byte[]> elements = elements(PackedEncodings::zipmap);
+    int size = completeLength(elements, 2);
     HashValue value = HashValue.restoring(hash, size / 2 > limits.hashMaxListpackEntries());
     for (int i = 0; i < size; i += 2) {
-      isNew(value.set(elements.get(i), elements.get(i + 1), limits));
+      checkNotDuplicate(value.set(elements.get(i), elements.get(i + 1), limits));
     }
     return value;
   }
 
   private HashValue packedHash(List<byte[]> elements) {
-    int size = inGroups(elements, 2);
+    int size = completeLength(elements, 2);
     HashValue value = HashValue.restoring(hash, size / 2 > limits.hashMaxListpackEntries());
     Set<byte[]> seen = new TreeSet<>(Arrays::compare);
     for (int i = 0; i < size; i += 2) {
@@ -317,61 +320,64 @@ final class RdbReader {
   }
 
   private void restore(HashValue value, Set<byte[]> seen, byte[] field, byte[] content) {
-    boolean fresh = seen.add(field); // A small hash would be searched from its beginning.
-    isNew(fresh);
+    boolean fresh = seen.add(field); // A lookup in a small hash would be linear.
+    checkNotDuplicate(fresh);
     if (fresh) {
       value.restore(field, content);
     }
   }
 
-  /** Each field behind its deadline, from which this much was taken; 0 is none. */
-  private HashValue hashWithDeadlines(long taken) {
+  /**
+   * Reads a hash whose fields are each preceded by an expiration time relative to {@code base}; 0
+   * means none.
+   */
+  private HashValue hashWithTtls(long base) {
     long count = source.count();
     HashValue value = HashValue.restoring(hash, count > limits.hashMaxListpackEntries());
-    for (long left = count; left > 0; left--) {
-      long deadline = source.length();
+    for (long remaining = count; remaining > 0; remaining--) {
+      long expireAt = source.length();
       byte[] field = source.string();
-      isNew(value.set(field, source.string(), limits));
-      deadline(value, field, deadline == 0 ? 0 : taken + deadline);
+      checkNotDuplicate(value.set(field, source.string(), limits));
+      expireAt(value, field, expireAt == 0 ? 0 : base + expireAt);
     }
     return value;
   }
 
-  /** Each field with its content and its deadline behind it; -1 is none. */
-  private HashValue hashOfValkey() {
+  /** Reads a Valkey hash of field, value and expiration time; -1 means none. */
+  private HashValue valkeyHash() {
     long count = source.count();
     HashValue value = HashValue.restoring(hash, count > limits.hashMaxListpackEntries());
     for (long i = count; i > 0; i--) {
       byte[] field = source.string();
-      isNew(value.set(field, source.string(), limits));
-      long deadline = source.littleEndian(Long.BYTES);
-      deadline(value, field, deadline == -1 ? 0 : deadline);
+      checkNotDuplicate(value.set(field, source.string(), limits));
+      long expireAt = source.littleEndian(Long.BYTES);
+      expireAt(value, field, expireAt == -1 ? 0 : expireAt);
     }
     return value;
   }
 
-  private HashValue packedHashWithDeadlines() {
-    List<byte[]> elements = elements(Blob::listpack);
-    int size = inGroups(elements, 3);
+  private HashValue packedHashWithTtls() {
+    List<byte[]> elements = elements(PackedEncodings::listpack);
+    int size = completeLength(elements, 3);
     HashValue value = HashValue.restoring(hash, size / 3 > limits.hashMaxListpackEntries());
     Set<byte[]> seen = new TreeSet<>(Arrays::compare);
     for (int i = 0; i < size; i += 3) {
       restore(value, seen, elements.get(i), elements.get(i + 1));
       byte[] digits = elements.get(i + 2);
       boolean isNumber = Integers.isStrict(digits);
-      objections.check(isNumber, "a deadline that is no number");
-      deadline(value, elements.get(i), isNumber ? Integers.parseStrict(digits) : 0);
+      errors.check(isNumber, "field expiration time is not an integer");
+      expireAt(value, elements.get(i), isNumber ? Integers.parseStrict(digits) : 0);
     }
     return value;
   }
 
-  /** A deadline of 0 is none. */
-  private void deadline(HashValue value, byte[] field, long deadline) {
-    boolean fits = deadline >= 0 && deadline <= LATEST;
-    objections.check(fits, "a deadline of " + deadline);
-    value.allowDeadlines();
-    if (fits && deadline > 0) {
-      value.deadline(field, deadline);
+  /** An expiration time of 0 means none. */
+  private void expireAt(HashValue value, byte[] field, long expireAt) {
+    boolean inRange = expireAt >= 0 && expireAt <= MAX_EXPIRES_AT_MILLIS;
+    errors.check(inRange, "field expiration time out of range: " + expireAt);
+    value.enableFieldExpiry();
+    if (inRange && expireAt > 0) {
+      value.expireAt(field, expireAt);
     }
   }
 }

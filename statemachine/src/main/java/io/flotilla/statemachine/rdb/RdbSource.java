@@ -13,36 +13,36 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * RDB's notation of numbers and strings, read from a stream; the checksum goes along.
+ * Reads RDB-encoded numbers and strings from a stream and maintains the checksum.
  *
  * <pre>
  *   00nnnnnn                     a length up to 63
  *   01nnnnnn nnnnnnnn            up to 16383
  *   10000000 four bytes          big-endian
  *   10000001 eight bytes         big-endian
- *   11000000, …01, …10           not a length: a string that is an integer of 1, 2, 4 bytes
- *   11000011 length, length      a string that LZF has compressed: its size, its size before
+ *   11000000, …01, …10           not a length: a string encoded as a 1, 2 or 4-byte integer
+ *   11000011 length, length      an LZF string: compressed size, uncompressed size
  * </pre>
  *
- * <p>What does not fit is a {@link CorruptException}; never is more memory taken than bytes came,
- * but for compressed strings. In a payload their sum is bounded. In a file, which may have large
- * values, each string is, and one that is longer is stepped over and told of.
+ * <p>Invalid input throws {@link CorruptException}. Memory use is bounded by the bytes read, except
+ * for compressed strings. In a payload their total size is limited. In a file, which may hold large
+ * values, each string is limited, and a longer one is skipped and reported.
  */
 final class RdbSource {
-  /** Strings grow no longer in any other way, and neither do all of one payload together. */
+  /** Maximum length of a string, as for commands, and of all strings that one payload expands. */
   private static final int MAX_BYTES = StringValue.MAX_LENGTH;
 
   private static final int STEP_BYTES = 1 << 20;
 
-  private static final byte[] STEPPED_OVER = {};
+  private static final byte[] SKIPPED = {};
 
   private final InputStream in;
   private final boolean file;
 
-  /** The longest string of a file that is read. */
-  int longestBytes = MAX_BYTES;
+  /** The longest string that is read from a file. */
+  int maxStringBytes = MAX_BYTES;
 
-  /** Hears of each string; of a compressed one before it is expanded. */
+  /** Notified of each string; for a compressed string, before it is expanded. */
   RestoreMeter meter = RestoreMeter.UNLIMITED;
 
   private long position;
@@ -51,7 +51,7 @@ final class RdbSource {
   private long tooLong;
   private boolean ended;
 
-  /** Reads a file on from a place of which position and checksum are known. */
+  /** Resumes reading a file at a known position and checksum. */
   RdbSource(InputStream in, long position, long crc) {
     this(in, true, position, crc);
   }
@@ -68,12 +68,12 @@ final class RdbSource {
     this(new ByteArrayInputStream(bytes, from, length), false, 0, 0);
   }
 
-  /** The number of bytes before what is read next. */
+  /** The number of bytes consumed so far. */
   long position() {
     return position;
   }
 
-  /** Whether more was asked for than there is. */
+  /** Whether a read went past the end of the input. */
   boolean hasEnded() {
     return ended;
   }
@@ -83,12 +83,12 @@ final class RdbSource {
     return crc;
   }
 
-  /** The bytes that compressed strings have gained so far. */
+  /** The bytes produced by decompression so far. */
   long expanded() {
     return expanded;
   }
 
-  /** The length of the last string that was stepped over since this was asked before, or 0. */
+  /** Returns the length of the last string skipped since the previous call, or 0. */
   long takeTooLong() {
     long taken = tooLong;
     tooLong = 0;
@@ -114,8 +114,8 @@ final class RdbSource {
     if (length < 0 || (length > MAX_BYTES && !file)) {
       throw new CorruptException("a string of " + Long.toUnsignedString(length) + " bytes");
     }
-    if (length > longestBytes) {
-      return stepOver(length, length);
+    if (length > maxStringBytes) {
+      return skipString(length, length);
     }
     try {
       byte[] bytes = new byte[(int) Math.min(length, STEP_BYTES)];
@@ -139,16 +139,16 @@ final class RdbSource {
     }
   }
 
-  /** Reads a string and forgets it, since it is longer than any may be. */
-  private byte[] stepOver(long length, long expandedLength) {
-    for (long left = length; left > 0; left -= STEP_BYTES) {
-      raw(Math.min(left, STEP_BYTES));
+  /** Skips a string that exceeds the length limit. */
+  private byte[] skipString(long length, long expandedLength) {
+    for (long remaining = length; remaining > 0; remaining -= STEP_BYTES) {
+      raw(Math.min(remaining, STEP_BYTES));
     }
     tooLong = expandedLength;
-    return STEPPED_OVER;
+    return SKIPPED;
   }
 
-  /** So many bytes as a number, the lowest first. */
+  /** Reads a little-endian number of the given size. */
   long littleEndian(int bytes) {
     long value = 0;
     for (int shift = 0; shift < bytes * Byte.SIZE; shift += Byte.SIZE) {
@@ -165,7 +165,7 @@ final class RdbSource {
     return value;
   }
 
-  /** A length, or another number in its notation. */
+  /** Reads a length-encoded number. */
   long length() {
     int head = u8();
     if (head >= 0xc0) {
@@ -188,7 +188,7 @@ final class RdbSource {
     };
   }
 
-  /** A number of things, which need not be true. */
+  /** Reads an element count, which must not be trusted. */
   long count() {
     long count = length();
     if (count < 0) {
@@ -197,7 +197,7 @@ final class RdbSource {
     return count;
   }
 
-  /** A string, in whatever form. */
+  /** Reads a string in any encoding. */
   byte[] string() {
     int head = u8();
     if (head == 0xc3) {
@@ -221,29 +221,29 @@ final class RdbSource {
 
   private byte[] compressed() {
     long size = length();
-    long before = length();
-    if (before < 0 || (before > MAX_BYTES && !file)) {
+    long uncompressedSize = length();
+    if (uncompressedSize < 0 || (uncompressedSize > MAX_BYTES && !file)) {
       throw new CorruptException(
-          "a compressed string of " + Long.toUnsignedString(before) + " bytes");
+          "a compressed string of " + Long.toUnsignedString(uncompressedSize) + " bytes");
     }
-    if (before > longestBytes) {
-      return stepOver(size, before);
+    if (uncompressedSize > maxStringBytes) {
+      return skipString(size, uncompressedSize);
     }
-    expanded += before;
+    expanded += uncompressedSize;
     if (expanded > MAX_BYTES && !file) {
       throw new CorruptException("compressed strings of " + expanded + " bytes");
     }
     byte[] compressed = raw(size);
-    meter.stored(before);
-    return Lzf.expand(compressed, (int) before);
+    meter.stored(uncompressedSize);
+    return Lzf.expand(compressed, (int) uncompressedSize);
   }
 
-  /** A score as eight bytes. */
+  /** Reads an 8-byte binary score. */
   double score() {
     return Double.longBitsToDouble(littleEndian(Long.BYTES));
   }
 
-  /** A score as text, as until Redis 4. */
+  /** Reads a score in the text format used before Redis 4. */
   String scoreAsText() {
     int length = u8();
     return switch (length) {

@@ -15,85 +15,85 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A stream out of its RDB notation.
+ * Deserializes a stream from RDB format.
  *
  * <pre>
  *   nodes (id:16 listpack)*  entries last.ms last.seq [first.ms first.seq deleted.ms deleted.seq added]
  *   groups (name last.ms last.seq [read] pending (id:16 delivered:u64 deliveries)*
  *           consumers (name seen:u64 [active:u64] pending (id:16)*)* [released (id:16)*])*
- *   [duration most producers (name keys (key ms seq)*)* added duplicates]
+ *   [duration max producers (name keys (key ms seq)*)* added duplicates]
  *
  *   listpack  entries deleted fields field* 0 | entry*
  *   entry     flags ms seq value* elements            fields of the node
  *             flags ms seq fields (field value)* elements
  * </pre>
  *
- * <p>Ids are distances from the node's. What is in brackets came with the second kind (Redis 7.0),
- * when a consumer was last given entries with the third (7.2), producers with the fourth (8.6),
- * entries released by their consumers with the fifth (8.8). Which entries shared a node is not
- * kept: the stream fills its blocks again.
+ * <p>IDs are deltas from the node's ID. The bracketed parts were added in type 2 (Redis 7.0),
+ * except for the consumer's active time in type 3 (7.2), producers in type 4 (8.6) and entries
+ * released by their consumers in type 5 (8.8). Node boundaries are not preserved: the stream
+ * refills its blocks.
  *
- * <p>Where a file's counts are not those of its entries, as some versions of Redis have left them,
- * the entries are right.
+ * <p>Some Redis versions wrote counts that do not match the entries. In a file, the entries take
+ * precedence.
  */
 final class RdbStream {
   static final int DELETED = 1;
   static final int SAME_FIELDS = 2;
 
-  /** What a pending entry takes while its consumer is not known yet. */
+  /** Memory per pending entry until its consumer has been read. */
   private static final int PENDING_BYTES = 64;
 
   private final RdbSource source;
   private final EncodingLimits limits;
   private final int type;
-  private final Objections objections;
+  private final RdbValidationErrors errors;
   private final StreamValue stream = StreamValue.empty();
 
-  RdbStream(RdbSource source, EncodingLimits limits, int type, Objections objections) {
+  RdbStream(RdbSource source, EncodingLimits limits, int type, RdbValidationErrors errors) {
     this.source = source;
     this.limits = limits;
     this.type = type;
-    this.objections = objections;
+    this.errors = errors;
   }
 
-  /** Of what is at hand as a whole. */
-  private static void check(boolean fits, String what) {
-    if (!fits) {
-      throw new CorruptException(what);
+  /** Validates data that is already fully in memory. */
+  private static void check(boolean condition, String message) {
+    if (!condition) {
+      throw new CorruptException(message);
     }
   }
 
-  /** A count that a file may have wrong. */
-  private void count(boolean fits, String what) {
-    check(fits || objections.areKept(), what);
+  /** Validates a count, which is allowed to be wrong in a file. */
+  private void count(boolean condition, String message) {
+    check(condition || errors.isCollecting(), message);
   }
 
   StreamValue read() {
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       ByteBuffer id = ByteBuffer.wrap(source.string());
       byte[] packed = source.string();
-      objections.within(() -> {
-        check(id.capacity() == 2 * Long.BYTES, "a node whose id is none");
+      errors.runChecked(() -> {
+        check(id.capacity() == 2 * Long.BYTES, "invalid stream node ID");
         node(new StreamId(id.getLong(), id.getLong()), packed);
       });
     }
-    count(source.length() == stream.size(), "a stream of another number of entries");
+    count(source.length() == stream.size(), "stream length mismatch");
     StreamId last = id();
     if (stream.lastEntryId().isAfter(last)) {
-      count(false, "a stream whose last id is before its entries");
+      count(false, "stream's last ID is lower than its last entry");
       last = stream.lastEntryId();
     }
     StreamId deleted = StreamId.MIN;
     long added = stream.size();
     if (type != RdbType.STREAM) {
-      id(); // the first one, which is found anyway
+      id(); // the first ID; recomputed
       deleted = id();
       added = source.length();
-      count(added >= stream.size(), "a stream that had fewer entries than it has");
+      count(added >= stream.size(), "stream's entries-added is lower than its length");
       added = Math.max(added, stream.size());
     }
-    stream.remember(last, added, deleted);
-    for (long left = source.count(); left > 0; left--) {
+    stream.setMetadata(last, added, deleted);
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       group();
     }
     if (type >= RdbType.STREAM_4) {
@@ -102,7 +102,7 @@ final class RdbStream {
     return stream;
   }
 
-  /** What lets Redis know an entry that it was given before: there is no such command here. */
+  /** Skips Redis's producer deduplication state, for which Flotilla has no commands. */
   private void producers() {
     source.length();
     source.length();
@@ -129,25 +129,27 @@ final class RdbStream {
 
   // ---------------------------------------------------------------- entries
 
-  /** The elements of a node, one after the other. */
+  /** Sequential reader for the elements of a node. */
   private static final class Elements {
     private final List<byte[]> all = new ArrayList<>();
     private int next;
 
     byte[] bytes() {
-      check(next < all.size(), "an entry ends behind its node");
+      check(next < all.size(), "stream entry extends past the end of its node");
       return all.get(next++);
     }
 
     long number() {
       byte[] digits = bytes();
-      check(Integers.isStrict(digits), "text where a number belongs");
+      check(Integers.isStrict(digits), "expected an integer in a stream node");
       return Integers.parseStrict(digits);
     }
 
     int count(int each) {
       long count = number();
-      check(count >= 0 && count <= (all.size() - next) / each, "more fields than there are");
+      check(
+          count >= 0 && count <= (all.size() - next) / each,
+          "stream field count exceeds the node's elements");
       return (int) count;
     }
 
@@ -158,7 +160,7 @@ final class RdbStream {
 
   private void node(StreamId id, byte[] packed) {
     Elements elements = new Elements();
-    Blob.listpack(packed, source.collecting(elements.all));
+    PackedEncodings.listpack(packed, source.collecting(elements.all));
     long entries = elements.number();
     long deleted = elements.number();
     byte[][] fields = new byte[elements.count(1)][];
@@ -167,7 +169,7 @@ final class RdbStream {
       fields[i] = elements.bytes();
       nameBytes += fields[i].length;
     }
-    check(elements.number() == 0, "a node whose head does not end");
+    check(elements.number() == 0, "stream node header has no terminator");
     while (!elements.isAtEnd()) {
       long flags = elements.number();
       StreamId entry = new StreamId(id.ms() + elements.number(), id.seq() + elements.number());
@@ -178,13 +180,15 @@ final class RdbStream {
         content[2 * i] = same ? fields[i] : elements.bytes();
         content[2 * i + 1] = elements.bytes();
       }
-      long took = same ? pairs + 3L : 2L * pairs + 4;
-      check(elements.number() == took, "an entry of another number of elements");
+      long expectedElements = same ? pairs + 3L : 2L * pairs + 4;
+      check(elements.number() == expectedElements, "stream entry element count mismatch");
       if ((flags & DELETED) != 0) {
         deleted--;
       } else {
         entries--;
-        check(pairs > 0 && entry.isAfter(stream.lastId()), "entries that do not ascend");
+        check(
+            pairs > 0 && entry.isAfter(stream.lastId()),
+            "stream entries are empty or not in ascending order");
         long before = stream.footprint();
         stream.add(entry, content, limits);
         if (same) { // the payload has these names once; the stream compares and may repeat them
@@ -192,73 +196,76 @@ final class RdbStream {
         }
       }
     }
-    count(entries == 0 && deleted == 0, "a node of another number of entries");
+    count(entries == 0 && deleted == 0, "stream node entry count mismatch");
   }
 
   // ---------------------------------------------------------------- groups
 
-  /** What is known of a pending entry before its consumer is. */
-  private record Delivered(long millis, long times) {}
+  /** Delivery data of a pending entry whose consumer has not been read yet. */
+  private record Delivered(long millis, long deliveries) {}
 
   private void group() {
     byte[] name = source.string();
-    objections.check(stream.group(name) == null, "a group comes twice");
+    errors.check(stream.group(name) == null, "duplicate consumer group");
     StreamId last = id();
     long read;
     if (type == RdbType.STREAM) {
-      read = stream.countUpTo(last); // Redis before 7.0 did not count
+      read = stream.countUpTo(last); // Redis before 7.0 had no entries-read counter
     } else {
       read = source.length();
-      objections.check(read >= StreamGroup.UNKNOWN, "a group that has read " + read + " entries");
+      errors.check(
+          read >= StreamGroup.UNKNOWN,
+          "consumer group has an invalid read count: " + read + " entries");
     }
     StreamGroup group = stream.addGroup(name, last, read);
     Map<StreamId, Delivered> pending = new TreeMap<>();
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       source.meter.unpacked(PENDING_BYTES);
       StreamId id = rawId();
       long delivered = source.littleEndian(Long.BYTES);
       Delivered before = pending.put(id, new Delivered(delivered, source.length()));
-      objections.check(before == null, "a pending entry comes twice");
+      errors.check(before == null, "duplicate pending entry");
     }
-    for (long left = source.count(); left > 0; left--) {
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       consumer(group, pending);
     }
     if (type >= RdbType.STREAM_5) {
       for (long released = source.count(); released > 0; released--) {
-        rawId(); // they are those that are left
+        rawId(); // these are the entries still in the pending map
       }
     }
     if (!pending.isEmpty()) {
-      count(false, "a pending entry without a consumer");
-      adopt(group, pending);
+      count(false, "pending entry has no consumer");
+      assignUnowned(group, pending);
     }
   }
 
   /**
-   * Gives pending entries that no consumer has to the first one there is: they wait to be claimed
-   * here too, and are not lost.
+   * Assigns unowned pending entries to the first consumer, so that they are not lost and can still
+   * be claimed.
    */
-  private static void adopt(StreamGroup group, Map<StreamId, Delivered> pending) {
+  private static void assignUnowned(StreamGroup group, Map<StreamId, Delivered> pending) {
     StreamConsumer consumer =
         group.consumers().isEmpty()
             ? group.addConsumer(Ascii.bytes("released"), 0)
             : group.consumers().iterator().next();
-    pending.forEach((id, delivered) -> group.pend(id, delivered.millis, delivered.times, consumer));
+    pending.forEach(
+        (id, delivered) -> group.putPending(id, delivered.millis, delivered.deliveries, consumer));
   }
 
   private void consumer(StreamGroup group, Map<StreamId, Delivered> pending) {
     byte[] name = source.string();
-    objections.check(group.consumer(name) == null, "a consumer comes twice");
+    errors.check(group.consumer(name) == null, "duplicate consumer");
     long seen = source.littleEndian(Long.BYTES);
     StreamConsumer consumer = group.addConsumer(name, seen);
-    consumer.active(type >= RdbType.STREAM_3 ? source.littleEndian(Long.BYTES) : seen);
-    for (long left = source.count(); left > 0; left--) {
+    consumer.markActive(type >= RdbType.STREAM_3 ? source.littleEndian(Long.BYTES) : seen);
+    for (long remaining = source.count(); remaining > 0; remaining--) {
       StreamId id = rawId();
       Delivered delivered = pending.remove(id);
       if (delivered == null) {
-        objections.raise("a consumer's entry is not its group's");
+        errors.raise("consumer's pending entry is missing from its group");
       } else {
-        group.pend(id, delivered.millis, delivered.times, consumer);
+        group.putPending(id, delivered.millis, delivered.deliveries, consumer);
       }
     }
   }

@@ -1,8 +1,8 @@
 package io.flotilla.statemachine.rdb;
 
 /**
- * The kinds of values in an RDB, by the byte that stands before each. Up to 21 they are the same in
- * Redis and Valkey; above, each has its own. Source: Redis, Valkey.
+ * RDB value types: the byte that precedes each value. Redis and Valkey agree up to 21 and diverge
+ * above. Source: Redis, Valkey.
  */
 final class RdbType {
   static final int STRING = 0;
@@ -27,50 +27,50 @@ final class RdbType {
   static final int SET_LISTPACK = 20;
   static final int STREAM_3 = 21;
 
-  /** Of release candidates of Redis 7.4: each field with its deadline. */
-  static final int HASH_DEADLINES_EARLY = 22;
+  /** Redis 7.4 release candidates: each field with its expiration time. */
+  static final int HASH_TTLS_PRE_GA = 22;
 
-  /** Likewise, as a listpack. */
-  static final int HASH_LISTPACK_DEADLINES_EARLY = 23;
+  /** The same as a listpack. */
+  static final int HASH_LISTPACK_TTLS_PRE_GA = 23;
 
-  /** Of Redis 7.4: each field with its deadline, less the first of them. */
-  static final int HASH_DEADLINES = 24;
+  /** Redis 7.4: each field with its expiration time, relative to the earliest. */
+  static final int HASH_TTLS = 24;
 
-  /** Of Redis 7.4: a listpack of field, value, deadline. */
-  static final int HASH_LISTPACK_DEADLINES = 25;
+  /** Redis 7.4: a listpack of field, value and expiration time. */
+  static final int HASH_LISTPACK_TTLS = 25;
 
-  /** Of Redis 8.6: a stream that knows its producers. */
+  /** Redis 8.6: a stream with producer state. */
   static final int STREAM_4 = 26;
 
-  /** Of Redis 8.8: likewise, with pending entries that no consumer has. */
+  /** Redis 8.8: the same, with pending entries that have no consumer. */
   static final int STREAM_5 = 27;
 
-  /** Of Redis 8.8: an array, which there is not here. */
+  /** Redis 8.8: an array, which Flotilla does not support. */
   static final int ARRAY = 28;
 
-  /** Of Redis 8.10: a hash that shares its fields with others, its contents as a listpack. */
+  /** Redis 8.10: a hash with a shared field template and its values in a listpack. */
   static final int HASH_TEMPLATE_LISTPACK = 30;
 
-  /** Likewise, its contents one by one. */
+  /** The same, with the values stored individually. */
   static final int HASH_TEMPLATE = 32;
 
-  /** Above the bytes of Redis: what Valkey's byte means where it means another thing there. */
-  private static final int VALKEYS = 0x100;
+  /** Flag above the byte range that marks Valkey types whose byte has another meaning in Redis. */
+  private static final int VALKEY_FLAG = 0x100;
 
-  /** Of Valkey 9.0: each field with its value and its deadline. */
-  static final int VALKEY_HASH_DEADLINES = VALKEYS | 22;
+  /** Valkey 9.0: each field with its value and expiration time. */
+  static final int VALKEY_HASH_TTLS = VALKEY_FLAG | 22;
 
   private static final int LAST_IN_COMMON = STREAM_3;
 
   private RdbType() {}
 
-  /** The kind that a byte means in a file of Valkey. */
-  static int ofValkey(int read) {
-    return read > LAST_IN_COMMON ? VALKEYS | read : read;
+  /** Maps a type byte from a Valkey file to its constant. */
+  static int ofValkey(int typeByte) {
+    return typeByte > LAST_IN_COMMON ? VALKEY_FLAG | typeByte : typeByte;
   }
 
-  /** Whether a payload may have it: what Redis 7.4 writes, and all before. */
+  /** Whether the type is allowed in a payload: the types that Redis 7.4 and earlier write. */
   static boolean isInPayloads(int type) {
-    return type <= LAST_IN_COMMON || type == HASH_DEADLINES || type == HASH_LISTPACK_DEADLINES;
+    return type <= LAST_IN_COMMON || type == HASH_TTLS || type == HASH_LISTPACK_TTLS;
   }
 }

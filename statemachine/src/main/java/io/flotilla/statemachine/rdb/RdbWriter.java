@@ -21,24 +21,23 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Values in RDB notation: packed where they are packed here, else plain.
+ * Serializes values in RDB format: packed if they are packed in memory, otherwise plain.
  *
- * <p>All that there is since Redis 7.0 is written for it, so that 7.0 and 7.2 both read it: a small
- * set goes as a plain one, since its packed kind came with 7.2, and becomes small again there; of a
- * stream's consumer is not told when it was last given entries. Only a hash whose fields have
- * deadlines needs Redis 7.4.
+ * <p>The output targets Redis 7.0, so that both 7.0 and 7.2 can read it. A small set is written as
+ * a plain set, because the packed type was added in 7.2, and Redis packs it again on load. A stream
+ * consumer's active time is omitted. Only a hash with field TTLs requires Redis 7.4.
  *
- * <p>Where there is an {@link RdbOutlet}, what has gathered goes there between two elements, so
- * that a value of any size takes little room beside itself.
+ * <p>With an {@link RdbSink}, the buffer is flushed between elements, so a value of any size needs
+ * little extra memory.
  */
 final class RdbWriter {
-  /** What gathers before it goes to the outlet. */
+  /** Buffer size that triggers a flush. */
   static final int SPILL_BYTES = 64 * 1024;
 
-  /** A node of a list: what a large list's node holds in Redis by default. */
+  /** Bytes per list node: Redis's default for a large list. */
   private static final int NODE_BYTES = 8192;
 
-  /** A node of a stream: what Redis's holds by default. */
+  /** Entries per stream node: Redis's default. */
   private static final int NODE_ENTRIES = 100;
 
   private static final int CONTAINER_PACKED = 2;
@@ -46,54 +45,54 @@ final class RdbWriter {
   private static final int UNCOUNTED = 0xffff;
 
   private final ByteSink sink;
-  private final @Nullable RdbOutlet outlet;
+  private final @Nullable RdbSink output;
 
   RdbWriter(ByteSink sink) {
     this(sink, null);
   }
 
-  RdbWriter(ByteSink sink, @Nullable RdbOutlet outlet) {
+  RdbWriter(ByteSink sink, @Nullable RdbSink output) {
     this.sink = sink;
-    this.outlet = outlet;
+    this.output = output;
   }
 
-  /** Between two elements: lets go of what has gathered, if it is much. */
+  /** Flushes the buffer if it is full. Called between elements. */
   private void spill() {
     if (sink.size() >= SPILL_BYTES) {
       flush();
     }
   }
 
-  /** Lets go of all that has gathered, where there is an outlet. */
+  /** Flushes the buffer if there is an output. */
   void flush() {
-    if (outlet != null) {
-      outlet.write(sink.array(), 0, sink.size());
+    if (output != null) {
+      output.write(sink.array(), 0, sink.size());
       sink.clear();
     }
   }
 
-  /** Writes the kind of a value and the value. */
+  /** Writes a value's type and the value. */
   void write(Value value) {
-    sink.u8(kind(value));
+    sink.u8(type(value));
     content(value);
   }
 
-  /** Writes a key as a file has it: the kind of its value, its name, and the value. */
+  /** Writes a key in file format: the value type, the key name and the value. */
   void key(byte[] key, Value value) {
-    sink.u8(kind(value));
+    sink.u8(type(value));
     string(key);
     content(value);
     spill();
   }
 
-  private static int kind(Value value) {
+  private static int type(Value value) {
     return switch (value) {
       case StringValue string -> RdbType.STRING;
       case ListValue list -> RdbType.LIST_QUICKLIST_2;
       case SetValue set -> set.form() == SetValue.Form.INTEGERS ? RdbType.SET_INTSET : RdbType.SET;
       case SortedSetValue set -> set.isLarge() ? RdbType.SORTED_SET_2 : RdbType.SORTED_SET_LISTPACK;
       case StreamValue stream -> RdbType.STREAM_2;
-      case HashValue hash when hash.deadlines() > 0 -> RdbType.HASH_DEADLINES;
+      case HashValue hash when hash.expiringFields() > 0 -> RdbType.HASH_TTLS;
       case HashValue hash -> hash.isLarge() ? RdbType.HASH : RdbType.HASH_LISTPACK;
     };
   }
@@ -101,7 +100,7 @@ final class RdbWriter {
   private void content(Value value) {
     switch (value) {
       case StringValue string -> string(string.array(), string.length());
-      case ListValue list -> counted(list, to -> to.nodes(list));
+      case ListValue list -> writeCounted(list, to -> to.nodes(list));
       case SetValue set -> {
         if (set.form() == SetValue.Form.INTEGERS) {
           integers(set);
@@ -135,13 +134,13 @@ final class RdbWriter {
         }
       }
       case StreamValue stream -> stream(stream);
-      case HashValue hash when hash.deadlines() > 0 -> {
-        long first = hash.firstDeadlineMillis();
+      case HashValue hash when hash.expiringFields() > 0 -> {
+        long first = hash.firstExpiresAtMillis();
         littleEndian(first, Long.BYTES);
         length(hash.size());
         hash.forEach((field, content) -> {
-          long deadline = hash.deadlineMillis(field);
-          length(deadline < 0 ? 0 : deadline - first + 1);
+          long expiresAtMillis = hash.expiresAtMillis(field);
+          length(expiresAtMillis < 0 ? 0 : expiresAtMillis - first + 1);
           string(field);
           string(content);
           spill();
@@ -167,7 +166,7 @@ final class RdbWriter {
     }
   }
 
-  /** A length in as few bytes as it takes. */
+  /** Writes a length in its shortest encoding. */
   void length(long length) {
     if (length >= 0 && length < 0x40) {
       sink.u8((int) length);
@@ -192,9 +191,9 @@ final class RdbWriter {
 
   private void string(byte[] bytes, int length) {
     length(length);
-    if (outlet != null && length >= SPILL_BYTES) {
+    if (output != null && length >= SPILL_BYTES) {
       flush();
-      outlet.write(bytes, 0, length);
+      output.write(bytes, 0, length);
     } else {
       sink.raw(bytes, 0, length);
     }
@@ -204,12 +203,12 @@ final class RdbWriter {
     long[] values = new long[(int) set.size()];
     int[] count = {0};
     set.forEach(member -> values[count[0]++] = Integers.parseStrict(member));
-    long least = values[0];
-    long most = values[values.length - 1];
+    long min = values[0];
+    long max = values[values.length - 1];
     int width = 8;
-    if (least >= Short.MIN_VALUE && most <= Short.MAX_VALUE) {
+    if (min >= Short.MIN_VALUE && max <= Short.MAX_VALUE) {
       width = 2;
-    } else if (least >= Integer.MIN_VALUE && most <= Integer.MAX_VALUE) {
+    } else if (min >= Integer.MIN_VALUE && max <= Integer.MAX_VALUE) {
       width = 4;
     }
     length(8L + (long) width * values.length);
@@ -220,24 +219,24 @@ final class RdbWriter {
     }
   }
 
-  /** Writes nodes; how many. */
+  /** Writes nodes and returns their number. */
   private interface Nodes {
     long write(RdbWriter to);
   }
 
   /**
-   * The number of nodes stands before them. So they are put together first; those of a large value
-   * that goes to an outlet are counted first, and then made once more.
+   * Writes the node count followed by the nodes. Normally the nodes are buffered first; for a large
+   * value with an output, they are generated twice, once only to count them.
    */
-  private void counted(Value value, Nodes nodes) {
-    if (outlet != null && value.bytesUpTo(SPILL_BYTES) > SPILL_BYTES) {
+  private void writeCounted(Value value, Nodes nodes) {
+    if (output != null && value.bytesUpTo(SPILL_BYTES) > SPILL_BYTES) {
       length(nodes.write(new RdbWriter(new ByteSink(2 * SPILL_BYTES), (b, from, length) -> {})));
       long unused = nodes.write(this);
       return;
     }
-    ByteSink together = new ByteSink(256);
-    length(nodes.write(new RdbWriter(together)));
-    sink.raw(together.array(), 0, together.size());
+    ByteSink buffer = new ByteSink(256);
+    length(nodes.write(new RdbWriter(buffer)));
+    sink.raw(buffer.array(), 0, buffer.size());
   }
 
   private long nodes(ListValue list) {
@@ -263,9 +262,9 @@ final class RdbWriter {
 
   // ---------------------------------------------------------------- streams
 
-  /** As {@link RdbStream} reads it. */
+  /** Writes the format that {@link RdbStream} reads. */
   private void stream(StreamValue stream) {
-    counted(stream, to -> to.nodes(stream));
+    writeCounted(stream, to -> to.nodes(stream));
     length(stream.size());
     id(stream.lastId());
     id(stream.firstEntryId());
@@ -277,7 +276,7 @@ final class RdbWriter {
 
   private long nodes(StreamValue stream) {
     List<Entry> entries = new ArrayList<>();
-    long[] counts = {0, 0}; // of nodes, and of bytes in the last one
+    long[] counts = {0, 0}; // node count, and bytes in the last node
     stream.range(
         StreamId.MIN,
         StreamId.MAX,
@@ -301,7 +300,7 @@ final class RdbWriter {
     return counts[0];
   }
 
-  /** An entry on its way into a node. */
+  /** An entry buffered for the next node. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Entry(StreamId id, byte[][] fieldsAndValues) {}
 
@@ -314,7 +313,7 @@ final class RdbWriter {
     sink.u64(id.ms()).u64(id.seq());
   }
 
-  /** Entries in one listpack, all with fields of their own: the node has none. */
+  /** Writes entries as one listpack. Each entry has its own fields; the node has no shared ones. */
   private void node(List<Entry> entries) {
     StreamId first = entries.get(0).id;
     length(2 * Long.BYTES);
@@ -365,7 +364,7 @@ final class RdbWriter {
     }
   }
 
-  /** Elements side by side, as {@link Blob#listpack} reads them. */
+  /** Builds a listpack, as {@link PackedEncodings#listpack} reads it. */
   private final class Listpack {
     private final ByteSink entries = new ByteSink(128);
     private long count;
@@ -381,7 +380,7 @@ final class RdbWriter {
     void add(byte[] element) {
       byte[] packed = PackedElement.of(element);
       entries.raw(packed, 0, packed.length);
-      int back = Blob.backBytes(packed.length);
+      int back = PackedEncodings.backBytes(packed.length);
       for (int i = 0; i < back; i++) {
         int bits = packed.length >>> (7 * (back - 1 - i)) & 0x7f;
         entries.u8(i > 0 ? bits | 0x80 : bits);

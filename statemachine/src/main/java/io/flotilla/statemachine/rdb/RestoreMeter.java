@@ -1,8 +1,8 @@
 package io.flotilla.statemachine.rdb;
 
 /**
- * Hears of the memory that decoding a value is about to take, and may end the decoding by throwing.
- * A payload can stand for far more than its own size.
+ * Receives the memory that decoding a value is about to allocate, and may abort decoding by
+ * throwing. A payload can expand to far more than its own size.
  */
 public interface RestoreMeter {
   /** Allows anything. */
@@ -21,9 +21,9 @@ public interface RestoreMeter {
   /** A string of this length is about to become part of the value. */
   void stored(long bytes);
 
-  /** An element of this length is held as an array of its own while the value is built. */
+  /** An element of this length is held in its own array while the value is built. */
   void unpacked(long bytes);
 
-  /** A stream entry has used the field names of its node, which are this long. */
+  /** A stream entry reused its node's field names, which have this total length. */
   void repeated(long bytes, boolean storedAgain);
 }

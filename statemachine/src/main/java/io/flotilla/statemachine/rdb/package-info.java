@@ -1,4 +1,4 @@
-/** Redis's RDB notation of values: what DUMP and RESTORE exchange, and RDB files hold. */
+/** Redis's RDB serialization format, used by DUMP, RESTORE and RDB files. */
 @NullMarked
 package io.flotilla.statemachine.rdb;
 

@@ -5,23 +5,22 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a command answers, free of any encoding.
+ * A command's reply, independent of any encoding.
  *
- * <p>A command says what it means once, and the protocol of the asking connection decides on the
- * bytes: RESP3 has types for maps, sets, doubles and nulls, RESP2 flattens them. That is why a
- * reply has more kinds than RESP2 can show. The encoder in {@code node.resp} and the script bridge
- * switch over this sealed type exhaustively.
+ * <p>A command builds one logical reply, and the connection's protocol determines the bytes: RESP3
+ * has types for maps, sets, doubles and nulls, which RESP2 flattens. There are therefore more reply
+ * types than RESP2 can express. The encoder in {@code node.resp} and the script bridge switch over
+ * this sealed type exhaustively.
  *
- * <p>Replies are immutable by convention: the arrays that they hold are never written after
- * construction, and may be shared with the keyspace only where the keyspace never changes them in
- * place.
+ * <p>Replies are immutable by convention: their arrays are never written after construction, and
+ * may be shared with the keyspace only if the keyspace never modifies them in place.
  */
 public sealed interface Reply {
 
   /** {@code +OK}. */
   Simple OK = new Simple("OK");
 
-  /** {@code +QUEUED}, said of a command inside MULTI. */
+  /** {@code +QUEUED}, the reply to a command inside MULTI. */
   Simple QUEUED = new Simple("QUEUED");
 
   /** {@code +PONG}. */
@@ -39,13 +38,13 @@ public sealed interface Reply {
   /** One, also Redis's "yes". */
   Int ONE = new Int(1);
 
-  /** An array without elements. */
+  /** An empty array. */
   Array EMPTY_ARRAY = new Array(List.of());
 
-  /** A map without pairs. */
+  /** An empty map. */
   Map EMPTY_MAP = new Map(List.of());
 
-  /** A set without elements. */
+  /** An empty set. */
   Set EMPTY_SET = new Set(List.of());
 
   /** An empty bulk string. */
@@ -54,7 +53,7 @@ public sealed interface Reply {
   /** See {@link Deferred}. */
   Deferred DEFERRED = new Deferred();
 
-  /** A status line; the text holds neither CR nor LF. */
+  /** A status line; the text contains neither CR nor LF. */
   record Simple(String text) implements Reply {}
 
   /**
@@ -86,9 +85,7 @@ public sealed interface Reply {
   /** An ordered list of replies. */
   record Array(List<? extends Reply> elements) implements Reply {}
 
-  /**
-   * Keys and values in turn, so an even number of elements: a map in RESP3, a flat array in RESP2.
-   */
+  /** Alternating keys and values: a map in RESP3, a flat array in RESP2. */
   record Map(List<? extends Reply> keysAndValues) implements Reply {}
 
   /** Distinct elements: a set in RESP3, an array in RESP2. */
@@ -102,35 +99,35 @@ public sealed interface Reply {
   record Pairs(List<? extends Reply> firstsAndSeconds) implements Reply {}
 
   /**
-   * Keys and values in turn: a map in RESP3, an array of two-element arrays in RESP2 (as {@code
-   * XREAD} tells what each stream has).
+   * Alternating keys and values: a map in RESP3, an array of two-element arrays in RESP2 (as in the
+   * reply of {@code XREAD}).
    */
   record MapOfPairs(List<? extends Reply> keysAndValues) implements Reply {}
 
   /**
    * A double: {@code ,1.5} in RESP3, a bulk string in RESP2.
    *
-   * @param digits how it is written where that is not {@link Doubles#format}: coordinates have more
-   *     digits; else null
+   * @param digits its text if that differs from {@link Doubles#format}, as for coordinates, which
+   *     have more digits; otherwise null
    */
   record Double(double value, @Nullable String digits) implements Reply {
-    /** A double in Redis's usual notation. */
+    /** Creates a double in Redis's default format. */
     public Double(double value) {
       this(value, null);
     }
 
-    /** A double in these digits. */
+    /** Creates a double with this exact text. */
     public static Double written(double value, String digits) {
       return new Double(value, digits.equals(Doubles.format(value)) ? null : digits);
     }
 
-    /** How it is written, in both protocols. */
+    /** Its text, in both protocols. */
     public String text() {
       return digits == null ? Doubles.format(value) : digits;
     }
   }
 
-  /** A truth value: {@code #t} in RESP3, 1 or 0 in RESP2. */
+  /** A boolean: {@code #t} in RESP3, 1 or 0 in RESP2. */
   record Bool(boolean value) implements Reply {}
 
   /** An integer beyond 64 bits, in decimal digits: {@code (} in RESP3, a bulk string in RESP2. */
@@ -147,23 +144,24 @@ public sealed interface Reply {
   record Push(List<? extends Reply> elements) implements Reply {}
 
   /**
-   * Not run: the slot is not this shard's at this point of the log. The node turns it into {@code
-   * MOVED} or {@code CLUSTERDOWN}; it never reaches an encoder.
+   * Not run: this shard does not own the slot at this point in the log. The node converts it to
+   * {@code MOVED} or {@code CLUSTERDOWN}; it never reaches an encoder.
    */
   record Elsewhere(int slot) implements Reply {}
 
   /**
-   * No reply yet: the client waits, and is answered by a later entry. It never reaches an encoder.
+   * No reply yet: the client is blocked, and a later entry produces the reply. It never reaches an
+   * encoder.
    */
   record Waits() implements Reply {}
 
   /**
-   * Not run: the entry's budget was used up. The node proposes the request again in a later entry;
-   * it never reaches an encoder.
+   * Not run: the entry's budget was exhausted. The node proposes the request again in a later
+   * entry; it never reaches an encoder.
    */
   record Deferred() implements Reply {}
 
-  /** An integer, shared where it is common. */
+  /** An integer reply. Common values are shared. */
   static Int integer(long value) {
     return value == 0 ? ZERO : value == 1 ? ONE : new Int(value);
   }
@@ -193,7 +191,7 @@ public sealed interface Reply {
     return new Array(List.of(elements));
   }
 
-  /** An error in Redis's words, code first. */
+  /** An error with this text, which starts with the error code. */
   static Error error(String text) {
     return new Error(text);
   }

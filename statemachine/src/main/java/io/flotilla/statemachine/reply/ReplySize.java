@@ -2,9 +2,12 @@ package io.flotilla.statemachine.reply;
 
 import java.util.List;
 
-/** The heap that a reply takes, computed from its content alone, so alike on all replicas. */
+/**
+ * Estimates the heap size of a reply from its content alone, so that all replicas get the same
+ * result.
+ */
 public final class ReplySize {
-  /** What one element takes beside its bytes: the object, an array header and a list slot. */
+  /** Overhead of one element: the object, an array header and a list slot. */
   public static final int ELEMENT_BYTES = 40;
 
   private ReplySize() {}

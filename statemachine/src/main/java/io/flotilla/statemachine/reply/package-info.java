@@ -1,4 +1,4 @@
-/** What a command answers, before RESP2 or RESP3 gives it bytes. */
+/** Command replies, independent of their RESP2 or RESP3 encoding. */
 @NullMarked
 package io.flotilla.statemachine.reply;
 

@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Lua 5.1 as Redis's scripts know it. It is built once, never changes, and serves all shards of a
+ * The Lua 5.1 environment of Redis scripts. Immutable, built once and shared by all shards of a
  * process.
  *
  * <pre>
@@ -28,12 +28,12 @@ import java.util.List;
  * </pre>
  */
 public final class LuaEngine {
-  /** With all libraries that Redis gives its scripts. */
-  public static final LuaEngine OF_REDIS = new LuaEngine(RedisLibrary.withItsKin());
+  /** The engine with all libraries that Redis provides to scripts. */
+  public static final LuaEngine REDIS = new LuaEngine(RedisLibrary.allRedisLibraries());
 
   private final Globals globals;
 
-  /** An engine with these libraries beside Lua's own. */
+  /** Creates an engine with these libraries in addition to the standard ones. */
   public LuaEngine(List<Library> libraries) {
     List<Library> all = new ArrayList<>();
     all.add(BaseLibrary.library());
@@ -45,27 +45,27 @@ public final class LuaEngine {
   }
 
   /**
-   * Compiles a script. The code may be kept, and run by any call.
+   * Compiles a script. The result may be cached and run by any invocation.
    *
-   * @param source its name in errors
-   * @throws LuaError in Lua's words
+   * @param source the chunk name used in error messages
+   * @throws LuaError with Lua's error message
    */
   public FunctionCode compile(String source, byte[] text) {
     return Compiler.compile(source, text);
   }
 
-  /** Begins a call of a script, with all that it may use and reach. */
+  /** Starts a script invocation with the given budget and host. */
   public Interpreter start(Budget budget, Host host) {
     return globals.start(budget, host);
   }
 
-  /** Globals for calls that see nothing but this library, until {@link #showAll}. */
-  public Globals only(Library library) {
-    return globals.only(library);
+  /** Returns globals that expose only this library, until {@link #exposeAllGlobals} is called. */
+  public Globals restrictedTo(Library library) {
+    return globals.restrictedTo(library);
   }
 
-  /** From now on the call sees what any script sees. */
-  public void showAll(Interpreter call) {
-    globals.showTo(call);
+  /** Exposes the full global environment to the invocation from now on. */
+  public void exposeAllGlobals(Interpreter interpreter) {
+    globals.installIn(interpreter);
   }
 }

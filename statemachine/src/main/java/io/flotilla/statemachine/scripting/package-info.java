@@ -1,21 +1,21 @@
 /**
- * Lua 5.1 for scripts, equal on every replica: an engine of our own, without a dependency.
+ * A deterministic Lua 5.1 engine for scripts, with no external dependencies.
  *
- * <p>Rooms, vocabulary first:
+ * <p>Packages, lowest layer first:
  *
  * <ul>
- *   <li>{@code values}: strings, tables, numbers as text; the budget of steps and bytes.
- *   <li>{@code compiler}: text → tree → register code.
- *   <li>{@code interpreter}: the loop, its stacks, coroutines, errors; and {@link
- *       io.flotilla.statemachine.scripting.interpreter.Library}, which tells how a library is
- *       written.
- *   <li>{@code libraries}: a file for each of {@code string}, {@code table}, {@code math}, and of
- *       those that Redis adds: {@code cjson}, {@code cmsgpack}, {@code struct}, {@code bit}, {@code
- *       redis}.
+ *   <li>{@code values}: strings, tables, number conversion; the step and memory budget.
+ *   <li>{@code compiler}: source → syntax tree → register-based bytecode.
+ *   <li>{@code interpreter}: the dispatch loop, stacks, coroutines, errors; and {@link
+ *       io.flotilla.statemachine.scripting.interpreter.Library}, which explains how to write a
+ *       library.
+ *   <li>{@code libraries}: one file each for {@code string}, {@code table}, {@code math}, and the
+ *       libraries that Redis adds: {@code cjson}, {@code cmsgpack}, {@code struct}, {@code bit},
+ *       {@code redis}.
  * </ul>
  *
- * <p>{@link io.flotilla.statemachine.scripting.LuaEngine} is the front door. It knows no command
- * and no key: what a script wants of the world goes through {@link
+ * <p>{@link io.flotilla.statemachine.scripting.LuaEngine} is the entry point. It has no knowledge
+ * of commands or keys: scripts reach the outside only through {@link
  * io.flotilla.statemachine.scripting.interpreter.Host}.
  */
 @NullMarked

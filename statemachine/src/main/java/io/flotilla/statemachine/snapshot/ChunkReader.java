@@ -17,121 +17,124 @@ import java.util.function.Function;
 import java.util.zip.CRC32C;
 
 /**
- * Reads what {@link ChunkWriter} wrote, into a keyspace of its own or key by key; a flipped bit or
- * a missing end is a {@link CorruptException}.
+ * Reads a snapshot written by {@link ChunkWriter}, into a keyspace or key by key. A flipped bit or
+ * a truncation throws {@link CorruptException}.
  */
 public final class ChunkReader {
-  /** No chunk is larger: a length beyond it is damage, not data. */
+  /** A larger chunk length indicates corruption. */
   private static final int MAX_CHUNK_BYTES = Integer.MAX_VALUE - 64;
 
   private static final byte[] NOTHING = {};
 
   private final DataInputStream in;
-  private final Consumer<byte[]> parcels;
+  private final Consumer<byte[]> commandChunks;
   private ByteSource current = new ByteSource(NOTHING);
-  private boolean lastPiece;
+  private boolean lastFragment;
   private long chunks;
   private long keys;
 
-  /** Reads from this stream, to the end of the snapshot. */
+  /** Creates a reader that consumes this stream up to the end of the snapshot. */
   public ChunkReader(InputStream in) {
-    this(in, piece -> {});
+    this(in, fragment -> {});
   }
 
-  /** The same, for who wants the pieces of parcels too. */
-  public ChunkReader(InputStream in, Consumer<byte[]> parcels) {
-    this.parcels = parcels;
+  /** Creates a reader that also passes on the chunks of incomplete chunked commands. */
+  public ChunkReader(InputStream in, Consumer<byte[]> commandChunks) {
+    this.commandChunks = commandChunks;
     this.in = new DataInputStream(in);
   }
 
-  /** Takes keys as they are read. */
-  public interface Keys {
-    /** The hash by which their values place what they hold. */
+  /** Receives keys as they are read. */
+  public interface KeyConsumer {
+    /** The hash function for the elements of the values. */
     SipHash hash();
 
-    /** A key, once, in no order; its deadline is {@code Expirable.NEVER} where it has none. */
-    void key(byte[] key, Value value, long deadlineMillis, long version);
+    /**
+     * Called once per key, in no particular order. The expiration time is {@code Expirable.NEVER}
+     * if the key has no TTL.
+     */
+    void key(byte[] key, Value value, long expiresAtMillis, long version);
   }
 
   /**
    * Reads a whole snapshot into a keyspace.
    *
-   * @param keyspaceFor makes the keyspace to fill, from the bytes of the head
+   * @param keyspaceFor creates the keyspace to fill, from the header bytes
    * @throws IOException if the stream fails
-   * @throws CorruptException if this is not a whole snapshot of a version that this release knows
+   * @throws CorruptException if this is not a complete snapshot in a supported format
    */
   public void read(Function<byte[], Keyspace> keyspaceFor) throws IOException {
-    readKeys(head -> KeyCodec.into(keyspaceFor.apply(head)));
+    readKeys(header -> KeyCodec.into(keyspaceFor.apply(header)));
   }
 
   /**
-   * Reads a whole snapshot key by key, holding one at a time.
+   * Reads a whole snapshot, holding one key at a time.
    *
-   * @param keysFor says who takes them, from the bytes of the head
+   * @param keysFor creates the consumer of the keys, from the header bytes
    * @throws IOException if the stream fails
-   * @throws CorruptException if this is not a whole snapshot of a version that this release knows;
-   *     some keys may have been handed on
+   * @throws CorruptException if this is not a complete snapshot in a supported format; some keys
+   *     may already have been delivered
    */
-  public void readKeys(Function<byte[], Keys> keysFor) throws IOException {
-    Keys to = keysFor.apply(begin());
-    for (byte[] first = nextPiece(to, true); first.length > 0; first = nextPiece(to, true)) {
-      ByteSource key = new ByteSource(first, () -> furtherPiece(to));
+  public void readKeys(Function<byte[], KeyConsumer> keysFor) throws IOException {
+    KeyConsumer to = keysFor.apply(begin());
+    for (byte[] first = nextFragment(to, true); first.length > 0; first = nextFragment(to, true)) {
+      ByteSource key = new ByteSource(first, () -> continuationFragment(to));
       try {
         KeyCodec.decode(to, key);
       } catch (UncheckedIOException failed) {
         throw failed.getCause();
       }
       key.end();
-      // Older releases can end a hash that has no field TTLs left with an empty piece.
-      if (!lastPiece && nextPiece(to, false).length > 0) {
-        throw new CorruptException("a large key has more pieces than it needs");
+      // Older releases can end a hash that has no field TTLs left with an empty fragment.
+      if (!lastFragment && nextFragment(to, false).length > 0) {
+        throw new CorruptException("large key has trailing fragments");
       }
       keys++;
     }
   }
 
-  /** The head of a snapshot, without the keys behind it. */
-  public static byte[] head(InputStream in) throws IOException {
+  /** Reads only the header of a snapshot. */
+  public static byte[] header(InputStream in) throws IOException {
     return new ChunkReader(in).begin();
   }
 
   private byte[] begin() throws IOException {
     byte[] magic = in.readNBytes(ChunkWriter.MAGIC.length);
     if (!Arrays.equals(magic, ChunkWriter.MAGIC)) {
-      throw new CorruptException("this is no Flotilla snapshot");
+      throw new CorruptException("not a Flotilla snapshot");
     }
     int version = readInt();
     if (version != ChunkWriter.VERSION) {
       throw new CorruptException(
-          "a snapshot of version "
+          "snapshot has version "
               + version
-              + "; this release reads version "
+              + ", but this release only reads version "
               + ChunkWriter.VERSION);
     }
-    ByteSource head = chunk();
-    if (head.u8() != ChunkWriter.HEAD) {
-      throw new CorruptException("the snapshot does not begin with its head");
+    ByteSource header = chunk();
+    if (header.u8() != ChunkWriter.HEADER) {
+      throw new CorruptException("snapshot does not start with a header");
     }
-    return head.raw(head.remaining());
+    return header.raw(header.remaining());
   }
 
-  private byte[] furtherPiece(Keys to) {
+  private byte[] continuationFragment(KeyConsumer to) {
     try {
-      byte[] piece = lastPiece ? NOTHING : nextPiece(to, false);
-      if (piece.length == 0) {
-        throw new CorruptException("a large key ends before its end");
+      byte[] fragment = lastFragment ? NOTHING : nextFragment(to, false);
+      if (fragment.length == 0) {
+        throw new CorruptException("large key is truncated");
       }
-      return piece;
+      return fragment;
     } catch (IOException failed) {
       throw new UncheckedIOException(failed);
     }
   }
 
   /**
-   * Restores what comes before the next piece of a large key, and reads that piece; nothing at the
-   * end of the snapshot. Only the last of several pieces may be empty.
+   * Restores everything up to the next fragment of a large key, and returns that fragment, or an
+   * empty array at the end of the snapshot. Only the last of several fragments may be empty.
    */
-  private byte[] nextPiece(Keys to, boolean first) throws IOException {
+  private byte[] nextFragment(KeyConsumer to, boolean first) throws IOException {
     while (true) {
       long chunksBefore = chunks;
       while (current.remaining() == 0) {
@@ -141,31 +144,31 @@ public final class ChunkReader {
       int kind = current.u8();
       switch (kind) {
         case ChunkWriter.KEYS -> keys(to);
-        case ChunkWriter.PARCEL -> parcels.accept(current.block());
-        case ChunkWriter.PIECE -> {
+        case ChunkWriter.COMMAND_CHUNK -> commandChunks.accept(current.block());
+        case ChunkWriter.FRAGMENT -> {
           slot();
-          int place = current.u8();
-          byte[] piece = current.block();
-          if (((place & ChunkWriter.FIRST) != 0) != first
-              || (piece.length == 0 && place != ChunkWriter.LAST)) {
-            throw new CorruptException("a piece of a large key where it does not belong");
+          int flags = current.u8();
+          byte[] fragment = current.block();
+          if (((flags & ChunkWriter.FIRST) != 0) != first
+              || (fragment.length == 0 && flags != ChunkWriter.LAST)) {
+            throw new CorruptException("unexpected fragment of a large key");
           }
-          lastPiece = (place & ChunkWriter.LAST) != 0;
-          return piece;
+          lastFragment = (flags & ChunkWriter.LAST) != 0;
+          return fragment;
         }
         case ChunkWriter.END -> {
           if (!first) {
-            throw new CorruptException("the snapshot ends within a large key");
+            throw new CorruptException("snapshot ends within a large key");
           }
           end(chunksBefore);
           return NOTHING;
         }
-        default -> throw new CorruptException("a part of unknown kind " + kind);
+        default -> throw new CorruptException("snapshot part has unknown kind " + kind);
       }
     }
   }
 
-  private void keys(Keys to) {
+  private void keys(KeyConsumer to) {
     slot();
     int count = current.count(1);
     for (int i = 0; i < count; i++) {
@@ -177,36 +180,36 @@ public final class ChunkReader {
   private void slot() {
     int slot = (int) current.varint();
     if (slot < 0 || slot >= HashSlot.COUNT) {
-      throw new CorruptException("a range of keys in slot " + slot);
+      throw new CorruptException("snapshot contains invalid slot " + slot);
     }
   }
 
   private void end(long chunksBefore) {
-    long wantedKeys = current.varint();
-    long wantedChunks = current.varint();
+    long expectedKeys = current.varint();
+    long expectedChunks = current.varint();
     current.end();
-    if (wantedKeys != keys || wantedChunks != chunksBefore) {
+    if (expectedKeys != keys || expectedChunks != chunksBefore) {
       throw new CorruptException(
-          "the snapshot ends with "
+          "snapshot has "
               + keys
               + " keys in "
               + chunksBefore
-              + " chunks; it had "
-              + wantedKeys
+              + " chunks, expected "
+              + expectedKeys
               + " in "
-              + wantedChunks);
+              + expectedChunks);
     }
   }
 
   private ByteSource chunk() throws IOException {
     int length = readInt();
     if (length <= 0 || length > MAX_CHUNK_BYTES) {
-      throw new CorruptException("a chunk of " + length + " bytes");
+      throw new CorruptException("invalid snapshot chunk length: " + length + " bytes");
     }
     int crc = readInt();
     byte[] payload = in.readNBytes(length);
     if (payload.length < length) {
-      throw new CorruptException("the snapshot ends within a chunk");
+      throw new CorruptException("snapshot ends within a chunk");
     }
     CRC32C actual = new CRC32C();
     actual.update(payload);
@@ -220,8 +223,8 @@ public final class ChunkReader {
   private int readInt() throws IOException {
     try {
       return in.readInt();
-    } catch (EOFException cut) {
-      throw new CorruptException("the snapshot ends before its end");
+    } catch (EOFException truncated) {
+      throw new CorruptException("snapshot is truncated");
     }
   }
 }

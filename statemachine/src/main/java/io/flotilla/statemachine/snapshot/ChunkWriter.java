@@ -3,72 +3,74 @@ package io.flotilla.statemachine.snapshot;
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.keyspace.Walk;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
 /**
- * A walk's visitor that makes a snapshot of what it meets, chunk by chunk.
+ * Walk visitor that writes a snapshot chunk by chunk.
  *
  * <pre>
- *   snapshot := "FLOTILLA" version:u32 chunk(head) chunk(keys)* chunk(end)
+ *   snapshot := "FLOTILLA" version:u32 chunk(header) chunk(keys)* chunk(end)
  *   chunk    := length:u32 crc32c:u32 payload
  *   payload  := 0x01 ShardHead (protobuf) | part* | 0x03 keys:varint chunks:varint
  *   part     := 0x02 slot:varint count:varint key*
- *             | 0x04 slot:varint place:u8 length:varint byte*       place: 1 first + 2 last of its key
- *             | 0x05 database:varint                                kept for feature level 2: whose the next parts are
- *             | 0x06 length:varint byte*                            the next piece of the parcels that the head names
+ *             | 0x04 slot:varint flags:u8 length:varint byte*       flags: 1 first + 2 last fragment of its key
+ *             | 0x05 database:varint                                reserved for feature level 2: database of the next parts
+ *             | 0x06 length:varint byte*                            next chunk of the chunked commands in the header
  * </pre>
  *
- * <p>A key too large for one go is the bytes of one key cut anywhere, in parts of kind 4: only one
- * such key is under way at a time, but keys of kind 2 may stand between its parts. So a chunk is
- * bounded ({@link #CHUNK_BYTES}, and once more what one step adds), whatever the keys hold.
+ * <p>A key too large for one step is split at arbitrary offsets into fragments, which are parts of
+ * kind 4. Only one such key is in progress at a time, but keys of kind 2 may appear between its
+ * fragments. The chunk size is therefore bounded regardless of value sizes: {@link #CHUNK_BYTES}
+ * plus what one step adds.
  *
- * <p>The end counts what came before it, so that a snapshot cut at a chunk's border is not taken
- * for a whole one.
+ * <p>The end record counts the keys and chunks before it, so that a snapshot truncated at a chunk
+ * boundary is not mistaken for a complete one.
  */
-public final class ChunkWriter implements Walk.Visitor {
+public final class ChunkWriter implements KeyspaceWalk.Visitor {
   static final byte[] MAGIC = {'F', 'L', 'O', 'T', 'I', 'L', 'L', 'A'};
   static final int VERSION = 1;
-  static final int HEAD = 1;
+  static final int HEADER = 1;
   static final int KEYS = 2;
   static final int END = 3;
-  static final int PIECE = 4;
-  static final int PARCEL = 6;
+  static final int FRAGMENT = 4;
+  static final int COMMAND_CHUNK = 6;
 
-  /** The first part of a large key. */
+  /** Flag for the first fragment of a large key. */
   static final int FIRST = 1;
 
-  /** The last part of a large key. */
+  /** Flag for the last fragment of a large key. */
   static final int LAST = 2;
 
   /**
-   * A chunk is handed on once it has grown to this; below it, small ranges of one slot after the
-   * other would be many.
+   * A chunk is emitted once it reaches this size, which avoids many tiny chunks for small ranges.
    */
   private static final int CHUNK_BYTES = 64 * 1024;
 
   private final Consumer<byte[]> chunks;
   private final ByteSink payload = new ByteSink(CHUNK_BYTES * 2);
-  private final ByteSink piece = new ByteSink(KeyInPieces.PIECE_BYTES * 2);
+  private final ByteSink fragment = new ByteSink(ChunkedKeyEncoder.FRAGMENT_BYTES * 2);
   private int pending;
   private long keys;
   private long written;
 
-  /** Hands finished pieces of the snapshot, in order, to this consumer, which must not block. */
+  /**
+   * Creates a writer that passes finished chunks, in order, to this consumer, which must not block.
+   */
   public ChunkWriter(Consumer<byte[]> chunks) {
     this.chunks = chunks;
   }
 
-  /** Writes the beginning: all state that is no key. */
-  public void head(byte[] head) {
+  /** Writes the header: all state other than keys. */
+  public void header(byte[] header) {
     ByteSink start = new ByteSink(16);
     start.raw(MAGIC, 0, MAGIC.length).u32(VERSION);
     chunks.accept(start.toByteArray());
     payload.clear();
-    payload.u8(HEAD).raw(head, 0, head.length);
-    hand();
+    payload.u8(HEADER).raw(header, 0, header.length);
+    flush();
   }
 
   @Override
@@ -79,68 +81,69 @@ public final class ChunkWriter implements Walk.Visitor {
   }
 
   @Override
-  public int key(byte[] key, Value value, long deadlineMillis, long version) {
+  public int key(byte[] key, Value value, long expiresAtMillis, long version) {
     int before = payload.size();
-    KeyCodec.encode(key, value, deadlineMillis, version, payload);
+    KeyCodec.encode(key, value, expiresAtMillis, version, payload);
     int bytes = payload.size() - before;
     pending--;
-    maybeHand();
+    maybeFlush();
     return bytes;
   }
 
   @Override
-  public Walk.Pieces large(int slot, byte[] key, Value value, long deadlineMillis, long version) {
+  public KeyspaceWalk.LargeValue large(
+      int slot, byte[] key, Value value, long expiresAtMillis, long version) {
     keys++;
-    KeyInPieces pieces = new KeyInPieces(key, value, deadlineMillis, version);
-    return new Walk.Pieces() {
+    ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(key, value, expiresAtMillis, version);
+    return new KeyspaceWalk.LargeValue() {
       @Override
       public int next() {
-        int place = pieces.isFirst() ? FIRST : 0;
-        piece.clear();
-        pieces.next(piece);
+        int flags = encoder.isFirst() ? FIRST : 0;
+        fragment.clear();
+        encoder.next(fragment);
         payload
-            .u8(PIECE)
+            .u8(FRAGMENT)
             .varint(slot)
-            .u8(pieces.isDone() ? place | LAST : place)
-            .block(piece.array(), 0, piece.size());
-        maybeHand();
-        return piece.size();
+            .u8(encoder.isDone() ? flags | LAST : flags)
+            .block(fragment.array(), 0, fragment.size());
+        maybeFlush();
+        return fragment.size();
       }
 
       @Override
       public boolean isDone() {
-        return pieces.isDone();
+        return encoder.isDone();
       }
 
       @Override
       public void close() {
-        pieces.close();
+        encoder.close();
       }
     };
   }
 
-  /** Writes the next piece of the head's parcels. */
-  public void parcel(ByteString content) {
-    payload.u8(PARCEL).block(content.toByteArray());
-    maybeHand();
+  /** Writes the next chunk of the chunked commands listed in the header. */
+  public void commandChunk(ByteString content) {
+    payload.u8(COMMAND_CHUNK).block(content.toByteArray());
+    maybeFlush();
   }
 
-  private void maybeHand() {
+  private void maybeFlush() {
     if (pending == 0 && payload.size() >= CHUNK_BYTES) {
-      hand();
+      flush();
     }
   }
 
-  /** Writes the end; the walk is done. */
+  /** Writes the end record, after the walk is done. */
   public void end() {
     if (payload.size() > 0) {
-      hand();
+      flush();
     }
     payload.u8(END).varint(keys).varint(written);
-    hand();
+    flush();
   }
 
-  private void hand() {
+  private void flush() {
     CRC32C crc = new CRC32C();
     crc.update(payload.array(), 0, payload.size());
     byte[] chunk = new byte[payload.size() + 2 * Integer.BYTES];

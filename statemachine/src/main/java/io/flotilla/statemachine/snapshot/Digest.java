@@ -3,18 +3,18 @@ package io.flotilla.statemachine.snapshot;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.keyspace.Walk;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.util.HexFormat;
 
 /**
- * What replicas compare: a 128-bit sum over a shard's state, equal where the states are equal.
+ * A 128-bit digest of a shard's state, which replicas compare. Equal states have equal digests.
  *
- * <p>Each key, and the head, is hashed by its snapshot bytes under two fixed keys, and the hashes
- * are added up: a walk may meet ranges in any order, and a sum does not mind. It finds divergence
- * by fault, not forgery. It costs nothing until somebody asks. In how many pieces a large key comes
- * does not matter: its hash goes over all of them.
+ * <p>Each key, and the header, is hashed in its snapshot encoding with two fixed hash keys, and the
+ * hashes are summed, so the order in which a walk visits ranges does not matter. It detects
+ * accidental divergence, not forgery, and is computed only on request. The fragmentation of a large
+ * key does not matter either, because its hash covers all fragments.
  */
-public final class Digest implements Walk.Visitor {
+public final class Digest implements KeyspaceWalk.Visitor {
   private static final SipHash FIRST = new SipHash(0x466c6f74696c6c61L, 0x6669727374L);
   private static final SipHash SECOND = new SipHash(0x7365636f6e64L, 0x466c6f74696c6c61L);
 
@@ -23,8 +23,8 @@ public final class Digest implements Walk.Visitor {
   private long second;
   private long keys;
 
-  /** Adds state that is no key: its bytes, as the snapshot's head has them. */
-  public void head(byte[] bytes) {
+  /** Adds the state other than keys, encoded as the snapshot header. */
+  public void header(byte[] bytes) {
     sink.clear();
     sink.raw(bytes, 0, bytes.length);
     add();
@@ -36,27 +36,28 @@ public final class Digest implements Walk.Visitor {
   }
 
   @Override
-  public int key(byte[] key, Value value, long deadlineMillis, long version) {
+  public int key(byte[] key, Value value, long expiresAtMillis, long version) {
     sink.clear();
-    KeyCodec.encode(key, value, deadlineMillis, version, sink);
+    KeyCodec.encode(key, value, expiresAtMillis, version, sink);
     add();
     return sink.size();
   }
 
   @Override
-  public Walk.Pieces large(int slot, byte[] key, Value value, long deadlineMillis, long version) {
+  public KeyspaceWalk.LargeValue large(
+      int slot, byte[] key, Value value, long expiresAtMillis, long version) {
     keys++;
-    KeyInPieces pieces = new KeyInPieces(key, value, deadlineMillis, version);
+    ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(key, value, expiresAtMillis, version);
     SipHash.Stream firstOfKey = FIRST.stream();
     SipHash.Stream secondOfKey = SECOND.stream();
-    return new Walk.Pieces() {
+    return new KeyspaceWalk.LargeValue() {
       @Override
       public int next() {
         sink.clear();
-        pieces.next(sink);
+        encoder.next(sink);
         firstOfKey.update(sink.array(), 0, sink.size());
         secondOfKey.update(sink.array(), 0, sink.size());
-        if (pieces.isDone()) {
+        if (encoder.isDone()) {
           first += firstOfKey.finish();
           second += secondOfKey.finish();
         }
@@ -65,17 +66,17 @@ public final class Digest implements Walk.Visitor {
 
       @Override
       public boolean isDone() {
-        return pieces.isDone();
+        return encoder.isDone();
       }
 
       @Override
       public void close() {
-        pieces.close();
+        encoder.close();
       }
     };
   }
 
-  /** The number of keys that went in. */
+  /** The number of keys digested. */
   public long keys() {
     return keys;
   }

@@ -8,22 +8,22 @@ import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Keyspace;
 
 /**
- * A key with its deadline, version and value as bytes: {@code key deadline+1:varint version:signed
- * value}.
+ * Encodes a key with its expiration time, version and value: {@code key expiresAt+1:varint
+ * version:signed value}.
  */
 final class KeyCodec {
   private KeyCodec() {}
 
-  static void encode(byte[] key, Value value, long deadlineMillis, long version, ByteSink sink) {
-    sink.block(key).varint(deadlineMillis - Expirable.NEVER).signed(version);
+  static void encode(byte[] key, Value value, long expiresAtMillis, long version, ByteSink sink) {
+    sink.block(key).varint(expiresAtMillis - Expirable.NEVER).signed(version);
     ValueCodec.encode(value, sink);
   }
 
-  /** What stands before the value's elements. */
-  static byte[] head(byte[] key, Value value, long deadlineMillis, long version) {
+  /** Encodes everything that precedes the value's elements. */
+  static byte[] header(byte[] key, Value value, long expiresAtMillis, long version) {
     ByteSink sink = new ByteSink(key.length + 32);
-    sink.block(key).varint(deadlineMillis - Expirable.NEVER).signed(version);
-    ValueCodec.head(value, sink);
+    sink.block(key).varint(expiresAtMillis - Expirable.NEVER).signed(version);
+    ValueCodec.header(value, sink);
     return sink.toByteArray();
   }
 
@@ -31,24 +31,24 @@ final class KeyCodec {
     decode(into(keyspace), source);
   }
 
-  static void decode(ChunkReader.Keys to, ByteSource source) {
+  static void decode(ChunkReader.KeyConsumer to, ByteSource source) {
     byte[] key = source.block();
-    long deadline = source.varint() + Expirable.NEVER;
+    long expiresAt = source.varint() + Expirable.NEVER;
     long version = source.signed();
-    to.key(key, ValueCodec.decode(source, to.hash()), deadline, version);
+    to.key(key, ValueCodec.decode(source, to.hash()), expiresAt, version);
   }
 
-  /** Puts keys back into a keyspace. */
-  static ChunkReader.Keys into(Keyspace keyspace) {
-    return new ChunkReader.Keys() {
+  /** Returns a consumer that restores keys into a keyspace. */
+  static ChunkReader.KeyConsumer into(Keyspace keyspace) {
+    return new ChunkReader.KeyConsumer() {
       @Override
       public SipHash hash() {
         return keyspace.hash();
       }
 
       @Override
-      public void key(byte[] key, Value value, long deadlineMillis, long version) {
-        keyspace.restore(key, value, deadlineMillis, version);
+      public void key(byte[] key, Value value, long expiresAtMillis, long version) {
+        keyspace.restore(key, value, expiresAtMillis, version);
       }
     };
   }

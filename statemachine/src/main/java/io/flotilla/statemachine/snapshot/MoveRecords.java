@@ -10,17 +10,17 @@ import java.util.Arrays;
 import java.util.function.Consumer;
 
 /**
- * The content of slots on its way to another shard, as that shard's log has it.
+ * Encodes the contents of migrating slots for the destination shard's log.
  *
  * <pre>
  *   content := record* 0x00
  *   record  := 0x01 key                                                     as in a snapshot
- *            | 0x02 key:block deadline+1:varint tag:u8 elements:block       the next elements of a large collection
- *            | 0x03 time:signed dice:u64 argc:varint argument:block*        a write, to be repeated
+ *            | 0x02 key:block expiresAt+1:varint tag:u8 elements:block      the next elements of a large collection
+ *            | 0x03 time:signed seed:u64 argc:varint argument:block*        a write to replay
  *            | 0x04 text:block                                              a script
  * </pre>
  *
- * <p>A large collection is built up over many entries, so that none of them holds its shard up.
+ * <p>A large collection is built up over many entries, so that no single entry stalls the shard.
  */
 public final class MoveRecords {
   private static final int END = 0;
@@ -31,13 +31,13 @@ public final class MoveRecords {
 
   private MoveRecords() {}
 
-  /** A write as it ran: at this machine time, with dice of this seed. */
+  /** A write to replay, with the replicated time and PRNG seed that it ran with. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  public record Call(long timeMillis, long diceSeed, byte[][] argv) {}
+  public record Call(long timeMillis, long randomSeed, byte[][] argv) {}
 
   /** Writes a call. */
   public static void call(Call call, ByteSink sink) {
-    sink.u8(CALL).signed(call.timeMillis()).u64(call.diceSeed()).varint(call.argv().length);
+    sink.u8(CALL).signed(call.timeMillis()).u64(call.randomSeed()).varint(call.argv().length);
     for (byte[] argument : call.argv()) {
       sink.block(argument);
     }
@@ -48,14 +48,14 @@ public final class MoveRecords {
     sink.u8(SCRIPT).block(text);
   }
 
-  /** Ends a run of records. */
+  /** Ends a sequence of records. */
   public static void end(ByteSink sink) {
     sink.u8(END);
   }
 
   /**
-   * Reads a run of records. Keys, which stand before all calls, go into the keyspace under this
-   * version.
+   * Reads a sequence of records. Keys, which precede all calls, are stored in the keyspace with
+   * this version.
    */
   public static void read(
       ByteSource source,
@@ -70,31 +70,32 @@ public final class MoveRecords {
         case CALL -> calls.accept(new Call(source.signed(), source.u64(), arguments(source)));
         case SCRIPT -> scripts.accept(source.block());
         default ->
-            throw new CorruptException("a record of unknown kind " + kind + " in slots that move");
+            throw new CorruptException(
+                "record has unknown kind " + kind + " in slot migration data");
       }
     }
   }
 
   private static void key(ByteSource source, Keyspace into, long version) {
     byte[] key = source.block();
-    long deadline = source.varint() + Expirable.NEVER;
-    source.signed(); // an index of another log
-    into.restore(key, ValueCodec.decode(source, into.hash()), deadline, version);
+    long expiresAt = source.varint() + Expirable.NEVER;
+    source.signed(); // the version is an index in the source's log
+    into.restore(key, ValueCodec.decode(source, into.hash()), expiresAt, version);
   }
 
   private static void elements(ByteSource source, Keyspace into, long version) {
     byte[] key = source.block();
-    long deadline = source.varint() + Expirable.NEVER;
+    long expiresAt = source.varint() + Expirable.NEVER;
     int tag = source.u8();
-    Value begun = into.take(key);
-    Value value = begun == null ? ValueCodec.empty(tag, into.hash()) : begun;
+    Value partial = into.take(key);
+    Value value = partial == null ? ValueCodec.empty(tag, into.hash()) : partial;
     ValueCodec.grow(value, new ByteSource(source.block()));
-    into.restore(key, value, deadline, version);
+    into.restore(key, value, expiresAt, version);
   }
 
   private static byte[][] arguments(ByteSource source) {
     byte[][] argv = new byte[source.count(1)][];
-    Arrays.setAll(argv, place -> source.block());
+    Arrays.setAll(argv, i -> source.block());
     return argv;
   }
 }

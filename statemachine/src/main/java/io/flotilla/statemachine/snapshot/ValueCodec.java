@@ -14,10 +14,10 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 
 /**
- * A value as bytes: exactly what makes it behave as it does, its order and its encoding included,
- * and nothing of how it lies in memory.
+ * Encodes a value: everything that affects its behavior, including its order and encoding, but
+ * nothing about its memory layout.
  *
- * <p>A tag for each structure, never reused; golden bytes keep old snapshots readable.
+ * <p>Each structure has a tag that is never reused. Golden bytes keep old snapshots readable.
  */
 final class ValueCodec {
   private static final int STRING = 1;
@@ -33,29 +33,31 @@ final class ValueCodec {
   private static final int SORTED_SET_SMALL = 10;
   private static final int SORTED_SET_LARGE = 11;
 
-  /** Behind the number of fields stands that of deadlines, behind the fields those deadlines. */
-  private static final int HASH_SMALL_WITH_DEADLINES = 12;
+  /** The field count is followed by the TTL count, and the fields by their expiration times. */
+  private static final int HASH_SMALL_WITH_TTLS = 12;
 
-  private static final int HASH_LARGE_WITH_DEADLINES = 13;
+  private static final int HASH_LARGE_WITH_TTLS = 13;
   private static final int STREAM = 14;
 
   private ValueCodec() {}
 
   static void encode(Value value, ByteSink sink) {
-    head(value, sink);
-    value.show(new Elements(sink, value instanceof StringValue));
+    header(value, sink);
+    value.emit(new Elements(sink, value instanceof StringValue));
   }
 
-  /** The tag, and the length of a string, the number of elements or of a stream's blocks. */
-  static void head(Value value, ByteSink sink) {
+  /**
+   * Writes the tag, followed by the string length, the element count or the stream's block count.
+   */
+  static void header(Value value, ByteSink sink) {
     switch (value) {
       case StringValue string ->
           sink.u8(string.isChangedInPlace() ? STRING_CHANGED_IN_PLACE : STRING)
               .varint(string.length());
-      case HashValue hash when hash.hasDeadlines() ->
-          sink.u8(hash.isLarge() ? HASH_LARGE_WITH_DEADLINES : HASH_SMALL_WITH_DEADLINES)
+      case HashValue hash when hash.hasFieldExpiry() ->
+          sink.u8(hash.isLarge() ? HASH_LARGE_WITH_TTLS : HASH_SMALL_WITH_TTLS)
               .varint(hash.size())
-              .varint(hash.deadlines());
+              .varint(hash.expiringFields());
       case HashValue hash -> sink.u8(hash.isLarge() ? HASH_LARGE : HASH_SMALL).varint(hash.size());
       case ListValue list -> sink.u8(list.isLarge() ? LIST_LARGE : LIST_SMALL).varint(list.size());
       case SetValue set ->
@@ -72,7 +74,7 @@ final class ValueCodec {
     }
   }
 
-  /** Writes elements as they come; a string's length is in its head already. */
+  /** Writes elements in order. A string's length is already in its header. */
   record Elements(ByteSink sink, boolean ofString) implements ElementVisitor {
     @Override
     public void element(byte[] array, int from, int length) {
@@ -89,7 +91,7 @@ final class ValueCodec {
     }
 
     @Override
-    public void piece(byte[] array, int from, int length) {
+    public void stringChunk(byte[] array, int from, int length) {
       sink.raw(array, from, length);
     }
   }
@@ -110,19 +112,19 @@ final class ValueCodec {
         }
         yield value;
       }
-      case HASH_SMALL_WITH_DEADLINES, HASH_LARGE_WITH_DEADLINES -> {
-        HashValue value = HashValue.restoring(hash, tag == HASH_LARGE_WITH_DEADLINES);
+      case HASH_SMALL_WITH_TTLS, HASH_LARGE_WITH_TTLS -> {
+        HashValue value = HashValue.restoring(hash, tag == HASH_LARGE_WITH_TTLS);
         long fields = source.count(2);
-        long deadlines = source.varint();
-        if (deadlines < 0 || deadlines > fields) {
-          throw new CorruptException(deadlines + " deadlines of " + fields + " fields");
+        long ttlCount = source.varint();
+        if (ttlCount < 0 || ttlCount > fields) {
+          throw new CorruptException(ttlCount + " TTLs for " + fields + " fields");
         }
         for (long left = fields; left > 0; left--) {
           value.restore(source.block(), source.block());
         }
-        value.allowDeadlines();
-        for (long left = deadlines; left > 0; left--) {
-          value.deadline(source.block(), (long) Double.longBitsToDouble(source.u64()));
+        value.enableFieldExpiry();
+        for (long left = ttlCount; left > 0; left--) {
+          value.expireAt(source.block(), (long) Double.longBitsToDouble(source.u64()));
         }
         yield value;
       }
@@ -144,7 +146,7 @@ final class ValueCodec {
         yield value;
       }
       case STREAM -> StreamValue.read(source);
-      default -> throw new CorruptException("a value with the unknown tag " + tag);
+      default -> throw new CorruptException("value has unknown tag " + tag);
     };
   }
 
@@ -155,10 +157,10 @@ final class ValueCodec {
     return value;
   }
 
-  /** Whether a value can be built up element by element, and is a value at each point. */
+  /** Whether a value can be built up element by element and is valid after each one. */
   static boolean growsByElements(Value value) {
     return switch (value) {
-      case HashValue hash -> hash.isLarge() && !hash.hasDeadlines();
+      case HashValue hash -> hash.isLarge() && !hash.hasFieldExpiry();
       case ListValue list -> list.isLarge();
       case SetValue set -> set.form() == SetValue.Form.LARGE;
       case SortedSetValue set -> set.isLarge();
@@ -168,12 +170,12 @@ final class ValueCodec {
   }
 
   static int tag(Value value) {
-    ByteSink head = new ByteSink(16);
-    head(value, head);
-    return head.array()[0];
+    ByteSink header = new ByteSink(16);
+    header(value, header);
+    return header.array()[0];
   }
 
-  /** Such a value before its first element. */
+  /** Creates an empty value of such a type. */
   static Value empty(int tag, SipHash hash) {
     return decode(new ByteSource(new byte[] {(byte) tag, 0}), hash);
   }
@@ -187,7 +189,7 @@ final class ValueCodec {
         case SetValue set -> set.restore(elements.block());
         case SortedSetValue set ->
             set.restore(elements.block(), Double.longBitsToDouble(elements.u64()));
-        default -> throw new CorruptException("elements of a " + value.type());
+        default -> throw new CorruptException("cannot append elements to a " + value.type());
       }
     }
   }

@@ -1,4 +1,7 @@
-/** Versioned chunks of a shard's state, slot by slot: Raft snapshots, slot moves and digests. */
+/**
+ * Versioned, chunked serialization of a shard's state by slot, for Raft snapshots, slot migrations
+ * and digests.
+ */
 @NullMarked
 package io.flotilla.statemachine.snapshot;
 

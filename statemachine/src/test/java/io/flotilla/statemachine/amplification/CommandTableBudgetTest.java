@@ -6,9 +6,9 @@ import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Flag;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Holds every command of a shard to the entry's budget, by counting bytes and steps.
+ * Checks that every shard command stays within the entry budget, by counting bytes and steps.
  *
  * <p>{@code -Damplification.only=REGEX} selects cases by name.
  */
@@ -38,11 +38,11 @@ final class CommandTableBudgetTest {
   /** A dataset takes 200 to 500 KiB. */
   private static final Scale SCALE = new Scale(128 << 10, 4096, 1000, 40, 120);
 
-  /** Far less than a dataset: a command that copies one must be refused. */
+  /** Far less than a dataset: a command that copies one must be rejected. */
   private static final EntryBudget TIGHT = budget(32 << 10);
 
   /** Enough for one copy of a dataset, but not for one in each repetition. */
-  private static final EntryBudget ROOMY = budget(2 << 20);
+  private static final EntryBudget GENEROUS = budget(2 << 20);
 
   private static final List<Mode> REPEATED =
       List.of(Mode.PIPELINE, Mode.MULTI, Mode.SCRIPT, Mode.BLOCKED);
@@ -52,7 +52,7 @@ final class CommandTableBudgetTest {
   private static final List<Case> CASES = CaseGenerator.shardCases(SCALE);
 
   private static final List<Command> COMMANDS =
-      new CommandTable(Families.ALL)
+      new CommandTable(CommandGroups.ALL)
           .all().stream()
               .filter(command ->
                   !(command.body() instanceof Command.Body.Container
@@ -66,42 +66,42 @@ final class CommandTableBudgetTest {
   }
 
   @Test
-  void everyOptionOfEveryCommandHasACase() {
+  void everyCommandOptionHasCase() {
     for (Command command : COMMANDS) {
-      Set<String> words =
+      Set<String> tokens =
           casesOf(command).flatMap(each -> each.command().stream()).collect(toSet());
       assertThat(OPTION.matcher(command.reference()).results().map(MatchResult::group))
-          .as("the words of %s that no line in Forms has", command.reference())
-          .filteredOn(word -> !words.contains(word))
+          .as("options of %s that no line in Forms covers", command.reference())
+          .filteredOn(token -> !tokens.contains(token))
           .isEmpty();
     }
   }
 
   @Test
-  void everyBlockingCommandHasACaseThatBlocks() {
+  void everyBlockingCommandHasBlockingCase() {
     assertThat(COMMANDS)
-        .filteredOn(command -> command.has(Flag.BLOCKING))
+        .filteredOn(command -> command.has(CommandFlag.BLOCKING))
         .isNotEmpty()
         .allMatch(command -> casesOf(command).anyMatch(each -> !each.trigger().isEmpty()));
   }
 
   /** Runs each case alone under both budgets, and in one other mode that the seed chooses. */
   @Test
-  void everyCommandKeepsToTheBudget() {
+  void everyCommandStaysWithinBudget() {
     Random random = new Random(TestSeed.get());
     Coverage coverage = new Coverage();
-    forEachCase((trials, tried) -> {
-      if (!tried.supports(Mode.ALONE)) {
-        trials.run(tried, Mode.BLOCKED, ROOMY);
+    forEachCase((trials, testCase) -> {
+      if (!testCase.supports(Mode.ALONE)) {
+        trials.run(testCase, Mode.BLOCKED, GENEROUS);
         return;
       }
-      Reply reply = trials.run(tried, Mode.ALONE, ROOMY);
+      Reply reply = trials.run(testCase, Mode.ALONE, GENEROUS);
       coverage.record(
-          MeasuredReplica.commandOf(tried.command()).fullName(),
-          tried,
+          MeasuredReplica.commandOf(testCase.command()).fullName(),
+          testCase,
           reply instanceof Reply.Error error ? error.text() : null);
-      trials.run(tried, Mode.ALONE, TIGHT);
-      trials.run(tried, REPEATED.get(random.nextInt(REPEATED.size())), ROOMY);
+      trials.run(testCase, Mode.ALONE, TIGHT);
+      trials.run(testCase, REPEATED.get(random.nextInt(REPEATED.size())), GENEROUS);
     });
     violations.addAll(
         coverage.gaps(
@@ -113,12 +113,12 @@ final class CommandTableBudgetTest {
 
   @Test
   @Tag("soak")
-  void everyCommandKeepsToTheBudgetInEveryMode() {
-    forEachCase((trials, tried) -> {
+  void everyCommandStaysWithinBudgetInEveryMode() {
+    forEachCase((trials, testCase) -> {
       for (Mode mode : REPEATED) {
-        if (tried.supports(mode)) {
-          trials.run(tried, mode, TIGHT);
-          trials.run(tried, mode, ROOMY);
+        if (testCase.supports(mode)) {
+          trials.run(testCase, mode, TIGHT);
+          trials.run(testCase, mode, GENEROUS);
         }
       }
     });
@@ -133,7 +133,7 @@ final class CommandTableBudgetTest {
                 each -> List.of(each.datasets(), each.prelude()), LinkedHashMap::new, toList()))
         .values()
         .forEach(cases -> {
-          Trials trials = new Trials(loading(cases.getFirst()), violations::add);
+          Trials trials = new Trials(setupCommands(cases.getFirst()), violations::add);
           cases.forEach(each -> action.accept(trials, each));
         });
   }
@@ -144,10 +144,10 @@ final class CommandTableBudgetTest {
     assertThat(violations).isEmpty();
   }
 
-  private static List<List<String>> loading(Case tried) {
+  private static List<List<String>> setupCommands(Case testCase) {
     return Stream.concat(
-            tried.datasets().stream().flatMap(dataset -> dataset.commands(SCALE).stream()),
-            tried.prelude().stream())
+            testCase.datasets().stream().flatMap(dataset -> dataset.commands(SCALE).stream()),
+            testCase.prelude().stream())
         .toList();
   }
 

@@ -9,18 +9,18 @@ import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Family;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.command.Row;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -41,7 +41,9 @@ final class MeasuredReplica implements MachineObserver {
   private static final NodeId NODE = new NodeId("ab".repeat(20));
   private static final int ARGUMENT_OVERHEAD_BYTES = 24;
 
-  /** The meter of the machine that last ran TESTMETER: a command is the only way to reach it. */
+  /**
+   * The meter of the state machine that last ran TESTMETER. It is only accessible from a command.
+   */
   private static final ThreadLocal<Meter> LAST_METER = new ThreadLocal<>();
 
   private static final CommandTable TABLE = tableWithTestMeter();
@@ -56,7 +58,7 @@ final class MeasuredReplica implements MachineObserver {
     machine.observer(this);
     machine
         .effects()
-        .tell(effect -> {
+        .setListener(effect -> {
           if (effect instanceof Effects.Effect.Served client) {
             served.add(client.reply());
           } else if (effect instanceof Effects.Effect.Deferred) {
@@ -66,29 +68,33 @@ final class MeasuredReplica implements MachineObserver {
   }
 
   private static CommandTable tableWithTestMeter() {
-    Row row =
-        Row.write(
+    CommandSpec row =
+        CommandSpec.write(
                 "TESTMETER",
                 (context, arguments) -> {
                   LAST_METER.set(context.meter());
                   return Reply.OK;
                 })
-            .summary("Hands the meter to the test.")
+            .summary("Exposes the meter to the test.")
             .since("1.0.0")
             .complexity("O(1)");
-    Family family = Family.of("server", List.of(List.of(row)));
-    return new CommandTable(Stream.concat(Families.ALL.stream(), Stream.of(family)).toList());
+    CommandGroup family = CommandGroup.of("server", List.of(List.of(row)));
+    return new CommandTable(Stream.concat(CommandGroups.ALL.stream(), Stream.of(family)).toList());
   }
 
-  /** A replica that has run these commands without a budget; afterwards an item has maxSteps. */
+  /**
+   * Creates a replica that has run these commands without a budget. Later items are limited to
+   * maxSteps.
+   */
   static MeasuredReplica replaying(List<List<String>> commands, long maxSteps) {
     MeasuredReplica replica = new MeasuredReplica();
-    replica.apply(new Entry.Raise(NOW_MILLIS, FeatureLevel.NEWEST));
-    replica.apply(new Entry.Genesis(NOW_MILLIS, new SipHash(1, 2)));
+    replica.apply(new LogEntry.Raise(NOW_MILLIS, FeatureLevel.NEWEST));
+    replica.apply(new LogEntry.Genesis(NOW_MILLIS, new SipHash(1, 2)));
     replica.apply(
-        new Entry.Own(NOW_MILLIS, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+        new LogEntry.Own(NOW_MILLIS, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
     commands.forEach(replica::load);
-    replica.apply(new Entry.Settle(NOW_MILLIS, 1, Map.of(Meter.MAX_STEPS_SETTING, "" + maxSteps)));
+    replica.apply(
+        new LogEntry.Settle(NOW_MILLIS, 1, Map.of(Meter.MAX_STEPS_SETTING, "" + maxSteps)));
     return replica;
   }
 
@@ -106,7 +112,8 @@ final class MeasuredReplica implements MachineObserver {
   private void load(List<String> command) {
     if (command.getFirst().equals("FUNCTION")) {
       apply(
-          new Entry.Libraries(NOW_MILLIS, 1, List.of(ByteString.copyFromUtf8(command.getLast()))));
+          new LogEntry.Libraries(
+              NOW_MILLIS, 1, List.of(ByteString.copyFromUtf8(command.getLast()))));
     } else if (apply(batch(List.of(single(command)), EntryBudget.UNLIMITED))[0]
         instanceof Reply.Error error) {
       throw new AssertionError("loading failed at " + command.getFirst() + ": " + error.text());
@@ -129,13 +136,13 @@ final class MeasuredReplica implements MachineObserver {
   Usage run(List<List<String>> commands, boolean asTransaction, EntryBudget budget) {
     apply(batch(List.of(single(List.of("TESTMETER"))), EntryBudget.UNLIMITED));
     meter = LAST_METER.get();
-    List<Item> items =
+    List<BatchItem> items =
         asTransaction
             ? List.of(
-                new Item.Transaction(
+                new BatchItem.Transaction(
                     List.of(), commands.stream().map(MeasuredReplica::argv).toList()))
             : commands.stream().map(MeasuredReplica::single).toList();
-    Entry entry = batch(items, budget);
+    LogEntry entry = batch(items, budget);
     served.clear();
     steps = 0;
     long bytesBefore = machine.bytes();
@@ -152,7 +159,7 @@ final class MeasuredReplica implements MachineObserver {
         steps);
   }
 
-  /** Answers a read outside the log. */
+  /** Executes a read outside the log. */
   Usage read(List<String> command, long limitBytes) {
     Command read = commandOf(command);
     byte[][] argv = argv(command);
@@ -171,7 +178,7 @@ final class MeasuredReplica implements MachineObserver {
 
   /** The digest of the whole state, and the counted size of the dataset. */
   String state() {
-    apply(new Entry.Check(NOW_MILLIS, 1));
+    apply(new LogEntry.Check(NOW_MILLIS, 1));
     finishWalk();
     return digest + " of " + machine.bytes() + " bytes";
   }
@@ -190,7 +197,7 @@ final class MeasuredReplica implements MachineObserver {
   }
 
   @Override
-  public void itemEnded(int place, Reply reply) {
+  public void itemEnded(int index, Reply reply) {
     steps += meter.usedSteps();
   }
 
@@ -200,30 +207,31 @@ final class MeasuredReplica implements MachineObserver {
   }
 
   @Override
-  public void happened(EventClass eventClass, String event, byte[] key) {}
+  public void onEvent(EventClass eventClass, String event, byte[] key) {}
 
-  private Reply[] apply(Entry entry) {
+  private Reply[] apply(LogEntry entry) {
     return machine.apply(1, machine.appliedIndex() + 1, entry);
   }
 
-  private Entry batch(List<Item> items, EntryBudget budget) {
-    return new Entry.Batch(new BatchId(NODE, 1, machine.appliedIndex()), NOW_MILLIS, items, budget);
+  private LogEntry batch(List<BatchItem> items, EntryBudget budget) {
+    return new LogEntry.Batch(
+        new BatchId(NODE, 1, machine.appliedIndex()), NOW_MILLIS, items, budget);
   }
 
-  private static Item single(List<String> command) {
-    return new Item.Single(argv(command));
+  private static BatchItem single(List<String> command) {
+    return new BatchItem.Single(argv(command));
   }
 
   private static byte[][] argv(List<String> command) {
     return command.stream()
-        .map(word -> word.getBytes(StandardCharsets.ISO_8859_1))
+        .map(argument -> argument.getBytes(StandardCharsets.ISO_8859_1))
         .toArray(byte[][]::new);
   }
 
   private static long size(List<List<String>> commands) {
     return commands.stream()
         .flatMap(List::stream)
-        .mapToLong(word -> ARGUMENT_OVERHEAD_BYTES + word.length())
+        .mapToLong(argument -> ARGUMENT_OVERHEAD_BYTES + argument.length())
         .sum();
   }
 }

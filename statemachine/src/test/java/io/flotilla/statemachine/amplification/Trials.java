@@ -16,13 +16,13 @@ import java.util.stream.Stream;
  * replica builds replies, one builds none, and one is restored from a snapshot.
  */
 final class Trials {
-  /** The work of one item; low, so that cases which reach it take milliseconds. */
+  /** Step limit of one item; low, so that cases which reach it take milliseconds. */
   private static final long MAX_STEPS = 1_000_000;
 
-  /** What a small command may allocate for class loading, buffers and a script's runtime. */
+  /** Bytes that a small command may allocate for class loading, buffers and the script runtime. */
   private static final long SLACK_BYTES = 192 << 10;
 
-  /** What a command may allocate for each step that it is charged; a plain copy takes 64. */
+  /** Bytes that a command may allocate per charged step; a plain copy takes 64. */
   private static final long BYTES_PER_STEP = 256;
 
   /** Enough to copy one huge element, but not to visit a collection's tiny ones. */
@@ -30,7 +30,7 @@ final class Trials {
 
   private static final int REPORTED_FRAMES = 8;
 
-  private final List<List<String>> loading;
+  private final List<List<String>> setupCommands;
   private final Consumer<String> violations;
   private final MeasuredReplica reader;
   private final MeasuredReplica restoredReader;
@@ -39,11 +39,11 @@ final class Trials {
   /** The state after an entry that changes nothing. */
   private final String unchanged;
 
-  /** Trials that start from what these commands create. */
-  Trials(List<List<String>> loading, Consumer<String> violations) {
-    this.loading = loading;
+  /** Creates trials that start from the data these commands create. */
+  Trials(List<List<String>> setupCommands, Consumer<String> violations) {
+    this.setupCommands = setupCommands;
     this.violations = violations;
-    reader = MeasuredReplica.replaying(loading, MAX_STEPS);
+    reader = MeasuredReplica.replaying(setupCommands, MAX_STEPS);
     snapshot = reader.snapshot();
     restoredReader = MeasuredReplica.restoring(snapshot);
     reader.run(List.of(), false, EntryBudget.UNLIMITED);
@@ -51,59 +51,60 @@ final class Trials {
   }
 
   /** Runs a case, and returns the first reply. */
-  Reply run(Case tried, Mode mode, EntryBudget budget) {
-    Trial trial = new Trial(tried, mode, budget);
+  Reply run(Case testCase, Mode mode, EntryBudget budget) {
+    Trial trial = new Trial(testCase, mode, budget);
     try {
       boolean isRead =
-          MeasuredReplica.commandOf(tried.command()).body() instanceof Command.Body.Read;
+          MeasuredReplica.commandOf(testCase.command()).body() instanceof Command.Body.Read;
       return isRead && mode == Mode.ALONE ? trial.read() : trial.runInLog();
     } catch (RuntimeException | OutOfMemoryError | StackOverflowError e) {
       trial.replicas.clear();
       List<StackTraceElement> frames = Stream.of(e.getStackTrace()).limit(REPORTED_FRAMES).toList();
-      violations.accept(trial + ": it would end every replica: " + e + " at " + frames);
+      violations.accept(trial + ": would crash every replica: " + e + " at " + frames);
       return Reply.error("ERR " + e);
     }
   }
 
   private final class Trial {
-    private final Case tried;
+    private final Case testCase;
     private final Mode mode;
     private final EntryBudget budget;
     private final List<MeasuredReplica> replicas = new ArrayList<>();
 
-    Trial(Case tried, Mode mode, EntryBudget budget) {
-      this.tried = tried;
+    Trial(Case testCase, Mode mode, EntryBudget budget) {
+      this.testCase = testCase;
       this.mode = mode;
       this.budget = budget;
     }
 
     Reply read() {
       replicas.addAll(List.of(reader, restoredReader));
-      Usage usage = onAll(replica -> replica.read(tried.command(), budget.replyBytes()));
-      if (!MeasuredReplica.commandOf(tried.command()).mayBeSlow(tried.command().size())) {
-        checkAtMost("steps on a socket's thread", usage.steps(), MAX_QUICK_STEPS);
+      Usage usage = onAll(replica -> replica.read(testCase.command(), budget.replyBytes()));
+      if (!MeasuredReplica.commandOf(testCase.command()).mayBeSlow(testCase.command().size())) {
+        checkAtMost("steps on an I/O thread", usage.steps(), MAX_QUICK_STEPS);
       }
       return usage.replies().getFirst();
     }
 
     Reply runInLog() {
       replicas.add(MeasuredReplica.restoring(snapshot));
-      replicas.add(MeasuredReplica.replaying(loading, MAX_STEPS).withoutReplies());
-      replicas.add(MeasuredReplica.replaying(loading, MAX_STEPS));
+      replicas.add(MeasuredReplica.replaying(setupCommands, MAX_STEPS).withoutReplies());
+      replicas.add(MeasuredReplica.replaying(setupCommands, MAX_STEPS));
       if (mode == Mode.BLOCKED) {
-        replicas.forEach(replica -> replica.run(tried.blocked(mode), false, EntryBudget.UNLIMITED));
+        replicas.forEach(
+            replica -> replica.run(testCase.blocked(mode), false, EntryBudget.UNLIMITED));
       }
-      List<List<String>> requests = tried.requests(mode);
+      List<List<String>> requests = testCase.requests(mode);
       Usage first = entry(requests);
       if (mode == Mode.PIPELINE && first.deferred() > 0) {
         // Later entries are like the second.
         entry(requests.subList(requests.size() - first.deferred(), requests.size()));
       }
-      check(tried.trigger().isEmpty() || first.replies().size() > 1, "it served no client");
+      check(testCase.trigger().isEmpty() || first.replies().size() > 1, "it served no client");
       List<String> states = replicas.stream().map(MeasuredReplica::state).distinct().toList();
       check(states.size() == 1, "the replicas diverge: " + states);
       Reply reply = first.replies().getFirst();
-      Command command = MeasuredReplica.commandOf(tried.command());
+      Command command = MeasuredReplica.commandOf(testCase.command());
       if (mode == Mode.ALONE && reply instanceof Reply.Error error && !command.runsScript()) {
         check(states.contains(unchanged), "it changed the state, and replied " + error.text());
       }
@@ -150,7 +151,7 @@ final class Trials {
 
     @Override
     public String toString() {
-      return "%s (%s, %d KiB)".formatted(tried, mode, budget.replyBytes() >> 10);
+      return "%s (%s, %d KiB)".formatted(testCase, mode, budget.replyBytes() >> 10);
     }
   }
 }

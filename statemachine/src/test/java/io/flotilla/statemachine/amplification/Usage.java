@@ -10,12 +10,13 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What one entry, or one read, has used on one replica.
+ * Resource usage of one entry or one read on one replica.
  *
- * @param replies those of the items, then those of the blocked clients that were served or deferred
+ * @param replies the replies to the items, then those to the blocked clients that were served or
+ *     deferred
  * @param argumentBytes the size of the requests that ran
- * @param allocatedBytes what the thread allocated, garbage included
- * @param grownBytes by how much the dataset grew
+ * @param allocatedBytes bytes allocated by the thread, including garbage
+ * @param grownBytes the growth of the dataset
  * @param steps the work that was charged
  */
 record Usage(
@@ -55,7 +56,7 @@ record Usage(
     return (int) replies.stream().filter(Reply.Deferred.class::isInstance).count();
   }
 
-  /** What must be equal on all replicas, whether or not they build replies. */
+  /** Returns a summary that must be equal on all replicas, whether or not they build replies. */
   String outcome() {
     return "%d replies, %d deferred, %d errors, %d bytes stored, %d steps"
         .formatted(

@@ -1,4 +1,7 @@
-/** Runs the costliest cases of every command on state machines, and counts what they use. */
+/**
+ * Runs the most expensive cases of every command on state machines and measures their resource
+ * usage.
+ */
 @NullMarked
 package io.flotilla.statemachine.amplification;
 

@@ -9,13 +9,13 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -25,9 +25,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Why: one entry must not be able to fill the heap of every replica, or hold a shard for long. */
+/** One entry must not be able to fill the heap of every replica or stall a shard. */
 final class EntryBudgetTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final BatchId ID = new BatchId(new NodeId("a".repeat(40)), 1, 1);
   private static final EntryBudget SMALL = new EntryBudget(1_000_000, 80_000, 80_000, 100_000);
   private static final String LARGE = "x".repeat(30_000);
@@ -35,22 +35,22 @@ final class EntryBudgetTest {
   private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
   private final List<Effect> effects = new ArrayList<>();
 
-  private void begin(int level) {
-    machine.effects().tell(effects::add);
-    apply(new Entry.Genesis(0, new SipHash(1, 2)));
-    apply(new Entry.Raise(0, level));
-    apply(new Entry.Own(0, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+  private void initialize(int level) {
+    machine.effects().setListener(effects::add);
+    apply(new LogEntry.Genesis(0, new SipHash(1, 2)));
+    apply(new LogEntry.Raise(0, level));
+    apply(new LogEntry.Own(0, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
   }
 
-  private List<Reply> apply(Entry entry) {
+  private List<Reply> apply(LogEntry entry) {
     Reply[] replies = machine.apply(1, machine.appliedIndex() + 1, entry);
     machine.effects().release();
     return Arrays.asList(replies);
   }
 
   /** Applies the batch as a follower reads it from the log. */
-  private List<Reply> run(@Nullable EntryBudget budget, Item... items) {
-    Entry batch = new Entry.Batch(ID, 0, List.of(items), budget);
+  private List<Reply> run(@Nullable EntryBudget budget, BatchItem... items) {
+    LogEntry batch = new LogEntry.Batch(ID, 0, List.of(items), budget);
     return apply(EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(batch))));
   }
 
@@ -58,16 +58,17 @@ final class EntryBudgetTest {
     return Stream.of(line.split(" ")).map(Ascii::bytes).toArray(byte[][]::new);
   }
 
-  private static Item single(String line) {
-    return new Item.Single(argv(line));
+  private static BatchItem single(String line) {
+    return new BatchItem.Single(argv(line));
   }
 
-  private static Item transaction(String... lines) {
-    return new Item.Transaction(List.of(), Stream.of(lines).map(EntryBudgetTest::argv).toList());
+  private static BatchItem transaction(String... lines) {
+    return new BatchItem.Transaction(
+        List.of(), Stream.of(lines).map(EntryBudgetTest::argv).toList());
   }
 
-  private static Item read(String line) {
-    return new Item.LocalRead(requireNonNull(TABLE.find(argv(line))), argv(line));
+  private static BatchItem read(String line) {
+    return new BatchItem.LocalRead(requireNonNull(TABLE.find(argv(line))), argv(line));
   }
 
   private static List<String> kinds(List<? extends Reply> replies) {
@@ -81,8 +82,8 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void aCommandThatCannotFitIsRefusedAndTheNextOneRuns() {
-    begin(3);
+  void oversizedCommandIsRejectedAndNextOneRuns() {
+    initialize(3);
 
     assertThat(kinds(run(SMALL, single("SETRANGE a 90000 x"), single("INCR n"))))
         .containsExactly("OOM", "Int");
@@ -90,8 +91,8 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void itemsBehindTheOneThatUsedUpTheBudgetAreDeferred() {
-    begin(3);
+  void itemsAfterBudgetExhaustionAreDeferred() {
+    initialize(3);
 
     assertThat(
             kinds(
@@ -108,8 +109,8 @@ final class EntryBudgetTest {
 
   @Test
   void argumentsCountOnlyAgainstFreeMemory() {
-    begin(3);
-    Item[] sets = new Item[40];
+    initialize(3);
+    BatchItem[] sets = new BatchItem[40];
     Arrays.setAll(sets, i -> single("SET k" + i + " " + LARGE));
 
     List<Reply> replies = run(SMALL, sets);
@@ -119,8 +120,8 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void aFullShardStillReadsAndDeletes() {
-    begin(3);
+  void fullShardAllowsReadsAndDeletes() {
+    initialize(3);
     run(SMALL, single("SET a 1"));
 
     assertThat(
@@ -135,8 +136,8 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void aTransactionHasOneBudget() {
-    begin(3);
+  void transactionSharesOneBudget() {
+    initialize(3);
 
     List<Reply> replies =
         run(SMALL, transaction("SETRANGE a 50000 x", "SETRANGE b 50000 x", "INCR n"));
@@ -145,16 +146,16 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void belowLevel3ABudgetIsIgnored() {
-    begin(2);
+  void budgetIsIgnoredBelowLevel3() {
+    initialize(2);
 
     assertThat(kinds(run(SMALL, single("SETRANGE a 2000000 x"), single("INCR n"))))
         .containsExactly("Int", "Int");
   }
 
   @Test
-  void aCostlyCommandDoesNotDeferTheClientThatItWakes() {
-    begin(3);
+  void expensiveCommandDoesNotDeferClientItUnblocks() {
+    initialize(3);
     run(SMALL, single("BLPOP q 0"));
 
     List<Reply> replies =
@@ -165,8 +166,8 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void blockedClientsBeyondTheBudgetAreDeferredAndNoKeyStaysReady() {
-    begin(3);
+  void blockedClientsOverBudgetAreDeferredAndNoKeyStaysReady() {
+    initialize(3);
     for (int i = 0; i < 5; i++) {
       run(SMALL, single("BLMOVE q q LEFT RIGHT 0"));
     }
@@ -180,23 +181,23 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void readsInABatchThatCannotBeDeferredShareOneLimit() {
-    begin(2);
+  void nonDeferrableBatchReadsShareOneLimit() {
+    initialize(2);
     run(null, single("RPUSH l " + LARGE));
     machine.limitReads(70_000);
-    Item range = read("LRANGE l 0 -1");
+    BatchItem range = read("LRANGE l 0 -1");
 
     List<Reply> replies =
-        apply(new Entry.Batch(ID, 0, List.of(range, range, range, read("LLEN l"))));
+        apply(new LogEntry.Batch(ID, 0, List.of(range, range, range, read("LLEN l"))));
 
     assertThat(kinds(replies)).containsExactly("Array", "Array", "OOM", "Int");
   }
 
   @Test
-  void anEstimateRefusesWhatWouldNotFit() {
-    begin(2);
+  void estimateRejectsItemsOverBudget() {
+    initialize(2);
     run(null, single("SETRANGE s 50000 x"), single("RPUSH l " + LARGE));
-    List<Item> tooCostly =
+    List<BatchItem> tooCostly =
         List.of(
             single("SETRANGE a 90000 x"),
             single("SETBIT a 720000 1"),
@@ -212,8 +213,8 @@ final class EntryBudgetTest {
   }
 
   @Test
-  void anEstimateAdmitsCheapCommandsOnLargeValues() {
-    begin(2);
+  void estimateAdmitsCheapCommandsOnLargeValues() {
+    initialize(2);
     run(null, single("SETRANGE s 500000 x"), single("RPUSH l a " + (LARGE + " ").repeat(9).trim()));
     CostEstimate estimate = machine.estimate(SMALL);
 

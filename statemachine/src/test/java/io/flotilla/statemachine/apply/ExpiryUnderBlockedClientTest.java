@@ -8,11 +8,11 @@ import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -24,23 +24,23 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Why: when a key expires under a blocked client, every replica must serve that client at the same
- * point in the log. From level 3 that is the sweep; at level 2 it is the next logged command.
+ * When a key expires while a client is blocked on it, every replica must serve that client at the
+ * same point in the log. From level 3 that is the sweep; at level 2 it is the next logged command.
  */
 final class ExpiryUnderBlockedClientTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final BatchId ID = new BatchId(new NodeId("a".repeat(40)), 1, 1);
   private static final String CREATE = "XGROUP CREATE jobs group $ MKSTREAM";
 
   /** At level 2 the stream is back before the reader is served, so it gets the next entry. */
   @ParameterizedTest
   @CsvSource({"2, 1", "3, 0"})
-  void aReadOnTheLeaderDoesNotChangeTheOutcome(int level, int pending) {
+  void leaderReadDoesNotChangeOutcome(int level, int pending) {
     Replica leader = afterStreamExpired(level);
     Replica follower = afterStreamExpired(level);
     byte[][] read = argv("EXISTS jobs");
 
-    leader.batch(new Item.LocalRead(requireNonNull(TABLE.find(read)), read), single(CREATE));
+    leader.batch(new BatchItem.LocalRead(requireNonNull(TABLE.find(read)), read), single(CREATE));
     follower.run(CREATE);
 
     assertThat(follower.pendingAfterXadd()).isEqualTo(Reply.integer(pending));
@@ -49,7 +49,7 @@ final class ExpiryUnderBlockedClientTest {
 
   @ParameterizedTest
   @CsvSource({"2", "3"})
-  void aRestoredReplicaReleasesTheReaderLikeOneThatReplayed(int level) throws IOException {
+  void restoredReplicaReleasesReaderLikeReplayedReplica(int level) throws IOException {
     Replica replayed = afterStreamExpired(level);
 
     for (Replica each : List.of(replayed, replayed.restored())) {
@@ -59,8 +59,7 @@ final class ExpiryUnderBlockedClientTest {
   }
 
   @Test
-  void atLevel2ARestoredReplicaKeepsTheReaderIfTheNextCommandRecreatesTheGroup()
-      throws IOException {
+  void restoredReplicaKeepsReaderIfNextCommandRecreatesGroupAtLevel2() throws IOException {
     Replica restored = afterStreamExpired(2).restored();
 
     restored.run(CREATE);
@@ -69,42 +68,42 @@ final class ExpiryUnderBlockedClientTest {
   }
 
   @Test
-  void aRestoreDoesNotTreatAnExpiredButUnsweptStreamAsReady() throws IOException {
+  void restoreDoesNotTreatUnsweptExpiredStreamAsReady() throws IOException {
     Replica replica = withBlockedReader(2);
-    replica.apply(new Entry.Advance(1000));
+    replica.apply(new LogEntry.Advance(1000));
 
     assertThat(replica.restored().machine.hasReadyKeys()).isFalse();
   }
 
   @Test
-  void fromLevel3TheSweepRepliesNogroup() {
+  void sweepRepliesNogroupFromLevel3() {
     assertReleased(afterStreamExpired(3));
   }
 
   @Test
-  void raisingTheLevelServesKeysThatWereLeftReady() throws IOException {
+  void raisingLevelServesPendingReadyKeys() throws IOException {
     Replica replayed = afterStreamExpired(2);
     assertThat(replayed.effects).isEmpty();
 
     for (Replica each : List.of(replayed, replayed.restored())) {
-      each.apply(new Entry.Raise(1000, 3));
+      each.apply(new LogEntry.Raise(1000, 3));
       assertReleased(each);
     }
   }
 
   /** This is why no snapshot is taken while a key is ready: its content would not show that. */
   @Test
-  void atLevel2AnExpiredKeyIsServedBeforeKeysThatChangeLater() {
+  void expiredKeyIsServedBeforeLaterChangesAtLevel2() {
     Replica replica = atLevel(2);
     replica.run(
         "BLMOVE {k}first {k}done LEFT RIGHT 0",
         "BLMOVE {k}second {k}done LEFT RIGHT 0",
         "SET {k}second text PX 200");
-    replica.apply(new Entry.Sweep(1000, List.of(Ascii.bytes("{k}second"))));
+    replica.apply(new LogEntry.Sweep(1000, List.of(Ascii.bytes("{k}second"))));
     assertThat(replica.machine.hasReadyKeys()).isTrue();
 
     replica.batch(
-        new Item.Transaction(
+        new BatchItem.Transaction(
             List.of(), List.of(argv("RPUSH {k}first a"), argv("RPUSH {k}second b"))));
 
     assertThat(replica.run("LPOS {k}done b", "LPOS {k}done a"))
@@ -112,10 +111,10 @@ final class ExpiryUnderBlockedClientTest {
   }
 
   @Test
-  void aReadyKeyWithoutWaitersDoesNotCount() {
+  void readyKeyWithoutWaitersIsIgnored() {
     Replica replica = afterStreamExpired(2);
 
-    replica.machine.pass(2, replica.machine.appliedIndex() + 1);
+    replica.machine.skip(2, replica.machine.appliedIndex() + 1);
 
     assertThat(replica.machine.hasReadyKeys()).isFalse();
   }
@@ -131,9 +130,9 @@ final class ExpiryUnderBlockedClientTest {
 
   private static Replica atLevel(int level) {
     Replica replica = new Replica();
-    replica.apply(new Entry.Genesis(0, new SipHash(1, 2)));
-    replica.apply(new Entry.Raise(0, level));
-    replica.apply(new Entry.Own(0, List.of(new Entry.SlotRange(0, 16383, 1))));
+    replica.apply(new LogEntry.Genesis(0, new SipHash(1, 2)));
+    replica.apply(new LogEntry.Raise(0, level));
+    replica.apply(new LogEntry.Own(0, List.of(new LogEntry.SlotRange(0, 16383, 1))));
     return replica;
   }
 
@@ -145,12 +144,12 @@ final class ExpiryUnderBlockedClientTest {
 
   private static Replica afterStreamExpired(int level) {
     Replica replica = withBlockedReader(level);
-    replica.apply(new Entry.Sweep(1000, List.of(Ascii.bytes("jobs"))));
+    replica.apply(new LogEntry.Sweep(1000, List.of(Ascii.bytes("jobs"))));
     return replica;
   }
 
-  private static Item single(String line) {
-    return new Item.Single(argv(line));
+  private static BatchItem single(String line) {
+    return new BatchItem.Single(argv(line));
   }
 
   private static final class Replica {
@@ -158,21 +157,21 @@ final class ExpiryUnderBlockedClientTest {
     final List<Effect> effects = new ArrayList<>();
 
     Replica() {
-      machine.effects().tell(effects::add);
+      machine.effects().setListener(effects::add);
     }
 
-    Reply[] apply(Entry entry) {
+    Reply[] apply(LogEntry entry) {
       Reply[] replies = machine.apply(1, machine.appliedIndex() + 1, entry);
       machine.effects().release();
       return replies;
     }
 
-    Reply[] batch(Item... items) {
-      return apply(new Entry.Batch(ID, 1, List.of(items)));
+    Reply[] batch(BatchItem... items) {
+      return apply(new LogEntry.Batch(ID, 1, List.of(items)));
     }
 
     Reply[] run(String... lines) {
-      return batch(List.of(lines).stream().map(line -> single(line)).toArray(Item[]::new));
+      return batch(List.of(lines).stream().map(line -> single(line)).toArray(BatchItem[]::new));
     }
 
     Reply pendingAfterXadd() {
@@ -180,7 +179,7 @@ final class ExpiryUnderBlockedClientTest {
       return ((Reply.Array) summary).elements().getFirst();
     }
 
-    /** Takes the snapshot even if keys are ready, as programs of level 2 do. */
+    /** Takes the snapshot even if keys are ready, as level 2 versions do. */
     Replica restored() throws IOException {
       ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
       machine.beginSnapshot(snapshot::writeBytes);

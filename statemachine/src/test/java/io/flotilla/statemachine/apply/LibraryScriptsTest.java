@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.util.function.IntFunction;
@@ -12,19 +12,21 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Scripts that do what client libraries do on large keys finish within the default limits. */
+/**
+ * Scripts modeled on those of client libraries must finish on large keys within the default limits.
+ */
 final class LibraryScriptsTest {
-  private final BareMachine machine = new BareMachine(new CommandTable(Families.ALL));
+  private final BareMachine machine = new BareMachine(new CommandTable(CommandGroups.ALL));
 
   LibraryScriptsTest() {
-    machine.watchReads(false);
+    machine.verifyReads(false);
   }
 
-  /** Redisson's RDelayedQueue moves the due jobs, and only then removes their deadlines. */
+  /** Redisson's RDelayedQueue moves the due jobs first, then removes them from the schedule. */
   @Test
-  void aDelayedQueueDeliversEachJobOnce() {
-    run(words("ZADD deadlines"), 200, i -> i % 2 == 0 ? "1" : "job" + i / 2);
-    run(words("RPUSH delayed"), 900_100, i -> "job" + i);
+  void delayedQueueDeliversEachJobOnce() {
+    run(args("ZADD deadlines"), 200, i -> i % 2 == 0 ? "1" : "job" + i / 2);
+    run(args("RPUSH delayed"), 900_100, i -> "job" + i);
     String transfer =
         """
         local due = redis.call('ZRANGEBYSCORE', 'deadlines', 0, 1, 'LIMIT', 0, 100)
@@ -36,15 +38,15 @@ final class LibraryScriptsTest {
         """;
 
     assertThat(eval(transfer, 0, i -> "")).isEqualTo("100");
-    assertThat(run(words("LLEN ready"))).isEqualTo("100");
-    assertThat(run(words("LLEN delayed"))).isEqualTo("900000");
+    assertThat(run(args("LLEN ready"))).isEqualTo("100");
+    assertThat(run(args("LLEN delayed"))).isEqualTo("900000");
   }
 
   /**
    * Redisson's RBloomFilter for a million elements at 0.1 % sets 10 of 14 million bits for each.
    */
   @Test
-  void aBloomFilterTakesTwentyThousandElementsAtOnce() {
+  void bloomFilterAddsTwentyThousandElementsAtOnce() {
     String add =
         """
         local added, fresh = 0, false
@@ -62,8 +64,8 @@ final class LibraryScriptsTest {
 
   /** BullMQ's removeOrphanedJobs searches the waiting list for each id of a batch. */
   @Test
-  void aBatchOfJobsIsFoundAtTheFarEndOfALongList() {
-    run(words("LPUSH wait"), 101_500, Integer::toString);
+  void jobBatchIsFoundAtEndOfLongList() {
+    run(args("LPUSH wait"), 101_500, Integer::toString);
     String orphans =
         """
         local count = 0
@@ -80,15 +82,15 @@ final class LibraryScriptsTest {
     return run(Stream.of("EVAL", script, "0"), count, argument);
   }
 
-  private String run(Stream<String> head, int count, IntFunction<String> argument) {
-    return run(Stream.concat(head, IntStream.range(0, count).mapToObj(argument)));
+  private String run(Stream<String> prefix, int count, IntFunction<String> argument) {
+    return run(Stream.concat(prefix, IntStream.range(0, count).mapToObj(argument)));
   }
 
-  private String run(Stream<String> words) {
-    return Notation.inline(machine.answer(words.map(Ascii::bytes).toArray(byte[][]::new)));
+  private String run(Stream<String> args) {
+    return Notation.inline(machine.execute(args.map(Ascii::bytes).toArray(byte[][]::new)));
   }
 
-  private static Stream<String> words(String line) {
+  private static Stream<String> args(String line) {
     return Stream.of(line.split(" ", -1));
   }
 }

@@ -2,16 +2,16 @@ package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.bytes.Ascii;
 
-/** Commands as a person writes them. */
+/** Parses command lines for tests. */
 final class Lines {
   private Lines() {}
 
-  /** The arguments of a line whose words are separated by single spaces. */
+  /** Splits a line into arguments at single spaces. */
   static byte[][] argv(String line) {
-    String[] words = line.split(" ", -1);
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < words.length; i++) {
-      argv[i] = Ascii.bytes(words[i]);
+    String[] tokens = line.split(" ", -1);
+    byte[][] argv = new byte[tokens.length][];
+    for (int i = 0; i < tokens.length; i++) {
+      argv[i] = Ascii.bytes(tokens[i]);
     }
     return argv;
   }

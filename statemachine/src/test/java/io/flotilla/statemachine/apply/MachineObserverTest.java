@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -19,53 +19,53 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Subscribers and caches depend on an observer that misses nothing, whatever becomes of the
- * machine.
+ * Subscribers and client-side caches depend on the observer receiving every event, even across a
+ * restore.
  */
 final class MachineObserverTest {
   private final ShardMachine machine =
-      new ShardMachine(new CommandTable(Families.ALL), 1, check -> {});
-  private final List<String> heard = new ArrayList<>();
+      new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+  private final List<String> events = new ArrayList<>();
   private long index;
 
   MachineObserverTest() {
-    apply(new Entry.Genesis(1, new SipHash(1, 2)));
-    apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
+    apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
   }
 
-  private void apply(Entry entry) {
+  private void apply(LogEntry entry) {
     var unused = machine.apply(1, ++index, entry);
   }
 
   private void write(String... lines) {
-    List<Item> items = new ArrayList<>();
+    List<BatchItem> items = new ArrayList<>();
     for (String line : lines) {
-      items.add(new Item.Single(argv(line)));
+      items.add(new BatchItem.Single(argv(line)));
     }
-    apply(new Entry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, 1), 1, items));
+    apply(new LogEntry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, 1), 1, items));
   }
 
   private void listen() {
-    machine.observer((eventClass, event, key) -> heard.add(event));
+    machine.observer((eventClass, event, key) -> events.add(event));
   }
 
   @Test
-  void eventsAreToldInTheirOrder() {
+  void eventsAreReportedInOrder() {
     listen();
     write("SET a 1", "APPEND a 2");
-    assertThat(heard).containsExactly("new", "set", "append");
+    assertThat(events).containsExactly("new", "set", "append");
   }
 
   @Test
-  void whatHappenedBeforeAnybodyListenedIsNotKept() {
+  void eventsBeforeRegistrationAreDropped() {
     write("SET a 1");
     listen();
 
-    assertThat(heard).isEmpty();
+    assertThat(events).isEmpty();
   }
 
   @Test
-  void aRestoredMachineTellsTheSameListener() throws IOException {
+  void observerSurvivesRestore() throws IOException {
     listen();
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     machine.beginSnapshot(snapshot::writeBytes);
@@ -75,11 +75,11 @@ final class MachineObserverTest {
     machine.restore(new ByteArrayInputStream(snapshot.toByteArray()));
     write("DEL a", "SET a 1");
 
-    assertThat(heard).containsExactly("new", "set");
+    assertThat(events).containsExactly("new", "set");
   }
 
   @Test
-  void whatWasRestoredIsInASnapshot() throws IOException {
+  void restoreResetsChangesSinceSnapshot() throws IOException {
     write("SET a 1", "SET b 1");
     assertThat(machine.changesSinceSnapshot()).isEqualTo(2);
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();

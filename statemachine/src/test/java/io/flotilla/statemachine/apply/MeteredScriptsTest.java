@@ -9,12 +9,12 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.transcripts.Notation;
@@ -30,9 +30,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Scripts draw on their item's meter. {@link ScriptsTest} has the limits of feature level 2. */
+/**
+ * Scripts are charged to their item's meter. {@link ScriptsTest} covers the limits of feature level
+ * 2.
+ */
 final class MeteredScriptsTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final long MIB = 1 << 20;
   private static final long STEPS = Meter.LOWEST_MAX_STEPS;
   private static final String OUT_OF_STEPS = "may run for 1000000 steps (command-max-steps)";
@@ -42,22 +45,22 @@ final class MeteredScriptsTest {
   private ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
 
   MeteredScriptsTest() {
-    apply(new Entry.Genesis(1, new SipHash(1, 2)));
-    apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
-    apply(new Entry.Raise(1, FeatureLevel.ENTRY_BUDGET));
+    apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
+    apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    apply(new LogEntry.Raise(1, FeatureLevel.ENTRY_BUDGET));
   }
 
   // ---------------------------------------------------------------- work
 
   @Test
-  void aScriptRunsAMillionSimpleCommandsByDefault() {
+  void scriptRunsMillionSimpleCommandsByDefault() {
     String script = "for i = 1, 1e6 do redis.call('SET', 'k', 'value:' .. i) end return 1";
 
     assertThat(eval(script)).isEqualTo("1");
   }
 
   @Test
-  void aCommandIsNotChargedForTheLengthOfItsKey() {
+  void commandIsNotChargedForCollectionLength() {
     eval("for i = 0, 99999 do redis.call('RPUSH', 'q', i) end");
     limitSteps(STEPS);
 
@@ -77,7 +80,7 @@ final class MeteredScriptsTest {
         "while true do redis.pcall('NOSUCHCOMMAND') end",
         "return pcall(loadstring, (' '):rep(15e4))"
       })
-  void runningOutOfStepsEndsTheScriptAndNamesTheSetting(String script) {
+  void stepLimitAbortsScriptAndNamesSetting(String script) {
     limitSteps(STEPS);
 
     assertThat(eval(script)).startsWith("-\"ERR one command").contains(OUT_OF_STEPS);
@@ -96,18 +99,18 @@ final class MeteredScriptsTest {
   }
 
   @Test
-  void theScriptsOfATransactionShareOneLimit() {
+  void transactionScriptsShareOneLimit() {
     limitSteps(STEPS);
     byte[][] runaway = bytes("EVAL", "redis.call('INCR', 'started') while true do end", "0");
 
-    run(new Item.Transaction(List.of(), Collections.nCopies(20, runaway)));
+    run(new BatchItem.Transaction(List.of(), Collections.nCopies(20, runaway)));
 
     assertThat(run("GET", "started")).isEqualTo("\"1\"");
   }
 
   @Test
-  void aLongScriptEndsItsEntry() {
-    Item quick = item("EVAL", "return 1", "0");
+  void longScriptExhaustsEntryBudget() {
+    BatchItem quick = item("EVAL", "return 1", "0");
 
     Reply[] replies = batch(quick, quick, item("EVAL", "for i = 1, 1e6 do end", "0"), quick);
 
@@ -115,7 +118,7 @@ final class MeteredScriptsTest {
   }
 
   @Test
-  void aReadIsHeldToTheSetting() {
+  void readOnlyScriptObeysStepLimit() {
     limitSteps(STEPS);
     byte[][] argv = bytes("EVAL_RO", "for i = 1, 2e6 do end", "0");
 
@@ -124,7 +127,7 @@ final class MeteredScriptsTest {
     assertThat(String.valueOf(reply)).contains(OUT_OF_STEPS);
   }
 
-  /** Numbers whose two halves have the same sum share a place in a table. */
+  /** Numbers whose two halves have the same sum collide in a Lua table. */
   @Test
   void collidingKeysAreCharged() {
     limitSteps(STEPS);
@@ -170,12 +173,12 @@ final class MeteredScriptsTest {
         "local f, t = loadstring('local t = {} t.' .. ('x'):rep(5e4) .. '()'), {}"
             + " for i = 1, 200 do t[i] = {pcall(f)} end"
       })
-  void heapReplyAndMessagesFitTheLimitOnReplyBytes(String script) {
+  void heapReplyAndMessagesShareReplyLimit(String script) {
     assertThat(eval(script)).startsWith("-\"OOM").contains(OUT_OF_MEMORY);
   }
 
   @Test
-  void aCommandsReplySharesTheLimitWithTheLiveHeapOnly() {
+  void commandReplySharesLimitWithLiveHeapOnly() {
     eval("local s = ('x'):rep(1e3) for i = 1, 3000 do redis.call('RPUSH', 'l', s) end");
     String heap = "local s = ('x'):rep(6e6) ";
     String read = "return #redis.pcall('LRANGE', 'l', 0, -1)";
@@ -185,7 +188,7 @@ final class MeteredScriptsTest {
   }
 
   @Test
-  void aCommandThatIsRefusedForItsWorkEndsTheScript() {
+  void commandOverStepLimitAbortsScript() {
     limitSteps(STEPS);
     run("MSET", "a", "x".repeat(5000), "b", "x".repeat(5000));
 
@@ -193,26 +196,26 @@ final class MeteredScriptsTest {
   }
 
   @Test
-  void argumentsDoNotCountAgainstTheHeap() {
+  void argumentsDoNotCountAgainstHeap() {
     String script = "return redis.call('SET', 'k', ARGV[1])";
 
     assertThat(run("EVAL", script, "0", "x".repeat(10_000_000))).isEqualTo("OK");
   }
 
   @Test
-  void publishedMessagesCountForTheTransactionAndForTheEntry() {
-    byte[][] loud = bytes("EVAL", "redis.call('PUBLISH', 'c', ('x'):rep(3e6))", "0");
+  void publishedMessagesCountAgainstTransactionAndEntry() {
+    byte[][] publisher = bytes("EVAL", "redis.call('PUBLISH', 'c', ('x'):rep(3e6))", "0");
 
-    assertThat(run(new Item.Transaction(List.of(), List.of(loud, loud))))
+    assertThat(run(new BatchItem.Transaction(List.of(), List.of(publisher, publisher))))
         .startsWith("[nil, -\"OOM");
-    assertThat(batch(new Item.Single(loud), new Item.Single(loud)))
+    assertThat(batch(new BatchItem.Single(publisher), new BatchItem.Single(publisher)))
         .containsExactly(Reply.NIL, Reply.DEFERRED);
   }
 
   // ---------------------------------------------------------------- compilation
 
   @Test
-  void aLongTextIsNotCompiled() {
+  void oversizedSourceIsNotCompiled() {
     String longest = " ".repeat(Compiler.MAX_TEXT_BYTES);
 
     assertThat(eval(longest)).isEqualTo("nil");
@@ -224,23 +227,23 @@ final class MeteredScriptsTest {
   }
 
   @Test
-  void theMemoryForCompilingIsReserved() {
+  void compilationReservesMemory() {
     assertThat(eval("return a" + "+a".repeat(40_000))).contains(OUT_OF_MEMORY);
     assertThat(eval("return loadstring('return a' .. ('+a'):rep(4e4))")).contains(OUT_OF_MEMORY);
   }
 
   @Test
   void compilationIsChargedOnlyForCodeThatIsNotCached() {
-    String kept = denseScript(0);
-    run("SCRIPT", "LOAD", kept);
+    String cached = denseScript(0);
+    run("SCRIPT", "LOAD", cached);
     limitSteps(STEPS);
 
-    assertThat(eval(kept)).isEqualTo("0");
+    assertThat(eval(cached)).isEqualTo("0");
     assertThat(eval(denseScript(1))).contains(OUT_OF_STEPS);
   }
 
   @Test
-  void aRestoredReplicaHasTheSameScriptsCached() throws IOException {
+  void restoredReplicaCachesSameScripts() throws IOException {
     int count = 8;
     for (int i = 0; i < count; i++) {
       run("SCRIPT", "LOAD", denseScript(i));
@@ -270,39 +273,39 @@ final class MeteredScriptsTest {
     return "do return " + number + " end return a" + "  +  a".repeat(25_000);
   }
 
-  // ---------------------------------------------------------------- the machine
+  // ---------------------------------------------------------------- helpers
 
   private void limitSteps(long steps) {
-    apply(new Entry.Settle(1, 1, Map.of(Meter.MAX_STEPS_SETTING, Long.toString(steps))));
+    apply(new LogEntry.Settle(1, 1, Map.of(Meter.MAX_STEPS_SETTING, Long.toString(steps))));
   }
 
   private String eval(String script) {
     return run("EVAL", script, "0");
   }
 
-  private String run(String... words) {
-    return run(item(words));
+  private String run(String... args) {
+    return run(item(args));
   }
 
-  private String run(Item item) {
+  private String run(BatchItem item) {
     return Notation.inline(batch(item)[0]);
   }
 
-  private Reply[] batch(Item... items) {
+  private Reply[] batch(BatchItem... items) {
     BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, machine.appliedIndex());
-    return apply(new Entry.Batch(id, 1, List.of(items), budget));
+    return apply(new LogEntry.Batch(id, 1, List.of(items), budget));
   }
 
-  private Reply[] apply(Entry entry) {
+  private Reply[] apply(LogEntry entry) {
     return machine.apply(1, machine.appliedIndex() + 1, entry);
   }
 
-  private static Item item(String... words) {
-    return new Item.Single(bytes(words));
+  private static BatchItem item(String... args) {
+    return new BatchItem.Single(bytes(args));
   }
 
-  private static byte[][] bytes(String... words) {
-    return Arrays.stream(words).map(Ascii::bytes).toArray(byte[][]::new);
+  private static byte[][] bytes(String... args) {
+    return Arrays.stream(args).map(Ascii::bytes).toArray(byte[][]::new);
   }
 
   private byte[] snapshot() {

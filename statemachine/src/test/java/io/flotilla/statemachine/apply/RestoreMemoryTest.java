@@ -7,11 +7,11 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -29,16 +29,16 @@ final class RestoreMemoryTest {
   private static final int KEYS = 1000;
 
   private final ShardMachine machine =
-      new ShardMachine(new CommandTable(Families.ALL), 1, check -> {});
+      new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
   private long index;
 
   @Test
-  void oldKeysAreGarbageBeforeTheSnapshotIsRead() throws IOException {
-    apply(new Entry.Genesis(1, new SipHash(1, 2)));
-    apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+  void oldKeysAreUnreachableBeforeSnapshotIsRead() throws IOException {
+    apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
+    apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
     for (int i = 0; i < KEYS; i++) {
-      List<Item> set = List.of(new Item.Single(argv("SET key" + i + " value EX 100")));
-      apply(new Entry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, i), 1, set));
+      List<BatchItem> set = List.of(new BatchItem.Single(argv("SET key" + i + " value EX 100")));
+      apply(new LogEntry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, i), 1, set));
     }
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     machine.beginSnapshot(snapshot::writeBytes);
@@ -50,7 +50,7 @@ final class RestoreMemoryTest {
     assertThat(reachable(storedKeys)).isEqualTo(KEYS);
 
     // The node holds a running snapshot and a running export until their own threads notice.
-    apply(new Entry.Check(1, 1));
+    apply(new LogEntry.Check(1, 1));
     ShardSnapshot running = machine.beginSnapshot(chunk -> {});
     SlotExport export = machine.moves().beginExport(1, SlotSet.of(IntStream.range(0, 100)));
     AtomicLong atFirstRead = new AtomicLong(-1);
@@ -75,11 +75,11 @@ final class RestoreMemoryTest {
       Reference.reachabilityFence(export);
     }
 
-    assertThat(atFirstRead.get()).isBetween(0L, (long) ShardMachine.LOOK_AHEAD);
+    assertThat(atFirstRead.get()).isBetween(0L, (long) ShardMachine.PREFETCH_WINDOW);
     assertThat(machine.keys()).isEqualTo(KEYS);
   }
 
-  private void apply(Entry entry) {
+  private void apply(LogEntry entry) {
     var unused = machine.apply(1, ++index, entry);
   }
 

@@ -4,19 +4,19 @@ import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.access.Rights;
+import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.io.ByteArrayInputStream;
@@ -31,62 +31,62 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * What holds of scripts because they run in a log: what they do stands beside the other commands as
- * if it were one, and a replica that was restored runs them as one that replayed. What they answer
- * is compared with a real Redis by transcripts. The shard is at feature level 2, whose limits must
- * not change; {@link MeteredScriptsTest} has those of level 3.
+ * Tests the properties of scripts that follow from running in a log: a script is atomic relative to
+ * other commands, and a restored replica runs it like one that replayed the log. Script replies are
+ * compared with a real Redis in transcript tests. The shard is at feature level 2, whose limits
+ * must not change; {@link MeteredScriptsTest} covers those of level 3.
  */
 final class ScriptsTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
-  private final List<String> heard = new ArrayList<>();
+  private final List<String> servedReplies = new ArrayList<>();
   private final List<String> writeCalls = new ArrayList<>();
   private ShardMachine machine = machine();
   private long index;
 
   ScriptsTest() {
-    apply(new Entry.Genesis(1, new SipHash(1, 2)));
-    apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT / 2, 1))));
-    apply(new Entry.Raise(1, 2));
+    apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
+    apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT / 2, 1))));
+    apply(new LogEntry.Raise(1, 2));
   }
 
   private ShardMachine machine() {
     ShardMachine fresh = new ShardMachine(TABLE, 1, check -> {});
     fresh
         .effects()
-        .tell(effect -> {
+        .setListener(effect -> {
           if (effect instanceof Effect.Served served) {
-            heard.add(Notation.inline(served.reply()));
+            servedReplies.add(Notation.inline(served.reply()));
           }
         });
 
-    fresh.writeCalls((time, seed, argv) -> writeCalls.add(Ascii.text(argv[0])));
+    fresh.writeCallListener((time, seed, argv) -> writeCalls.add(Ascii.text(argv[0])));
     return fresh;
   }
 
-  private Reply[] apply(Entry entry) {
+  private Reply[] apply(LogEntry entry) {
     Reply[] replies =
         machine.apply(1, ++index, EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry))));
     machine.effects().release();
     return replies;
   }
 
-  private List<String> run(Item... items) {
-    Entry.Batch batch =
-        new Entry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, index), 1, List.of(items));
+  private List<String> run(BatchItem... items) {
+    LogEntry.Batch batch =
+        new LogEntry.Batch(new BatchId(new NodeId("ab".repeat(20)), 1, index), 1, List.of(items));
     return Arrays.stream(apply(batch)).map(Notation::inline).toList();
   }
 
-  private String run(String... words) {
-    return run(item(words)).getFirst();
+  private String run(String... args) {
+    return run(item(args)).getFirst();
   }
 
-  private static Item item(String... words) {
-    return new Item.Single(bytes(words));
+  private static BatchItem item(String... args) {
+    return new BatchItem.Single(bytes(args));
   }
 
-  private static byte[][] bytes(String... words) {
-    return Arrays.stream(words).map(Ascii::bytes).toArray(byte[][]::new);
+  private static byte[][] bytes(String... args) {
+    return Arrays.stream(args).map(Ascii::bytes).toArray(byte[][]::new);
   }
 
   private byte[] snapshot() {
@@ -99,9 +99,9 @@ final class ScriptsTest {
     return bytes.toByteArray();
   }
 
-  /** Else a replica that took a snapshot would answer NOSCRIPT where the others write. */
+  /** Otherwise a replica restored from a snapshot would reply NOSCRIPT while the others write. */
   @Test
-  void textsAreInSnapshots() throws IOException {
+  void snapshotIncludesScriptCache() throws IOException {
     run("SCRIPT", "LOAD", "return 'loaded'");
     run("EVAL", "return 'run'", "0");
     byte[] snapshot = snapshot();
@@ -115,19 +115,19 @@ final class ScriptsTest {
     assertThat(run("EVALSHA", sha1("return 'run'"), "0")).isEqualTo("\"run\"");
   }
 
-  /** A local that lasted from call to call would differ on a replica that was restored. */
+  /** A Lua local that persisted between calls would differ on a restored replica. */
   @Test
-  void librariesAreInSnapshotsAndTheirLocalsBeginAnew() throws IOException {
+  void snapshotIncludesLibrariesAndLocalsResetPerCall() throws IOException {
     String counter =
         "#!lua name=lib\nlocal n = 0 redis.register_function('f', function() n = n + 1 return n end)";
-    Entry libraries = new Entry.Libraries(1, 7, List.of(ByteString.copyFromUtf8(counter)));
+    LogEntry libraries = new LogEntry.Libraries(1, 7, List.of(ByteString.copyFromUtf8(counter)));
     apply(libraries);
     assertThat(run(item("FCALL", "f", "0"), item("FCALL", "f", "0"))).containsExactly("1", "1");
     byte[] snapshot = snapshot();
 
     machine = machine();
     machine.restore(new ByteArrayInputStream(snapshot));
-    apply(new Entry.Libraries(1, 6, List.of())); // from a leader that follows the metadata late
+    apply(new LogEntry.Libraries(1, 6, List.of())); // from a leader whose metadata is stale
 
     assertThat(run("FCALL", "f", "0")).isEqualTo("1");
   }
@@ -136,14 +136,14 @@ final class ScriptsTest {
     return Sha1.hex(Ascii.bytes(text));
   }
 
-  /** Clients that write values into their scripts must not fill the heap. */
+  /** Clients that embed values in their scripts must not fill the heap. */
   @Test
-  void theTextWhoseUseIsLongestAgoIsForgottenFirst() {
+  void scriptCacheEvictsLeastRecentlyUsed() {
     String used = "return 'used'";
     String unused = "return 'unused'";
     run("SCRIPT", "LOAD", used);
     run("SCRIPT", "LOAD", unused);
-    for (int i = 0; i < KeptScripts.MOST - 1; i++) {
+    for (int i = 0; i < ScriptCache.MAX_SCRIPTS - 1; i++) {
       if (i == 9) {
         run("EVALSHA", sha1(used), "0");
       }
@@ -155,12 +155,12 @@ final class ScriptsTest {
   }
 
   @Test
-  void whoWaitsIsServedBehindTheScript() {
+  void blockedClientIsServedAfterScript() {
     apply(
-        new Entry.Batch(
+        new LogEntry.Batch(
             new BatchId(new NodeId("ab".repeat(20)), 1, 9),
             1,
-            List.of(new Item.Single(argv("BLPOP {b}q 0")))));
+            List.of(new BatchItem.Single(argv("BLPOP {b}q 0")))));
 
     String reply =
         run(
@@ -170,12 +170,12 @@ final class ScriptsTest {
             "{b}q");
 
     assertThat(reply).isEqualTo("2");
-    assertThat(heard).containsExactly("[\"{b}q\", \"a\"]");
+    assertThat(servedReplies).containsExactly("[\"{b}q\", \"a\"]");
   }
 
-  /** Who repeats the calls elsewhere must not do twice what a script did. */
+  /** Replaying the calls elsewhere must not apply a script's writes twice. */
   @Test
-  void writesOfAScriptAreToldOneByOne() {
+  void scriptWritesAreReportedIndividually() {
     writeCalls.clear();
     run("EVAL", "redis.call('SET', KEYS[1], 1) redis.call('INCR', KEYS[1])", "1", "{b}a");
     run("SET", "{b}a", "1");
@@ -183,9 +183,9 @@ final class ScriptsTest {
     assertThat(writeCalls).containsExactly("SET", "INCR", "SET");
   }
 
-  /** A script may use keys that it has not declared, but none of another shard. */
+  /** A script may access undeclared keys, but not keys of another shard. */
   @Test
-  void aKeyOfAnotherShardIsAnError() {
+  void nonLocalKeyReturnsError() {
     String foreign = "a"; // slot 15495
     assertThat(run("EVAL", "return redis.call('SET', '{b}x', 1)", "0")).isEqualTo("OK");
     assertThat(run("EVAL", "return redis.call('SET', '" + foreign + "', 1)", "0"))
@@ -193,12 +193,12 @@ final class ScriptsTest {
     assertThat(HashSlot.of(Ascii.bytes(foreign))).isGreaterThan(HashSlot.COUNT / 2);
   }
 
-  /** In MULTI a script is a command as others are, and the transaction goes on behind its error. */
+  /** In MULTI a script is an ordinary command, and the transaction continues after its error. */
   @Test
   void scriptsRunInTransactions() {
     List<String> replies =
         run(
-            new Item.Transaction(
+            new BatchItem.Transaction(
                 List.of(),
                 List.of(
                     bytes("EVAL", "return redis.call('BLPOP', KEYS[1], 0)", "1", "{b}none"),
@@ -209,9 +209,9 @@ final class ScriptsTest {
     assertThat(replies.getFirst()).startsWith("[nil, -").endsWith(", nil[], 1]");
   }
 
-  /** Whatever a script loops around, the shard must go on soon. */
+  /** No script loop may stall the shard for long. */
   @Test
-  void runawaysEndAndKeepWhatTheyWrote() {
+  void runawayScriptsAbortAndKeepTheirWrites() {
     assertThat(run("EVAL", "while true do redis.call('INCR', KEYS[1]) end", "1", "{b}n"))
         .contains("steps");
     assertThat(Long.parseLong(run("INCR", "{b}n"))).isBetween(100_000L, 2_000_000L);
@@ -222,12 +222,12 @@ final class ScriptsTest {
   }
 
   /**
-   * Keys are no part of a script's own memory: without a bound of theirs, one entry would end every
-   * replica.
+   * Keys do not count toward a script's memory. Without a separate limit, one entry could crash
+   * every replica.
    */
   @ParameterizedTest
   @ValueSource(strings = {"'APPEND', '{b}k', s", "'COPY', '{b}list', '{b}k'"})
-  void whatAScriptStoresIsBounded(String command) {
+  void bytesStoredByScriptAreLimited(String command) {
     String script =
         "local s = ('x'):rep(1e6) redis.call('RPUSH', '{b}list', s) for i = 1, 300 do redis.call("
             + command
@@ -237,7 +237,7 @@ final class ScriptsTest {
   }
 
   @Test
-  void aCommandPaysForWhatItWalksThroughAndNotForTheSizeOfItsKey() {
+  void commandIsChargedByElementsVisitedNotKeySize() {
     run("EVAL", "for i = 1, 20000 do redis.call('ZADD', '{b}z', i, i) end", "0");
 
     assertThat(
@@ -250,35 +250,36 @@ final class ScriptsTest {
         .contains("steps");
   }
 
-  /** A string that a script holds once is copied for each place that it has in the reply. */
+  /** A string that a script holds once is copied for each occurrence in the reply. */
   @ParameterizedTest
   @ValueSource(strings = {"s", "{ok = s}"})
-  void aReplyIsBounded(String element) {
+  void replySizeIsLimited(String element) {
     String script =
         "local s, t = ('x'):rep(1e6), {} for i = 1, 1e5 do t[i] = " + element + " end return t";
 
     assertThat(run("EVAL", script, "0")).containsPattern("script (ran for|needs) more than");
   }
 
-  /** Followers must refuse what the leader refuses, whatever their own heaps hold. */
+  /** Followers must reject what the leader rejects, regardless of their own heap usage. */
   @Test
-  void thatMemoryWasShortStandsInTheLog() {
+  void overLimitFlagIsLogged() {
     byte[][] adding = bytes("EVAL", "return redis.call('INCR', KEYS[1])", "1", "{b}n");
 
-    List<String> replies = run(new Item.Single(adding, true, Rights.ALL), new Item.Single(adding));
+    List<String> replies =
+        run(new BatchItem.Single(adding, true, Permissions.ALL), new BatchItem.Single(adding));
 
     assertThat(replies.getFirst()).contains("OOM command not allowed");
     assertThat(replies.getLast()).isEqualTo("1");
   }
 
-  /** Below the level, old programs are in the cluster, which do not know the commands. */
+  /** Below that level the cluster may contain old versions, which lack these commands. */
   @Test
-  void anOldClusterHasNoScripts() {
+  void scriptsAreUnavailableAtLevel1() {
     machine = machine();
     index = 0;
-    apply(new Entry.Genesis(1, new SipHash(1, 2)));
-    apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
-    apply(new Entry.Raise(1, 1));
+    apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
+    apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    apply(new LogEntry.Raise(1, 1));
 
     assertThat(run("EVAL", "return 1", "0")).contains("unknown command");
     assertThat(run("SCRIPT", "EXISTS", "x")).isEqualTo("[0]");
@@ -286,14 +287,16 @@ final class ScriptsTest {
 
   /** A small request must not make its proposer hold gigabytes. */
   @Test
-  void whatTheScriptsOfATransactionPublishIsBoundedTogether() {
-    byte[][] loud =
+  void transactionScriptsSharePublishLimit() {
+    byte[][] publisher =
         bytes(
             "EVAL",
             "local s = string.rep('x', 1e6) for i = 1, 25 do redis.call('publish', 'c', s) end",
             "0");
     List<String> replies =
-        run(new Item.Transaction(List.of(), List.of(loud, loud, loud)), new Item.Single(loud));
+        run(
+            new BatchItem.Transaction(List.of(), List.of(publisher, publisher, publisher)),
+            new BatchItem.Single(publisher));
     assertThat(replies.getFirst()).containsOnlyOnce("may publish 64 MiB");
     assertThat(replies.getLast()).doesNotContain("ERR");
   }

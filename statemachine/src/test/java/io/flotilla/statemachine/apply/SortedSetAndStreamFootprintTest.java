@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.apply;
 
-import static io.flotilla.statemachine.apply.BudgetedShard.words;
+import static io.flotilla.statemachine.apply.BudgetedShard.tokens;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.testing.TestSeed;
@@ -8,8 +8,8 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a budget is charged by the size of the dataset, so a replica that was restored from a
- * snapshot must count exactly the bytes of one that applied the log.
+ * Budgets are charged by dataset size, so a replica restored from a snapshot must count exactly the
+ * same bytes as one that applied the log.
  */
 final class SortedSetAndStreamFootprintTest {
   private final Random random = new Random(TestSeed.get());
@@ -17,7 +17,7 @@ final class SortedSetAndStreamFootprintTest {
   private int lastId;
 
   @Test
-  void aSortedSetCountsTheSameAfterRestoreAndCopy() {
+  void sortedSetFootprintSurvivesRestoreAndCopy() {
     for (int step = 1; step <= 3000; step++) {
       shard.run(sortedSetWrite());
       if (step % 50 == 0) {
@@ -27,7 +27,7 @@ final class SortedSetAndStreamFootprintTest {
   }
 
   @Test
-  void aStreamCountsTheSameAfterRestoreAndCopy() {
+  void streamFootprintSurvivesRestoreAndCopy() {
     for (int step = 1; step <= 6000; step++) {
       shard.run(streamWrite());
       if (step % 100 == 0) {
@@ -36,9 +36,9 @@ final class SortedSetAndStreamFootprintTest {
     }
   }
 
-  /** A script may store what XINFO replies. */
+  /** A script may store the reply of XINFO. */
   @Test
-  void xinfoOfALongStreamIsTheSameAfterRestore() {
+  void xinfoOfLongStreamIsUnchangedByRestore() {
     String value = "v".repeat(5000); // one block each
     for (int id = 1; id <= 1100; id++) {
       shard.run("XADD a " + id + " f " + value);
@@ -50,15 +50,15 @@ final class SortedSetAndStreamFootprintTest {
   }
 
   @Test
-  void aChangeOfEncodingAloneIsCounted() {
+  void encodingChangeAloneIsCounted() {
     shard.run("ZADD a 1 m");
-    shard.run("ZADD a XX " + words(200, i -> "1 absent" + i));
+    shard.run("ZADD a XX " + tokens(200, i -> "1 absent" + i));
 
     assertSameAfterRestoreAndCopy();
   }
 
   @Test
-  void theNamesOfGroupsAndConsumersAreCounted() {
+  void groupAndConsumerNamesAreCounted() {
     long before = shard.machine.bytes();
     String name = "n".repeat(100_000);
     shard.run("XGROUP CREATE a " + name + " $ MKSTREAM");
@@ -84,10 +84,10 @@ final class SortedSetAndStreamFootprintTest {
       case 1 -> "ZUNIONSTORE a 2 a a WEIGHTS -0.5 0";
       case 2, 3 -> "ZREMRANGEBYRANK a " + rank + " " + (rank + random.nextInt(50));
       case 4, 5 -> "ZPOPMIN a " + random.nextInt(20);
-      case 6, 7, 8 -> "ZREM a " + words(20, i -> member());
+      case 6, 7, 8 -> "ZREM a " + tokens(20, i -> member());
       case 9, 10, 11 -> "ZINCRBY a " + score() + " " + member();
-      case 12 -> "ZADD a XX " + words(130, i -> "1 absent");
-      default -> "ZADD a " + words(1 + random.nextInt(20), i -> score() + " " + member());
+      case 12 -> "ZADD a XX " + tokens(130, i -> "1 absent");
+      default -> "ZADD a " + tokens(1 + random.nextInt(20), i -> score() + " " + member());
     };
   }
 
@@ -107,7 +107,7 @@ final class SortedSetAndStreamFootprintTest {
   private String streamWrite() {
     String group = "g".repeat(1 + random.nextInt(4));
     String consumer = group + " " + "c".repeat(1 + random.nextInt(5));
-    String ids = words(5, i -> Integer.toString(Math.max(1, lastId - random.nextInt(300))));
+    String ids = tokens(5, i -> Integer.toString(Math.max(1, lastId - random.nextInt(300))));
     return switch (random.nextInt(40)) {
       case 0, 1 -> "XGROUP CREATE a " + group + " 0";
       case 2 -> "XGROUP " + (random.nextInt(4) == 0 ? "DESTROY a " + group : "SETID a g 0");

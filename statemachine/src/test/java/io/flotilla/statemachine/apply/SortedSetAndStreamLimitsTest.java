@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.apply;
 
-import static io.flotilla.statemachine.apply.BudgetedShard.words;
+import static io.flotilla.statemachine.apply.BudgetedShard.tokens;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
@@ -14,14 +14,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Why: these commands can store, reply or compute far more than their arguments suggest. */
+/** These commands can store, return or compute far more than their arguments suggest. */
 final class SortedSetAndStreamLimitsTest {
   private static final int SIZE = 2000;
   private static final long PLENTY = 1L << 40;
   private static final EntryBudget SMALL_REPLIES = new EntryBudget(PLENTY, PLENTY, 30_000, PLENTY);
   private static final EntryBudget SMALL_GROWTH = new EntryBudget(30_000, 30_000, PLENTY, PLENTY);
   private static final String LARGE = "x".repeat(40_000);
-  private static final String ALL_IDS = words(SIZE, i -> i + 1 + "-0");
+  private static final String ALL_IDS = tokens(SIZE, i -> i + 1 + "-0");
   private static final String EVERYWHERE = "FROMLONLAT 0 0 BYRADIUS 9000 km";
 
   private static final byte[] LEVEL_2 = filled(2);
@@ -34,8 +34,8 @@ final class SortedSetAndStreamLimitsTest {
    */
   private static byte[] filled(int level) {
     BudgetedShard shard = BudgetedShard.atLevel(level);
-    shard.run("ZADD z " + words(SIZE, i -> "0 m" + i));
-    shard.run("GEOADD geo " + words(SIZE, i -> i / 100.0 + " 1 m" + i));
+    shard.run("ZADD z " + tokens(SIZE, i -> "0 m" + i));
+    shard.run("GEOADD geo " + tokens(SIZE, i -> i / 100.0 + " 1 m" + i));
     shard.run("ZADD big 0 small 1 " + LARGE);
     shard.run("XADD wide 1 f " + LARGE);
     for (int i = 0; i < SIZE; i++) {
@@ -76,15 +76,15 @@ final class SortedSetAndStreamLimitsTest {
         "GEOSEARCH geo " + EVERYWHERE,
         "GEORADIUS geo 0 0 9000 km COUNT 150 WITHCOORD",
         "GEORADIUSBYMEMBER_RO geo m1 9000 km",
-        "GEOPOS geo " + words(500, i -> "m1"),
+        "GEOPOS geo " + tokens(500, i -> "m1"),
         "XRANGE s - +",
         "XREVRANGE s + -",
-        "XREAD COUNT 1 STREAMS " + words(500, i -> "s") + " " + words(500, i -> "0"),
+        "XREAD COUNT 1 STREAMS " + tokens(500, i -> "s") + " " + tokens(500, i -> "0"),
         "XREADGROUP GROUP fresh new STREAMS s >",
         "XREADGROUP GROUP fresh new COUNT 80 STREAMS s s > >",
         "XREADGROUP GROUP fresh new COUNT 80 STREAMS s s > 0",
         "XREADGROUP GROUP read c STREAMS s 0",
-        "XCLAIM s read new 0 " + words(500, i -> "1-0") + " LASTID 9999",
+        "XCLAIM s read new 0 " + tokens(500, i -> "1-0") + " LASTID 9999",
         "XAUTOCLAIM s read new 0 0 COUNT 1000",
         "XAUTOCLAIM s read new 0 0 COUNT 1000 JUSTID",
         "XPENDING s read - + 1000",
@@ -115,24 +115,24 @@ final class SortedSetAndStreamLimitsTest {
 
   @ParameterizedTest(name = "{index}")
   @MethodSource("largeReplies")
-  void aReplyBeyondTheLimitIsRefused(String line) {
-    assertRefusedFromLevel3(SMALL_REPLIES, line, "replies and temporary results");
+  void replyOverLimitIsRejected(String line) {
+    assertRejectedFromLevel3(SMALL_REPLIES, line, "replies and temporary results");
   }
 
   @ParameterizedTest(name = "{index}")
   @MethodSource("largeGrowth")
-  void growthBeyondTheLimitIsRefused(String line) {
-    assertRefusedFromLevel3(SMALL_GROWTH, line, "OOM command not allowed when used memory");
+  void growthOverLimitIsRejected(String line) {
+    assertRejectedFromLevel3(SMALL_GROWTH, line, "OOM command not allowed when used memory");
   }
 
-  private static void assertRefusedFromLevel3(EntryBudget budget, String line, String error) {
-    assertRefused(budget, line, error);
+  private static void assertRejectedFromLevel3(EntryBudget budget, String line, String error) {
+    assertRejected(budget, line, error);
     assertThat(BudgetedShard.restoredFrom(LEVEL_2).run(budget, line)[0] instanceof Reply.Error)
         .as("%.60s at level 2", line)
         .isFalse();
   }
 
-  private static void assertRefused(EntryBudget budget, String line, String error) {
+  private static void assertRejected(EntryBudget budget, String line, String error) {
     BudgetedShard untouched = BudgetedShard.restoredFrom(LEVEL_3);
     untouched.run("EXISTS none");
     for (boolean repliesNeeded : new boolean[] {true, false}) {
@@ -141,7 +141,7 @@ final class SortedSetAndStreamLimitsTest {
 
       Reply reply = shard.run(budget, line)[0];
 
-      assertThat(reply instanceof Reply.Error refused ? refused.text() : "no error")
+      assertThat(reply instanceof Reply.Error rejected ? rejected.text() : "no error")
           .as("%.60s", line)
           .contains(error);
       assertThat(shard.events).isEmpty();
@@ -150,15 +150,15 @@ final class SortedSetAndStreamLimitsTest {
   }
 
   @Test
-  void aKeyThatIsRepeatedBeyondTheStepLimitIsRefused() {
-    String keys = " 100000 " + words(100_000, i -> "z");
+  void keyRepeatedOverStepLimitIsRejected() {
+    String keys = " 100000 " + tokens(100_000, i -> "z");
     for (String command : List.of("ZUNION", "ZINTER", "ZINTERCARD", "ZUNIONSTORE big")) {
-      assertRefused(EntryBudget.UNLIMITED, command + keys, "command-max-steps");
+      assertRejected(EntryBudget.UNLIMITED, command + keys, "command-max-steps");
     }
   }
 
   @Test
-  void aSingleMemberIsNeverRefused() {
+  void singleMemberIsNeverRejected() {
     for (String line : List.of("ZRANGE big 1 1", "BZPOPMAX big 0", "ZMPOP 1 big MAX")) {
       Reply reply = BudgetedShard.restoredFrom(LEVEL_3).run(SMALL_REPLIES, line)[0];
 
@@ -167,7 +167,7 @@ final class SortedSetAndStreamLimitsTest {
   }
 
   @Test
-  void aSearchWithACountHoldsOnlyAboutThatManyMatches() {
+  void searchWithCountRetainsOnlyAboutCountMatches() {
     String search = "GEOSEARCH geo FROMLONLAT 10.001 1 BYRADIUS 9000 km COUNT 3";
 
     Reply reply = BudgetedShard.restoredFrom(LEVEL_3).run(SMALL_REPLIES, search)[0];
@@ -194,14 +194,14 @@ final class SortedSetAndStreamLimitsTest {
         arguments("ZSCAN z 0 MATCH none COUNT 5000", SIZE, 100 * SIZE),
         arguments("ZINTERCARD 2 z geo", SIZE, 100 * SIZE),
         arguments("GEOSEARCH geo " + EVERYWHERE + " COUNT 1", SIZE, 100 * SIZE),
-        arguments("ZDIFF 1002 z " + words(1000, i -> "k" + i) + " geo", SIZE, 200 * SIZE));
+        arguments("ZDIFF 1002 z " + tokens(1000, i -> "k" + i) + " geo", SIZE, 200 * SIZE));
   }
 
   @ParameterizedTest(name = "{index}")
   @MethodSource("steps")
-  void workIsChargedByWhatIsVisited(String line, int least, int most) {
-    assertThat(takesMoreThan(line, least)).as("%.60s", line).isTrue();
-    assertThat(takesMoreThan(line, most)).as("%.60s", line).isFalse();
+  void workIsChargedByElementsVisited(String line, int min, int max) {
+    assertThat(takesMoreThan(line, min)).as("%.60s", line).isTrue();
+    assertThat(takesMoreThan(line, max)).as("%.60s", line).isFalse();
   }
 
   private static boolean takesMoreThan(String line, int steps) {

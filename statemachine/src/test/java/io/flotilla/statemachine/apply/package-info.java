@@ -1,4 +1,4 @@
-/** The front door of the shard's machine, entry by entry. */
+/** Tests the shard state machine entry by entry. */
 @NullMarked
 package io.flotilla.statemachine.apply;
 

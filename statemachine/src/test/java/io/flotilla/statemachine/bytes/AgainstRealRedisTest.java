@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Numbers, patterns and slots by the thousand, each put to a real Redis too. A seed is in every
- * message; a pipeline makes it quick.
+ * Compares thousands of random numbers, patterns and slots with a real Redis, using pipelining for
+ * speed. Every failure message includes the seed.
  */
 @Tag("slow")
 class AgainstRealRedisTest {
@@ -45,11 +45,11 @@ class AgainstRealRedisTest {
   }
 
   private static RealRedis redis() {
-    return Objects.requireNonNull(redis, "the tests run only where redis-server does");
+    return Objects.requireNonNull(redis, "these tests require redis-server");
   }
 
-  /** Sends all commands at once and takes all replies. */
-  private static List<Reply> ask(List<byte[][]> commands) {
+  /** Pipelines all commands and returns their replies. */
+  private static List<Reply> pipeline(List<byte[][]> commands) {
     try (RespConnection connection = redis().connect()) {
       commands.forEach(connection::send);
       connection.flush();
@@ -59,16 +59,16 @@ class AgainstRealRedisTest {
     }
   }
 
-  private static byte[][] command(Object... words) {
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < words.length; i++) {
-      argv[i] = words[i] instanceof byte[] bytes ? bytes : Ascii.bytes((String) words[i]);
+  private static byte[][] command(Object... args) {
+    byte[][] argv = new byte[args.length][];
+    for (int i = 0; i < args.length; i++) {
+      argv[i] = args[i] instanceof byte[] bytes ? bytes : Ascii.bytes((String) args[i]);
     }
     return argv;
   }
 
   @Test
-  void doublesAreReadAndWrittenAlike() {
+  void doubleParsingAndFormattingMatchRedis() {
     List<String> texts = new ArrayList<>();
     List<byte[][]> commands = new ArrayList<>();
     for (int i = 0; i < ROUNDS; i++) {
@@ -77,7 +77,7 @@ class AgainstRealRedisTest {
       commands.add(command("ZADD", "z" + i, text, "m"));
       commands.add(command("ZSCORE", "z" + i, "m"));
     }
-    List<Reply> replies = ask(commands);
+    List<Reply> replies = pipeline(commands);
     boolean writesShortest = !redis().version().startsWith("7.0.");
     for (int i = 0; i < ROUNDS; i++) {
       double ours = Doubles.parse(Ascii.bytes(texts.get(i)));
@@ -85,7 +85,7 @@ class AgainstRealRedisTest {
       if (replies.get(2 * i + 1) instanceof Reply.Bulk score) {
         String text = Ascii.text(score.bytes());
         assertThat(Doubles.parse(score.bytes()) + 0.0).as(what).isEqualTo(ours + 0.0);
-        if (writesShortest && ours != 0) { // a small sorted set keeps no sign of zero
+        if (writesShortest && ours != 0) { // a small sorted set drops the sign of zero
           assertThat(Doubles.format(ours)).as(what).isEqualTo(text);
         }
       } else {
@@ -95,7 +95,7 @@ class AgainstRealRedisTest {
   }
 
   @Test
-  void longDoublesAddUpAlike() {
+  void longDoubleSumsMatchRedis() {
     List<String[]> terms = new ArrayList<>();
     List<byte[][]> commands = new ArrayList<>();
     for (int i = 0; i < ROUNDS; i++) {
@@ -104,10 +104,10 @@ class AgainstRealRedisTest {
       commands.add(command("SET", "f" + i, pair[0]));
       commands.add(command("INCRBYFLOAT", "f" + i, pair[1]));
     }
-    List<Reply> replies = ask(commands);
+    List<Reply> replies = pipeline(commands);
     for (int i = 0; i < ROUNDS; i++) {
       String what = terms.get(i)[0] + " + " + terms.get(i)[1] + ", seed " + seed;
-      assertThat(sum(terms.get(i))).as(what).isEqualTo(Notation.show(replies.get(2 * i + 1)));
+      assertThat(sum(terms.get(i))).as(what).isEqualTo(Notation.format(replies.get(2 * i + 1)));
     }
   }
 
@@ -124,14 +124,14 @@ class AgainstRealRedisTest {
   }
 
   @Test
-  void patternsMatchAlike() {
+  void globResultsMatchRedis() {
     List<byte[][]> commands = new ArrayList<>();
     for (int i = 0; i < ROUNDS; i++) {
       commands.add(command("FLUSHALL"));
-      commands.add(command("SET", word("aAbB]-\\\u00e4\u0001", 6), "v"));
-      commands.add(command("KEYS", word("aAbBc*?[]^-\\\u00e4\u0001", 9)));
+      commands.add(command("SET", randomBytes("aAbB]-\\\u00e4\u0001", 6), "v"));
+      commands.add(command("KEYS", randomBytes("aAbBc*?[]^-\\\u00e4\u0001", 9)));
     }
-    List<Reply> replies = ask(commands);
+    List<Reply> replies = pipeline(commands);
     for (int i = 0; i < ROUNDS; i++) {
       byte[] key = commands.get(3 * i + 1)[1];
       byte[] pattern = commands.get(3 * i + 2)[1];
@@ -145,12 +145,12 @@ class AgainstRealRedisTest {
   }
 
   @Test
-  void keysHaveTheSameSlots() {
+  void keySlotsMatchRedis() {
     List<byte[][]> commands = new ArrayList<>();
     for (int i = 0; i < ROUNDS; i++) {
-      commands.add(command("CLUSTER", "KEYSLOT", word("ab{}\u00ff", 12)));
+      commands.add(command("CLUSTER", "KEYSLOT", randomBytes("ab{}\u00ff", 12)));
     }
-    List<Reply> replies = ask(commands);
+    List<Reply> replies = pipeline(commands);
     for (int i = 0; i < ROUNDS; i++) {
       byte[] key = commands.get(i)[2];
       assertThat(replies.get(i))
@@ -159,15 +159,15 @@ class AgainstRealRedisTest {
     }
   }
 
-  private byte[] word(String letters, int most) {
+  private byte[] randomBytes(String letters, int maxLength) {
     StringBuilder text = new StringBuilder();
-    for (int i = random.nextInt(most + 1); i > 0; i--) {
+    for (int i = random.nextInt(maxLength + 1); i > 0; i--) {
       text.append(letters.charAt(random.nextInt(letters.length())));
     }
     return Ascii.bytes(text.toString());
   }
 
-  /** Mostly a number, in one of the ways in which people and C write them; sometimes broken. */
+  /** Returns a random number in one of the common or C formats, occasionally malformed. */
   private String number() {
     String text =
         switch (random.nextInt(9)) {
@@ -182,12 +182,10 @@ class AgainstRealRedisTest {
           default -> Double.toHexString(random.nextGaussian());
         };
     if (random.nextInt(8) == 0) {
-      int place = random.nextInt(text.length() + 1);
+      int pos = random.nextInt(text.length() + 1);
       String odd = "+-.eEpPx 0n\t";
       text =
-          text.substring(0, place)
-              + odd.charAt(random.nextInt(odd.length()))
-              + text.substring(place);
+          text.substring(0, pos) + odd.charAt(random.nextInt(odd.length())) + text.substring(pos);
     }
     return text;
   }

@@ -9,10 +9,10 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
-/** Scores are API: each digit of them is seen by clients, and compared by their tests. */
+/** Score formatting is part of the API: clients see every digit and compare them in their tests. */
 class DoublesTest {
   @Example
-  void scoresAreWrittenAsRedis72WritesThem() throws IOException {
+  void scoresAreFormattedLikeRedis72() throws IOException {
     for (String line : Files.readAllLines(Path.of("src/test/resources/bytes/doubles.txt"))) {
       if (!line.startsWith("#")) {
         String[] columns = line.split(" ", -1);
@@ -24,7 +24,7 @@ class DoublesTest {
   }
 
   @Example
-  void valuesThatAreNoNumbersHaveNames() {
+  void specialValuesAreFormatted() {
     assertThat(Doubles.format(Double.NaN)).isEqualTo("nan");
     assertThat(Doubles.format(Double.POSITIVE_INFINITY)).isEqualTo("inf");
     assertThat(Doubles.format(Double.NEGATIVE_INFINITY)).isEqualTo("-inf");
@@ -33,7 +33,7 @@ class DoublesTest {
   }
 
   @Property(tries = 20_000)
-  void whatIsWrittenReadsBackAsTheSameValue(@ForAll long bits) {
+  void formatRoundTrips(@ForAll long bits) {
     double value = Double.longBitsToDouble(bits);
     if (!Double.isNaN(value)) {
       assertThat(Doubles.parse(Ascii.bytes(Doubles.format(value)))).isEqualTo(value);
@@ -47,7 +47,7 @@ class DoublesTest {
   }
 
   @Example
-  void wholeNumbersAreReadBySyntaxOfC() {
+  void parseAcceptsStrtodSyntax() {
     assertThat(parsed("1")).isEqualTo(1);
     assertThat(parsed("+1")).isEqualTo(1);
     assertThat(parsed("-1.5")).isEqualTo(-1.5);
@@ -67,8 +67,8 @@ class DoublesTest {
   }
 
   @Example
-  void whatIsNotWhollyAFloatIsNone() {
-    String[] none = {
+  void parseRejectsMalformedInput() {
+    String[] malformed = {
       "",
       " 1",
       "1 ",
@@ -103,13 +103,13 @@ class DoublesTest {
       "0b1",
       "1e1.5"
     };
-    for (String text : none) {
+    for (String text : malformed) {
       assertThat(parsed(text)).as(text).isNaN();
     }
   }
 
   @Example
-  void whatIsOutOfRangeIsNone() {
+  void parseRejectsOutOfRangeValues() {
     assertThat(parsed("1e309")).isNaN();
     assertThat(parsed("-1e309")).isNaN();
     assertThat(parsed("1e-400")).isNaN();

@@ -9,12 +9,12 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** Patterns come from clients: they must mean what Redis means, and none may hang a shard. */
+/** Patterns come from clients: they must match as in Redis, and none may hang a shard. */
 class GlobTest {
   @Example
-  void oddPatternsMeanWhatTheyMeanToRedis() {
+  void edgeCasePatternsMatchLikeRedis() {
     assertMatches("*", "a", true);
-    assertMatches("*", "", false); // Redis's own oddity
+    assertMatches("*", "", false); // Redis quirk
     assertMatches("", "", true);
     assertMatches("h?llo", "hello", true);
     assertMatches("h[ae]llo", "hallo", true);
@@ -46,15 +46,15 @@ class GlobTest {
   }
 
   @Example
-  void caseIsIgnoredOnlyIfAsked() {
+  void caseIsIgnoredOnlyOnRequest() {
     assertThat(new Glob(Ascii.bytes("H[A-C]*"), true).matches(Ascii.bytes("hbX"))).isTrue();
     assertThat(new Glob(Ascii.bytes("H[A-C]*")).matches(Ascii.bytes("hbX"))).isFalse();
     assertThat(new Glob(Ascii.bytes("[\\A]"), true).matches(Ascii.bytes("a"))).isFalse();
   }
 
-  /** Redis's fix of a stack that overflowed: what needs more than a thousand stars is not found. */
+  /** Mirrors Redis's stack overflow fix: a match that needs more than a thousand stars fails. */
   @Example
-  void behindAThousandStarsNothingMatches() {
+  void moreThanThousandStarsNeverMatch() {
     byte[] bytes = Ascii.bytes("a".repeat(1001));
 
     assertThat(new Glob(Ascii.bytes("*a".repeat(1000))).matches(bytes)).isTrue();
@@ -65,16 +65,19 @@ class GlobTest {
         .isFalse();
   }
 
-  /** A hundred stars against a long string that nearly matches: exponential, if done by search. */
+  /**
+   * A hundred stars against a long string that nearly matches take exponential time with naive
+   * backtracking.
+   */
   @Example
-  void manyStarsCostNoMoreThanTheProductOfTheLengths() {
+  void manyStarsCostAtMostProductOfLengths() {
     Glob hostile = new Glob(Ascii.bytes("a*".repeat(100) + "b"));
     assertThat(hostile.matches(Ascii.bytes("a".repeat(5000)))).isFalse();
     assertThat(hostile.matches(Ascii.bytes("a".repeat(5000) + "b"))).isTrue();
   }
 
   @Property(tries = 20_000)
-  void agreesWithTheSimplestSearch(
+  void agreesWithNaiveBacktracking(
       @ForAll("patterns") String pattern,
       @ForAll("strings") String string,
       @ForAll boolean ignoreCase) {
@@ -85,7 +88,7 @@ class GlobTest {
   }
 
   @Property
-  void literalPatternsMatchThemselvesAlone(
+  void literalPatternsMatchOnlyThemselves(
       @ForAll("patterns") String pattern, @ForAll("strings") String string) {
     Glob glob = new Glob(Ascii.bytes(pattern));
     if (glob.isLiteral()) {
@@ -103,7 +106,7 @@ class GlobTest {
     return Arbitraries.strings().withChars("aAbBc]-\\").ofMaxLength(8);
   }
 
-  /** The twin: every star is tried at every place. */
+  /** Reference model: tries every star at every offset. */
   private static boolean search(String p, int at, String s, int i, boolean ignoreCase) {
     if (at == p.length()) {
       return i == s.length();

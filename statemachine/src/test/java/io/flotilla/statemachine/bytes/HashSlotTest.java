@@ -7,10 +7,10 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.CharRange;
 
-/** Clients compute slots themselves: a different answer would send every key elsewhere. */
+/** Clients compute slots themselves, so any difference would misroute keys. */
 class HashSlotTest {
   @Example
-  void slotsAreThoseOfTheSpecification() {
+  void slotsMatchSpecification() {
     assertThat(HashSlot.crc16(Ascii.bytes("123456789"), 0, 9)).isEqualTo(0x31c3);
     assertThat(slot("123456789")).isEqualTo(0x31c3 % 16384);
     assertThat(slot("")).isZero();
@@ -20,32 +20,32 @@ class HashSlotTest {
   }
 
   @Example
-  void tagsAreWhatStandsBetweenTheFirstBraces() {
+  void hashTagIsTextBetweenFirstBraces() {
     assertThat(slot("{user1000}.following")).isEqualTo(slot("user1000"));
     assertThat(slot("{user1000}.followers")).isEqualTo(slot("user1000"));
     assertThat(slot("foo{bar}{zap}")).isEqualTo(slot("bar"));
     assertThat(slot("foo{{bar}}zap")).isEqualTo(slot("{bar"));
     assertThat(slot("}{a}")).isEqualTo(slot("a"));
-    // an empty or an open tag is none: the whole key counts
+    // an empty or unclosed tag is ignored: the whole key is hashed
     assertThat(slot("foo{}{bar}")).isEqualTo(crc("foo{}{bar}"));
     assertThat(slot("foo{bar")).isEqualTo(crc("foo{bar"));
     assertThat(slot("{}")).isEqualTo(crc("{}"));
   }
 
-  /** Four bytes are taken at a time: every length and every place of a brace must do. */
+  /** The CRC processes four bytes at a time, so every length and brace position must work. */
   @Property
-  void theSlotIsWhatTheDefinitionOfTheSumSays(@ForAll byte[] key) {
-    assertThat(HashSlot.of(key)).isEqualTo(bitByBit(counted(key)) % HashSlot.COUNT);
+  void slotMatchesBitwiseCrc(@ForAll byte[] key) {
+    assertThat(HashSlot.of(key)).isEqualTo(bitByBit(hashedPart(key)) % HashSlot.COUNT);
   }
 
   @Property
-  void theSlotOfAKeyWithBracesToo(@ForAll @CharRange(from = 'z', to = '}') String key) {
+  void slotOfKeyWithBracesMatchesBitwiseCrc(@ForAll @CharRange(from = 'z', to = '}') String key) {
     byte[] bytes = Ascii.bytes(key);
-    assertThat(HashSlot.of(bytes)).isEqualTo(bitByBit(counted(bytes)) % HashSlot.COUNT);
+    assertThat(HashSlot.of(bytes)).isEqualTo(bitByBit(hashedPart(bytes)) % HashSlot.COUNT);
   }
 
-  /** The part of a key that counts, as the specification says it. */
-  private static byte[] counted(byte[] key) {
+  /** The part of a key that is hashed, according to the specification. */
+  private static byte[] hashedPart(byte[] key) {
     String text = Ascii.text(key);
     int open = text.indexOf('{');
     int close = text.indexOf('}', open + 1);
@@ -64,7 +64,7 @@ class HashSlotTest {
   }
 
   @Property
-  void everySlotIsOneOf16384(@ForAll byte[] key) {
+  void slotIsInRange(@ForAll byte[] key) {
     assertThat(HashSlot.of(key)).isBetween(0, HashSlot.COUNT - 1);
   }
 

@@ -9,10 +9,10 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** A string may be taken for an integer exactly if the integer's notation gives the string back. */
+/** A string is a strict integer exactly if parsing and formatting it gives the same string. */
 class IntegersTest {
   @Property
-  void everyLongIsStrictAndComesBack(@ForAll long value) {
+  void everyLongRoundTrips(@ForAll long value) {
     byte[] bytes = Integers.format(value);
     assertThat(Integers.isStrict(bytes)).isTrue();
     assertThat(Integers.parseStrict(bytes)).isEqualTo(value);
@@ -20,7 +20,7 @@ class IntegersTest {
   }
 
   @Property(tries = 10_000)
-  void strictIsWhatComesBackAsTheSameBytes(@ForAll("nearly") String text) {
+  void strictIntegersAreExactlyThoseThatRoundTrip(@ForAll("nearly") String text) {
     boolean same;
     try {
       same = Long.toString(Long.parseLong(text)).equals(text);
@@ -48,7 +48,7 @@ class IntegersTest {
   }
 
   @Example
-  void theEdgesOf64Bits() {
+  void rangeIsLimitedTo64Bits() {
     assertThat(Integers.isStrict(Ascii.bytes("9223372036854775807"))).isTrue();
     assertThat(Integers.isStrict(Ascii.bytes("9223372036854775808"))).isFalse();
     assertThat(Integers.isStrict(Ascii.bytes("-9223372036854775808"))).isTrue();

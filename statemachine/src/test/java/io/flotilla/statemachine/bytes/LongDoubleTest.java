@@ -12,10 +12,10 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.LongRange;
 import org.jspecify.annotations.Nullable;
 
-/** Sums that clients keep money in: they must be those of Redis on x86, to the last digit. */
+/** Clients store money in these sums, so they must match Redis on x86 to the last digit. */
 class LongDoubleTest {
   @Example
-  void tenthsAddUpAsPeopleExpect() {
+  void decimalFractionsAddUp() {
     assertThat(sum("0.1", "0.2")).isEqualTo("0.3");
     assertThat(sum("10.5", "0.1")).isEqualTo("10.6");
     assertThat(sum("3", "1.1")).isEqualTo("4.1");
@@ -25,7 +25,7 @@ class LongDoubleTest {
   }
 
   @Example
-  void sixtyFourBitsOfFractionAreKept() {
+  void mantissaHas64Bits() {
     assertThat(sum("9223372036854775807", "1")).isEqualTo("9223372036854775808");
     assertThat(sum("18446744073709551615", "0")).isEqualTo("18446744073709551615");
     assertThat(sum("18446744073709551616", "1")).isEqualTo("18446744073709551616");
@@ -53,15 +53,15 @@ class LongDoubleTest {
   }
 
   @Example
-  void halvesGoToEven() {
-    // 2^64 + 1 lies between 2^64 and 2^64 + 2; 2^64 + 3 between + 2 and + 4
+  void tiesRoundToEven() {
+    // 2^64 + 1 is between 2^64 and 2^64 + 2; 2^64 + 3 is between + 2 and + 4
     assertThat(shown("18446744073709551617")).isEqualTo("18446744073709551616");
     assertThat(shown("18446744073709551619")).isEqualTo("18446744073709551620");
     assertThat(shown("18446744073709551617.0000001")).isEqualTo("18446744073709551618");
   }
 
   @Example
-  void nothingButFloatsInRangeIsRead() {
+  void parseAcceptsOnlyFloatsInRange() {
     for (String text : new String[] {"", " 1", "1 ", "x", "1e", "nan", "0x", "1e5000", "1e-5000"}) {
       assertThat(LongDouble.parse(Ascii.bytes(text))).as(text).isNull();
     }
@@ -77,14 +77,14 @@ class LongDoubleTest {
   }
 
   @Example
-  void sumsWithoutAValueAreNotFinite() {
+  void overflowingOrUndefinedSumsAreNotFinite() {
     assertThat(parsed("inf").isFinite()).isFalse();
     assertThat(parsed("inf").plus(parsed("-inf")).isFinite()).isFalse();
     assertThat(parsed("1").plus(parsed("inf")).isFinite()).isFalse();
     assertThat(parsed("1.1e4932").plus(parsed("1.1e4932")).isFinite()).isFalse();
   }
 
-  /** Where 64 bits hold both numbers and their sum, it is the sum of the schoolbook. */
+  /** If both numbers and their sum fit in 64 bits, the result is the exact decimal sum. */
   @Property
   void sumsOfFewDigitsAreExact(
       @ForAll @LongRange(min = -1_000_000_000_000L, max = 1_000_000_000_000L) long a,
@@ -94,7 +94,7 @@ class LongDoubleTest {
     BigDecimal other = BigDecimal.valueOf(b, scale);
     BigDecimal sum = one.add(other);
     String expected = sum.signum() == 0 ? "0" : sum.stripTrailingZeros().toPlainString();
-    // 12 digits before and 5 behind the point leave an error far below what 17 digits may hide
+    // with 12 integer and 5 fractional digits, the error is far below the 17-digit rounding
     BigDecimal shown = new BigDecimal(sum(one.toPlainString(), other.toPlainString()));
     assertThat(shown.subtract(sum).abs()).isLessThan(new BigDecimal("1e-6"));
     if (Math.abs(a) < 10_000_000 && Math.abs(b) < 10_000_000) {
@@ -103,7 +103,7 @@ class LongDoubleTest {
     }
   }
 
-  /** Every sum is the true sum of its terms, rounded once: off by half of the last of 64 bits. */
+  /** Every sum is the exact sum rounded once, so its error is at most half an ulp. */
   @Property
   void sumsAreRoundedOnce(
       @ForAll long a,
@@ -147,7 +147,7 @@ class LongDoubleTest {
   private static LongDouble parsed(String text) {
     @Nullable LongDouble parsed = LongDouble.parse(Ascii.bytes(text));
     if (parsed == null) {
-      throw new AssertionError("not read: " + text);
+      throw new AssertionError("cannot parse: " + text);
     }
     return parsed;
   }

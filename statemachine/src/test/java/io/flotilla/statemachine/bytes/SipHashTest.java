@@ -10,12 +10,13 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
 /**
- * The hash orders keys in snapshots, digests and cursors of every release, so it may never change.
+ * The hash determines key order in the snapshots, digests and cursors of every release, so it must
+ * never change.
  */
 class SipHashTest {
   /**
-   * The hash of the bytes 0, 1 … n − 1 under the key 00 01 … 0f, for n from 0 to 63, low byte
-   * first. Source: the test vectors that Rust's core library holds SipHash-1-3 by.
+   * The hash of the bytes 0, 1 … n − 1 with the key 00 01 … 0f, for n from 0 to 63, low byte first.
+   * Source: the SipHash-1-3 test vectors of Rust's core library.
    */
   private static final String VECTORS =
       """
@@ -40,7 +41,7 @@ class SipHashTest {
   private static final SipHash HASH = new SipHash(0x0706050403020100L, 0x0f0e0d0c0b0a0908L);
 
   @Example
-  void vectorsOfSipHash13() {
+  void matchesSipHash13TestVectors() {
     String[] vectors = VECTORS.trim().split("\\s+", -1);
     assertThat(vectors).hasSize(64);
     for (int length = 0; length < 64; length++) {
@@ -53,9 +54,9 @@ class SipHashTest {
     }
   }
 
-  /** A digest over a large key must not depend on how it was cut. */
+  /** The digest of a large key must not depend on how it was chunked. */
   @Property
-  void piecesHashLikeTheWhole(@ForAll byte[] bytes, @ForAll long seed) {
+  void incrementalHashMatchesOneShotHash(@ForAll byte[] bytes, @ForAll long seed) {
     Random random = new Random(seed);
     SipHash.Stream stream = HASH.stream();
     int at = 0;
@@ -68,7 +69,7 @@ class SipHashTest {
   }
 
   @Property
-  void partOfAnArrayHashesLikeItsCopy(@ForAll byte[] bytes, @ForAll int one, @ForAll int other) {
+  void subarrayHashesLikeItsCopy(@ForAll byte[] bytes, @ForAll int one, @ForAll int other) {
     int from = Math.floorMod(one, bytes.length + 1);
     int to = from + Math.floorMod(other, bytes.length - from + 1);
     assertThat(HASH.hash(bytes, from, to - from))

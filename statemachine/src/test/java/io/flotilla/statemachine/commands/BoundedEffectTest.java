@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
@@ -13,40 +13,40 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * A few bytes in the log must not fill the heap of every replica, now and at every replay. The
- * bounds are the same on all replicas, so that the refusal is a reply as any other.
+ * Tests that a small log entry cannot fill the heap of every replica, when first applied or on
+ * replay. The limits are the same on all replicas, so a rejection is an ordinary reply.
  */
 class BoundedEffectTest {
-  private final BareMachine machine = new BareMachine(new CommandTable(Families.ALL));
+  private final BareMachine machine = new BareMachine(new CommandTable(CommandGroups.ALL));
 
   @Test
-  void aStringGrowsToItsBoundAndNoFurther() {
-    long most = StringValue.MAX_LENGTH;
-    assertThat(run("SETRANGE", "s", "" + most, "x")).isEqualTo(Errors.STRING_TOO_LONG);
-    assertThat(run("SETRANGE", "s", "" + (most - 1), "xy")).isEqualTo(Errors.STRING_TOO_LONG);
+  void stringCannotExceedMaxLength() {
+    long max = StringValue.MAX_LENGTH;
+    assertThat(run("SETRANGE", "s", "" + max, "x")).isEqualTo(RedisErrors.STRING_TOO_LONG);
+    assertThat(run("SETRANGE", "s", "" + (max - 1), "xy")).isEqualTo(RedisErrors.STRING_TOO_LONG);
     assertThat(run("EXISTS", "s")).isEqualTo(Reply.ZERO);
-    machine.watchReads(false);
-    assertThat(run("SETRANGE", "s", "" + (most - 3), "xy")).isEqualTo(Reply.integer(most - 1));
-    assertThat(run("APPEND", "s", "zz")).isEqualTo(Errors.STRING_TOO_LONG);
-    assertThat(run("APPEND", "s", "z")).isEqualTo(Reply.integer(most));
-    assertThat(run("STRLEN", "s")).isEqualTo(Reply.integer(most));
+    machine.verifyReads(false);
+    assertThat(run("SETRANGE", "s", "" + (max - 3), "xy")).isEqualTo(Reply.integer(max - 1));
+    assertThat(run("APPEND", "s", "zz")).isEqualTo(RedisErrors.STRING_TOO_LONG);
+    assertThat(run("APPEND", "s", "z")).isEqualTo(Reply.integer(max));
+    assertThat(run("STRLEN", "s")).isEqualTo(Reply.integer(max));
   }
 
   @Test
-  void bitsGrowAStringNoFurther() {
+  void bitCommandsCannotExceedMaxLength() {
     long bits = StringValue.MAX_LENGTH * 8L;
-    Reply refused = Reply.error("ERR bit offset is not an integer or out of range");
-    assertThat(run("SETBIT", "b", "" + bits, "1")).isEqualTo(refused);
-    assertThat(run("BITFIELD", "b", "SET", "u8", "" + (bits - 7), "1")).isEqualTo(refused);
+    Reply rejected = Reply.error("ERR bit offset is not an integer or out of range");
+    assertThat(run("SETBIT", "b", "" + bits, "1")).isEqualTo(rejected);
+    assertThat(run("BITFIELD", "b", "SET", "u8", "" + (bits - 7), "1")).isEqualTo(rejected);
     assertThat(run("EXISTS", "b")).isEqualTo(Reply.ZERO);
     assertThat(run("GETBIT", "b", "" + bits)).isEqualTo(Reply.ZERO);
     assertThat(run("SETBIT", "b", "" + (bits - 1), "1")).isEqualTo(Reply.ZERO);
-    machine.watchReads(false);
+    machine.verifyReads(false);
     assertThat(run("BITCOUNT", "b")).isEqualTo(Reply.integer(1));
   }
 
   @Test
-  void aTransactionPadsNoMoreThanOneCommandMay() {
+  void transactionSharesOnePaddingLimit() {
     List<byte[][]> commands = new ArrayList<>();
     long third = StringValue.MAX_LENGTH / 3 - 1;
     for (int i = 0; i < 4; i++) {
@@ -55,20 +55,20 @@ class BoundedEffectTest {
     Reply.Array replies = (Reply.Array) machine.transaction(commands);
     Reply done = Reply.integer(third + 1);
     List<Reply> each = new ArrayList<>(replies.elements());
-    assertThat(each).containsExactly(done, done, done, Errors.STRING_TOO_LONG);
+    assertThat(each).containsExactly(done, done, done, RedisErrors.STRING_TOO_LONG);
     assertThat(run("SETRANGE", "{k}3", "" + third, "x"))
-        .as("the next command begins anew")
+        .as("the next command has a fresh limit")
         .isEqualTo(done);
   }
 
-  private Reply run(String... words) {
-    return machine.answer(argv(words));
+  private Reply run(String... args) {
+    return machine.execute(argv(args));
   }
 
-  private static byte[][] argv(String... words) {
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < words.length; i++) {
-      argv[i] = Ascii.bytes(words[i]);
+  private static byte[][] argv(String... args) {
+    byte[][] argv = new byte[args.length][];
+    for (int i = 0; i < args.length; i++) {
+      argv[i] = Ascii.bytes(args[i]);
     }
     return argv;
   }

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.commands;
 
 import static io.flotilla.statemachine.apply.BudgetedShard.PLENTY;
 import static io.flotilla.statemachine.apply.BudgetedShard.argv;
-import static io.flotilla.statemachine.apply.BudgetedShard.words;
+import static io.flotilla.statemachine.apply.BudgetedShard.tokens;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
@@ -11,8 +11,8 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.rdb.CompressedPayloads;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
-/** What the commands on strings, keys, lists, sets and hashes draw from an entry's budget. */
+/** Tests what string, key, list, set and hash commands charge to a log entry's budget. */
 class CommandBudgetTest {
   private static final int LIMIT = 10_000;
   private static final EntryBudget LITTLE_GROWTH = new EntryBudget(PLENTY, LIMIT, PLENTY, PLENTY);
@@ -41,25 +41,25 @@ class CommandBudgetTest {
             "SET string " + LONG,
             "SET short " + "ab".repeat(500),
             "SETRANGE bitmap 32767 x",
-            "RPUSH list " + words(2000, i -> PADDING + i),
-            "RPUSH same " + words(2000, i -> "7"),
+            "RPUSH list " + tokens(2000, i -> PADDING + i),
+            "RPUSH same " + tokens(2000, i -> "7"),
             "RPUSH longs " + LONG + " " + LONG,
-            "SADD set " + words(2000, i -> PADDING + i),
-            "SADD other " + words(1000, i -> PADDING + i),
+            "SADD set " + tokens(2000, i -> PADDING + i),
+            "SADD other " + tokens(1000, i -> PADDING + i),
             "SADD single " + LONG,
-            "HSET hash " + words(2000, i -> PADDING + i + " " + PADDING),
+            "HSET hash " + tokens(2000, i -> PADDING + i + " " + PADDING),
             "HSET record field " + LONG,
-            "PFADD dense " + words(5000, i -> "e" + i),
+            "PFADD dense " + tokens(5000, i -> "e" + i),
             "PFADD sparse a b c",
-            "MSET " + words(300, i -> "{k}" + i + " v"))
+            "MSET " + tokens(300, i -> "{k}" + i + " v"))
         .forEach(line -> assertThat(shard.run(line)).isNotInstanceOf(Reply.Error.class));
     return shard;
   }
 
   @TestFactory
-  Stream<DynamicTest> aCommandThatStoresTooMuchIsRefusedWithoutEffect() {
+  Stream<DynamicTest> excessiveGrowthIsRejectedWithoutEffect() {
     return each(
-        line -> assertRefused(LITTLE_GROWTH, argv(line), "may store 10000 bytes"),
+        line -> assertRejected(LITTLE_GROWTH, argv(line), "may store 10000 bytes"),
         "SETRANGE new 20000 x",
         "SETRANGE string 0 x",
         "APPEND string x",
@@ -79,13 +79,13 @@ class CommandBudgetTest {
         "SORT set BY nosort STORE new",
         "PFMERGE sparse dense",
         "PFDEBUG TODENSE sparse",
-        "HEXPIRE hash 100 FIELDS 200 " + words(200, i -> PADDING + i));
+        "HEXPIRE hash 100 FIELDS 200 " + tokens(200, i -> PADDING + i));
   }
 
   @TestFactory
-  Stream<DynamicTest> aCommandWhoseReplyIsTooLargeIsRefusedWithoutEffect() {
+  Stream<DynamicTest> oversizedReplyIsRejectedWithoutEffect() {
     return each(
-        line -> assertRefused(SMALL_REPLIES, argv(line), "may take 10000 bytes"),
+        line -> assertRejected(SMALL_REPLIES, argv(line), "may take 10000 bytes"),
         "GETRANGE string 1 -1",
         "MGET bitmap bitmap",
         "LCS short short",
@@ -125,7 +125,7 @@ class CommandBudgetTest {
   }
 
   @TestFactory
-  Stream<DynamicTest> oneValueCanBeReadOrRemovedOnAFullNode() {
+  Stream<DynamicTest> singleValueCanBeReadOrRemovedOnFullNode() {
     return each(
         line ->
             assertThat(
@@ -150,24 +150,24 @@ class CommandBudgetTest {
   }
 
   @Test
-  void aCompressedPayloadIsReservedBeforeItIsExpanded() {
+  void compressedPayloadIsReservedBeforeExpansion() {
     byte[][] restore = argv("RESTORE new 0 payload");
     restore[3] = CompressedPayloads.string(100);
-    assertRefused(LITTLE_GROWTH, restore, "may store 10000 bytes");
+    assertRejected(LITTLE_GROWTH, restore, "may store 10000 bytes");
   }
 
   @Test
-  void combiningOneKeyVeryOftenIsRefusedBeforeItBegins() {
+  void bitopWithManyRepeatedKeysIsRejectedUpFront() {
     BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     shard.run("SETRANGE wide 1000000 x");
-    assertThat(shard.run("BITOP XOR new " + words(20_000, i -> "wide")))
+    assertThat(shard.run("BITOP XOR new " + tokens(20_000, i -> "wide")))
         .isInstanceOfSatisfying(
             Reply.Error.class, error -> assertThat(error.text()).contains("command-max-steps"));
     assertThat(shard.run("EXISTS new")).isEqualTo(Reply.ZERO);
   }
 
   @TestFactory
-  Stream<DynamicTest> aCommandThatLooksAtLittleIsCheap() {
+  Stream<DynamicTest> commandTouchingLittleDataIsCheap() {
     return each(
         line ->
             assertThat(BudgetedShard.restoredFrom(AT_LEVEL_3).takesMoreThan(400, line)).isFalse(),
@@ -189,7 +189,7 @@ class CommandBudgetTest {
   }
 
   @TestFactory
-  Stream<DynamicTest> aCommandThatLooksAtMuchPaysForIt() {
+  Stream<DynamicTest> commandScanningMuchDataIsCharged() {
     return each(
         line ->
             assertThat(BudgetedShard.restoredFrom(AT_LEVEL_3).takesMoreThan(900, line)).isTrue(),
@@ -214,17 +214,17 @@ class CommandBudgetTest {
   }
 
   @Test
-  void repeatedKeysAndManySmallSetsCostTheSumOfTheirSizes() {
+  void repeatedKeysAndManySmallSetsHaveLinearCost() {
     BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     for (int i = 0; i < 1000; i++) {
       shard.run("SADD small" + i + " " + PADDING + 2 * i);
     }
-    String difference = "SDIFFSTORE new set " + words(1000, i -> "small" + i);
+    String difference = "SDIFFSTORE new set " + tokens(1000, i -> "small" + i);
     for (String line :
         List.of(
-            "SUNION " + words(1000, i -> "set"),
-            "SINTER " + words(1000, i -> "set"),
-            "PFCOUNT " + words(1000, i -> "dense"),
+            "SUNION " + tokens(1000, i -> "set"),
+            "SINTER " + tokens(1000, i -> "set"),
+            "PFCOUNT " + tokens(1000, i -> "dense"),
             difference)) {
       assertThat(shard.takesMoreThan(500_000, line)).as(line.substring(0, 10)).isFalse();
     }
@@ -234,7 +234,7 @@ class CommandBudgetTest {
   }
 
   @Test
-  void repliesShareAChangedStringUntilTheNextWrite() {
+  void repliesShareModifiedStringUntilNextWrite() {
     BudgetedShard shard = filled(FeatureLevel.ENTRY_BUDGET);
     shard.run("APPEND bitmap y");
     byte[] first = ((Reply.Bulk) shard.run("GET bitmap")).bytes();
@@ -247,13 +247,13 @@ class CommandBudgetTest {
   }
 
   @Test
-  void aReadPaysForTheExpiredFieldsThatAreHiddenFromIt() {
+  void readIsChargedForHiddenExpiredFields() {
     BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
-    shard.run("HEXPIRE hash 1 FIELDS 1000 " + words(1000, i -> PADDING + i));
-    long later = shard.machine.machineTimeMillis() + 2000;
-    shard.machine.apply(1, shard.machine.appliedIndex() + 1, new Entry.Advance(later));
+    shard.run("HEXPIRE hash 1 FIELDS 1000 " + tokens(1000, i -> PADDING + i));
+    long later = shard.machine.replicatedTimeMillis() + 2000;
+    shard.machine.apply(1, shard.machine.appliedIndex() + 1, new LogEntry.Advance(later));
     byte[][] hlen = argv("HLEN hash");
-    Command command = Objects.requireNonNull(new CommandTable(Families.ALL).find(hlen));
+    Command command = Objects.requireNonNull(new CommandTable(CommandGroups.ALL).find(hlen));
     assertThat(shard.machine.read(command, hlen, later, 1)).isEqualTo(Reply.integer(1000));
     assertThat(shard.machine.lastReadSteps()).isGreaterThan(10_000);
   }
@@ -267,9 +267,9 @@ class CommandBudgetTest {
   }
 
   @TestFactory
-  Stream<DynamicTest> aRestoredFollowerChargesWhatTheLeaderDoes() {
+  Stream<DynamicTest> restoredFollowerChargesSameAsLeader() {
     BudgetedShard leader = filled(FeatureLevel.ENTRY_BUDGET);
-    for (int i = 0; i < 2000; i += 3) { // leaves that a snapshot does not reproduce
+    for (int i = 0; i < 2000; i += 3) { // creates a leaf layout that a snapshot does not reproduce
       leader.run("LREM list 1 " + PADDING + i);
       leader.run("SREM set " + PADDING + i);
       leader.run("HDEL hash " + PADDING + i);
@@ -296,7 +296,7 @@ class CommandBudgetTest {
         "KEYS *1*");
   }
 
-  private static void assertRefused(EntryBudget budget, byte[][] argv, String limit) {
+  private static void assertRejected(EntryBudget budget, byte[][] argv, String limit) {
     BudgetedShard shard = BudgetedShard.restoredFrom(AT_LEVEL_3);
     assertThat(shard.run(budget, argv))
         .isInstanceOfSatisfying(

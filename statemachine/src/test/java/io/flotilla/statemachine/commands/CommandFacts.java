@@ -2,8 +2,8 @@ package io.flotilla.statemachine.commands;
 
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Flag;
 import io.flotilla.statemachine.command.KeySpec;
 import java.io.IOException;
 import java.io.InputStream;
@@ -18,27 +18,28 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * What COMMAND and COMMAND DOCS of Redis 7.2 tell of each command, as a line each, and our own
- * commands in the same notation: for the tests of both halves' tables.
+ * Command metadata from Redis 7.2's COMMAND and COMMAND DOCS, one line per command, and a formatter
+ * for Flotilla's commands. Used to test the command tables of the state machine and the node.
  */
 public final class CommandFacts {
-  /** Newer than the facts: hash fields with deadlines are of Redis 7.4. */
+  /** Hash field expiration was added in Redis 7.4, so the reference data does not cover it. */
   private static final String NEWER = "7.4.0";
 
   /**
-   * Our own flags, which Redis has as rules of their own instead: it refuses WATCH within MULTI by
-   * its name.
+   * Flotilla-specific flags for rules that Redis hard-codes: Redis rejects WATCH inside MULTI by
+   * name.
    */
-  private static final Map<String, Flag> OURS = Map.of("watch", Flag.NO_MULTI);
+  private static final Map<String, CommandFlag> FLOTILLA_FLAGS =
+      Map.of("watch", CommandFlag.NO_MULTI);
 
   private CommandFacts() {}
 
-  /** The facts by the command's full name. */
+  /** Returns the reference lines, keyed by full command name. */
   public static Map<String, String> redis72() {
     Map<String, String> facts = new TreeMap<>();
     try (InputStream in = CommandFacts.class.getResourceAsStream("/commands/redis-7.2.txt")) {
       if (in == null) {
-        throw new IllegalStateException("the facts are not among the test's resources");
+        throw new IllegalStateException("test resource /commands/redis-7.2.txt not found");
       }
       new String(in.readAllBytes(), StandardCharsets.UTF_8)
           .lines()
@@ -48,12 +49,12 @@ public final class CommandFacts {
       throw new UncheckedIOException(e);
     }
     if (facts.size() < 300) {
-      throw new IllegalStateException("only " + facts.size() + " facts were read");
+      throw new IllegalStateException("only " + facts.size() + " reference lines were read");
     }
     return facts;
   }
 
-  /** Where a table tells something else than Redis does, or of what Redis does not have. */
+  /** Lists the commands whose metadata differs from Redis's, or that Redis does not have. */
   public static List<String> differences(CommandTable table) {
     Map<String, String> facts = redis72();
     List<String> differences = new ArrayList<>();
@@ -80,8 +81,8 @@ public final class CommandFacts {
             command.since(),
             String.valueOf(command.arity()),
             command.flags().stream()
-                .filter(flag -> flag != OURS.get(command.fullName()))
-                .map(Flag::redisName)
+                .filter(flag -> flag != FLOTILLA_FLAGS.get(command.fullName()))
+                .map(CommandFlag::redisName)
                 .sorted()
                 .collect(Collectors.joining(",")),
             Arrays.stream(command.legacyKeyRange())
@@ -99,8 +100,8 @@ public final class CommandFacts {
   private static String spec(KeySpec spec) {
     String begin =
         switch (spec.begin()) {
-          case KeySpec.Begin.Index index -> "index:" + index.place();
-          case KeySpec.Begin.Keyword keyword -> "keyword:" + keyword.word() + ":" + keyword.from();
+          case KeySpec.Begin.Index index -> "index:" + index.argIndex();
+          case KeySpec.Begin.Keyword keyword -> "keyword:" + keyword.token() + ":" + keyword.from();
           case KeySpec.Begin.Unknown unknown -> "unknown";
         };
     String find =
@@ -121,7 +122,7 @@ public final class CommandFacts {
             .collect(Collectors.joining(","));
   }
 
-  /** Redis writes RW, RO, OW and RM in capitals. */
+  /** Redis prints RW, RO, OW and RM in uppercase. */
   private static String redisName(KeySpec.KeyFlag flag) {
     return flag.name().length() == 2 ? flag.name() : flag.name().toLowerCase(Locale.ROOT);
   }

@@ -7,22 +7,21 @@ import io.flotilla.statemachine.command.CommandTable;
 import org.junit.jupiter.api.Test;
 
 /**
- * The table against the facts of Redis 7.2: clients route by arity, flags and key specifications,
- * and rules of access are written by categories, so a wrong word here sends a command to the wrong
- * node or lets the wrong user run it. What the node answers itself is held to the same by a test of
- * the node.
+ * Compares the command table with Redis 7.2. Clients route by arity, flags and key specs, and ACL
+ * rules use categories, so a mistake here sends a command to the wrong node or lets the wrong user
+ * run it. A test in the node module checks the node's own commands in the same way.
  */
 class CommandFactsTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
   @Test
-  void everyCommandIsAsRedisTellsOfIt() {
+  void commandMetadataMatchesRedis() {
     assertThat(TABLE.all()).hasSizeGreaterThan(150);
     assertThat(CommandFacts.differences(TABLE)).isEmpty();
   }
 
   @Test
-  void everyCommandSaysWhatItDoesAndWhatItCosts() {
+  void everyCommandHasSummaryAndComplexity() {
     for (Command command : TABLE.all()) {
       assertThat(command.summary()).as(command.fullName()).endsWith(".");
       assertThat(command.complexity()).as(command.fullName()).isNotEmpty();

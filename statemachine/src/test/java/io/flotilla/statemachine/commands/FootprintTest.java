@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.commands;
 
-import static io.flotilla.statemachine.apply.BudgetedShard.words;
+import static io.flotilla.statemachine.apply.BudgetedShard.tokens;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.BudgetedShard;
@@ -14,22 +14,22 @@ class FootprintTest {
   private final BudgetedShard shard = BudgetedShard.atLevel(FeatureLevel.ENTRY_BUDGET);
 
   @Test
-  void aSetThatChangesOnlyItsEncodingIsRecounted() {
+  void encodingOnlyChangeUpdatesSetFootprint() {
     shard.run("SADD k 1");
-    shard.run("SADD k " + words(600, i -> "1"));
+    shard.run("SADD k " + tokens(600, i -> "1"));
     assertSameAfterRestoreAndCopy("SADD");
   }
 
   @Test
-  void fieldDeadlinesCountAlikeHoweverManyThereOnceWere() {
-    shard.run("HSET k " + words(200, i -> i + " v"));
-    shard.run("HEXPIRE k 100 FIELDS 200 " + words(200, i -> "" + i));
-    shard.run("HPERSIST k FIELDS 190 " + words(190, i -> "" + i));
+  void fieldTtlFootprintIgnoresHistory() {
+    shard.run("HSET k " + tokens(200, i -> i + " v"));
+    shard.run("HEXPIRE k 100 FIELDS 200 " + tokens(200, i -> "" + i));
+    shard.run("HPERSIST k FIELDS 190 " + tokens(190, i -> "" + i));
     assertSameAfterRestoreAndCopy("HPERSIST");
   }
 
   @Test
-  void randomWritesLeaveTheSizeThatARestoreAndACopyHave() {
+  void footprintAfterRandomWritesMatchesRestoreAndCopy() {
     Random random = new Random(TestSeed.get());
     for (int round = 0; round < 40; round++) {
       shard.run("DEL k");
@@ -45,7 +45,7 @@ class FootprintTest {
   private static String write(Random random, int type, int shape) {
     int count = 1 + random.nextInt(random.nextBoolean() ? 5 : 700);
     String one = element(random, shape);
-    String many = words(count, i -> element(random, shape));
+    String many = tokens(count, i -> element(random, shape));
     String[] choices =
         switch (type) {
           case 0 ->

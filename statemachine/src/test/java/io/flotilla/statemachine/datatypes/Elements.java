@@ -10,7 +10,7 @@ import java.util.Random;
 final class Elements {
   private Elements() {}
 
-  /** One of about {@code distinct} short elements, so that random operations meet each other. */
+  /** One of about {@code distinct} short elements, so that random operations collide. */
   static byte[] among(Random random, int distinct) {
     int choice = random.nextInt(distinct);
     return Ascii.bytes(choice % 3 == 0 ? Integer.toString(choice * 7919) : "member:" + choice);
@@ -39,34 +39,34 @@ final class Elements {
     return bytes;
   }
 
-  /** What a capture shows: elements, each member of a sorted set followed by its score. */
-  static List<Object> shown(Chunks chunks) {
-    List<Object> shown = new ArrayList<>();
-    chunks.showAll(collecting(shown));
-    return shown;
+  /** Collects a capture's elements. Each sorted set member is followed by its score. */
+  static List<Object> emitted(Chunks chunks) {
+    List<Object> emitted = new ArrayList<>();
+    chunks.emitAll(collecting(emitted));
+    return emitted;
   }
 
-  /** What a value shows. */
-  static List<Object> shown(Value value) {
-    List<Object> shown = new ArrayList<>();
-    value.show(collecting(shown));
-    return shown;
+  /** Collects a value's elements. */
+  static List<Object> emitted(Value value) {
+    List<Object> emitted = new ArrayList<>();
+    value.emit(collecting(emitted));
+    return emitted;
   }
 
-  private static ElementVisitor collecting(List<Object> shown) {
+  private static ElementVisitor collecting(List<Object> emitted) {
     return new ElementVisitor() {
       @Override
       public void element(byte[] array, int from, int length) {
-        shown.add(Arrays.copyOfRange(array, from, from + length));
+        emitted.add(Arrays.copyOfRange(array, from, from + length));
       }
 
       @Override
       public void score(double score) {
-        shown.add(score);
+        emitted.add(score);
       }
 
       @Override
-      public void piece(byte[] array, int from, int length) {
+      public void stringChunk(byte[] array, int from, int length) {
         element(array, from, length);
       }
     };

@@ -17,28 +17,31 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** A hash beside a map: the same answers, whatever happened; and an order that no history moves. */
+/**
+ * Compares a hash with a map under random operations, and checks that its order is independent of
+ * history.
+ */
 class HashValueTest {
   private static final SipHash HASH = new SipHash(1, 2);
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
 
-  /** The dumb twin keeps Latin-1 text of fields and values in the order of their coming. */
-  private static void compare(HashValue value, Map<String, String> twin) {
+  /** The reference model stores fields and values as Latin-1 text in insertion order. */
+  private static void compare(HashValue value, Map<String, String> model) {
     value.validate();
-    assertThat(value.size()).isEqualTo(twin.size());
+    assertThat(value.size()).isEqualTo(model.size());
     Map<String, String> seen = new LinkedHashMap<>();
     value.forEach((field, content) -> seen.put(Ascii.text(field), Ascii.text(content)));
-    assertThat(seen).isEqualTo(twin);
+    assertThat(seen).isEqualTo(model);
     if (!value.isLarge()) {
-      assertThat(seen.keySet()).containsExactlyElementsOf(twin.keySet());
+      assertThat(seen.keySet()).containsExactlyElementsOf(model.keySet());
     }
   }
 
   @Property(tries = 200)
-  void aHashAnswersAsItsTwin(@ForAll long seed) {
+  void hashMatchesModel(@ForAll long seed) {
     Random random = new Random(seed);
     HashValue value = HashValue.empty(HASH);
-    Map<String, String> twin = new LinkedHashMap<>();
+    Map<String, String> model = new LinkedHashMap<>();
     int distinct = 1 + random.nextInt(random.nextBoolean() ? 100 : 2000);
     for (int step = 0; step < 400; step++) {
       byte[] field =
@@ -48,36 +51,36 @@ class HashValueTest {
         case 0, 1, 2, 3 -> {
           byte[] content = random.nextInt(10) == 0 ? Elements.any(random) : Ascii.bytes("v" + step);
           assertThat(value.set(field, content, LIMITS))
-              .isEqualTo(twin.put(name, Ascii.text(content)) == null);
+              .isEqualTo(model.put(name, Ascii.text(content)) == null);
         }
-        case 4, 5 -> assertThat(value.remove(field)).isEqualTo(twin.remove(name) != null);
+        case 4, 5 -> assertThat(value.remove(field)).isEqualTo(model.remove(name) != null);
         case 6 -> {
           byte[] got = value.get(field);
-          assertThat(got == null ? null : Ascii.text(got)).isEqualTo(twin.get(name));
-          assertThat(value.contains(field)).isEqualTo(twin.containsKey(name));
-          assertThat(value.valueLength(field)).isEqualTo(twin.getOrDefault(name, "").length());
+          assertThat(got == null ? null : Ascii.text(got)).isEqualTo(model.get(name));
+          assertThat(value.contains(field)).isEqualTo(model.containsKey(name));
+          assertThat(value.valueLength(field)).isEqualTo(model.getOrDefault(name, "").length());
         }
         default -> {
-          if (!twin.isEmpty()) {
-            long rank = random.nextInt(twin.size());
+          if (!model.isEmpty()) {
+            long rank = random.nextInt(model.size());
             List<String> order = new ArrayList<>();
             value.forEach((f, v) -> order.add(Ascii.text(f)));
             value.visitRank(
                 rank,
                 (f, v) -> {
                   assertThat(Ascii.text(f)).isEqualTo(order.get((int) rank));
-                  assertThat(Ascii.text(v)).isEqualTo(twin.get(Ascii.text(f)));
+                  assertThat(Ascii.text(v)).isEqualTo(model.get(Ascii.text(f)));
                 });
           }
         }
       }
       value.validate();
     }
-    compare(value, twin);
+    compare(value, model);
   }
 
   @Property(tries = 50)
-  void theOrderOfALargeHashIsAFunctionOfItsFields(@ForAll long seed) {
+  void largeHashOrderDependsOnlyOnFields(@ForAll long seed) {
     Random random = new Random(seed);
     HashValue one = HashValue.empty(HASH);
     HashValue other = HashValue.empty(HASH);
@@ -103,7 +106,7 @@ class HashValueTest {
   }
 
   @Test
-  void aSmallHashKeepsTheOrderOfComing() {
+  void smallHashKeepsInsertionOrder() {
     HashValue value = HashValue.empty(HASH);
     for (String field : List.of("z", "a", "5", "a", "b")) {
       value.set(Ascii.bytes(field), Ascii.bytes("v"), LIMITS);
@@ -116,7 +119,7 @@ class HashValueTest {
   }
 
   @Test
-  void aHashLeavesTheCompactEncodingAtRedissLimitsAndStaysOut() {
+  void hashConvertsPermanentlyAtRedisLimits() {
     HashValue many = HashValue.empty(HASH);
     for (int i = 0; i < 512; i++) {
       many.set(Ascii.bytes("f" + i), Ascii.bytes("v"), LIMITS);
@@ -136,15 +139,15 @@ class HashValueTest {
     assertThat(longValue.encoding()).isEqualTo("hashtable");
   }
 
-  /** The promise of SCAN: what is there throughout is seen, whatever comes and goes meanwhile. */
+  /** SCAN's guarantee: a field that exists throughout is returned despite concurrent writes. */
   @Property(tries = 100)
-  void aFieldThatStaysIsSeenByAScanThroughGrowthAndShrink(@ForAll long seed) {
+  void scanReturnsStableFieldsDuringResizing(@ForAll long seed) {
     Random random = new Random(seed);
     HashValue value = HashValue.empty(HASH);
-    Set<String> staying = new HashSet<>();
+    Set<String> stable = new HashSet<>();
     for (int i = 0; i < 200 + random.nextInt(800); i++) {
       value.set(Ascii.bytes("stay:" + i), Ascii.bytes("v"), LIMITS);
-      staying.add("stay:" + i);
+      stable.add("stay:" + i);
     }
     Set<String> seen = new HashSet<>();
     long cursor = 0;
@@ -152,23 +155,23 @@ class HashValueTest {
       cursor = value.scan(cursor, 1 + random.nextInt(20), (f, v) -> seen.add(Ascii.text(f)));
       assertThat(cursor).isLessThan(1L << 53);
       for (int i = 0; i < random.nextInt(60); i++) {
-        byte[] passing = Ascii.bytes("pass:" + random.nextInt(3000));
+        byte[] temporary = Ascii.bytes("pass:" + random.nextInt(3000));
         if (random.nextInt(3) == 0) {
-          value.remove(passing);
+          value.remove(temporary);
         } else {
-          value.set(passing, Ascii.bytes("x".repeat(random.nextInt(300))), LIMITS);
+          value.set(temporary, Ascii.bytes("x".repeat(random.nextInt(300))), LIMITS);
         }
       }
       if (random.nextInt(10) == 0) {
-        value = restored(value); // another replica answers from here on
+        value = restored(value); // simulate a failover to another replica
       }
     } while (cursor != 0);
 
-    assertThat(seen).containsAll(staying);
+    assertThat(seen).containsAll(stable);
   }
 
   @Test
-  void aScanOfAHashAtRestShowsEachFieldOnce() {
+  void scanOfUnchangedHashReturnsEachFieldOnce() {
     HashValue value = HashValue.empty(HASH);
     for (int i = 0; i < 5000; i++) {
       value.set(Ascii.bytes("f" + i), Ascii.bytes("v"), LIMITS);
@@ -183,7 +186,7 @@ class HashValueTest {
   }
 
   @Test
-  void aCursorFromNowhereEndsTheScan() {
+  void invalidCursorEndsScan() {
     HashValue value = HashValue.empty(HASH);
     for (int i = 0; i < 600; i++) {
       value.set(Ascii.bytes("f" + i), Ascii.bytes("v"), LIMITS);
@@ -195,9 +198,9 @@ class HashValueTest {
 
   private static HashValue restored(HashValue value) {
     HashValue restored = HashValue.restoring(HASH, value.isLarge());
-    List<Object> shown = Elements.shown(value.capture());
-    for (int i = 0; i < shown.size(); i += 2) {
-      restored.restore((byte[]) shown.get(i), (byte[]) shown.get(i + 1));
+    List<Object> emitted = Elements.emitted(value.capture());
+    for (int i = 0; i < emitted.size(); i += 2) {
+      restored.restore((byte[]) emitted.get(i), (byte[]) emitted.get(i + 1));
     }
     restored.validate();
     assertThat(order(restored)).isEqualTo(order(value));
@@ -206,47 +209,48 @@ class HashValueTest {
   }
 
   @Property(tries = 100)
-  void aCopyAndACaptureStayAsTheyWere(@ForAll long seed) {
+  void copyAndCaptureAreUnaffectedByWrites(@ForAll long seed) {
     Random random = new Random(seed);
     HashValue value = HashValue.empty(HASH);
-    Map<String, String> twin = new LinkedHashMap<>();
+    Map<String, String> model = new LinkedHashMap<>();
     int distinct = random.nextBoolean() ? 100 : 1000;
     for (int i = 0; i < distinct; i++) {
-      step(random, distinct, value, twin);
+      step(random, distinct, value, model);
     }
     HashValue copy = value.copy();
-    Map<String, String> copyTwin = new LinkedHashMap<>(twin);
+    Map<String, String> copyModel = new LinkedHashMap<>(model);
     Chunks captured = value.capture();
-    Map<String, String> capturedTwin = new TreeMap<>(twin);
+    Map<String, String> capturedModel = new TreeMap<>(model);
     for (int i = 0; i < distinct; i++) {
-      step(random, distinct, value, twin);
-      step(random, distinct, copy, copyTwin);
+      step(random, distinct, value, model);
+      step(random, distinct, copy, copyModel);
     }
 
-    compare(value, twin);
-    compare(copy, copyTwin);
+    compare(value, model);
+    compare(copy, copyModel);
     Map<String, String> seen = new TreeMap<>();
-    List<Object> shown = Elements.shown(captured);
-    for (int i = 0; i < shown.size(); i += 2) {
-      seen.put(Ascii.text((byte[]) shown.get(i)), Ascii.text((byte[]) shown.get(i + 1)));
+    List<Object> emitted = Elements.emitted(captured);
+    for (int i = 0; i < emitted.size(); i += 2) {
+      seen.put(Ascii.text((byte[]) emitted.get(i)), Ascii.text((byte[]) emitted.get(i + 1)));
     }
-    assertThat(seen).isEqualTo(capturedTwin);
+    assertThat(seen).isEqualTo(capturedModel);
   }
 
-  private static void step(Random random, int distinct, HashValue value, Map<String, String> twin) {
+  private static void step(
+      Random random, int distinct, HashValue value, Map<String, String> model) {
     byte[] field = Elements.among(random, distinct);
     if (random.nextInt(3) == 0) {
       value.remove(field);
-      twin.remove(Ascii.text(field));
+      model.remove(Ascii.text(field));
     } else {
       byte[] content = Elements.any(random);
       value.set(field, content, LIMITS);
-      twin.put(Ascii.text(field), Ascii.text(content));
+      model.put(Ascii.text(field), Ascii.text(content));
     }
   }
 
   @Test
-  void aFieldMayHoldMuchMoreThanALeaf() {
+  void fieldValueCanExceedLeafSize() {
     HashValue value = HashValue.empty(HASH);
     byte[] huge = new byte[3_000_000];
     Arrays.fill(huge, (byte) 'h');

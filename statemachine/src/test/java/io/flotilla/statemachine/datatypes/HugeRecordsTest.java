@@ -10,12 +10,12 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Records that stand alone in their leaves, among small ones. */
+/** Tests records large enough to get their own leaf, mixed with small ones. */
 class HugeRecordsTest {
   private final HashedRecords records = new HashedRecords(new SipHash(1, 2), HashedRecords.ELEMENT);
 
   @Test
-  void aHugeRecordIsNotCopiedWhenItsNeighboursComeAndGo() {
+  void hugeRecordIsNotCopiedWhenNeighborsChange() {
     byte[] name = Ascii.bytes("huge");
     records.put(name, PackedElement.of(new byte[100_000]));
     byte[] array = arrayOf(name);

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a copy that weighs less than its source stops a move of slots, and replicas must weigh
- * alike.
+ * An intset's size must not depend on its history: a copy that is smaller than its source stops a
+ * slot migration, and replicas must agree on sizes.
  */
 final class IntSetBytesTest {
   @Test
-  void aWideIntegerThatIsGoneCountsNoMore() {
+  void removedWideIntegerNoLongerAffectsSize() {
     IntSet set = new IntSet();
     set.add(1);
     set.add(Long.MIN_VALUE);

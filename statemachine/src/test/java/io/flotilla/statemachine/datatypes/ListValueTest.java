@@ -10,7 +10,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** A list beside an array list: the same elements after whatever happened at ends and middle. */
+/** Compares a list with an {@code ArrayList} under random operations at the ends and middle. */
 class ListValueTest {
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
 
@@ -21,7 +21,7 @@ class ListValueTest {
   }
 
   private static void push(ListValue list, byte[] element, boolean left, EncodingLimits limits) {
-    list.expect(1, element.length, limits);
+    list.prepareAdd(1, element.length, limits);
     if (left) {
       list.pushLeft(element);
     } else {
@@ -35,11 +35,11 @@ class ListValueTest {
   }
 
   @Property(tries = 300)
-  void aListAnswersAsItsTwin(@ForAll long seed) {
+  void listMatchesModel(@ForAll long seed) {
     Random random = new Random(seed);
     EncodingLimits limits = limits(List.of(-2, -1, -5, 10, 128).get(random.nextInt(5)));
     ListValue list = ListValue.empty();
-    List<String> twin = new ArrayList<>();
+    List<String> model = new ArrayList<>();
     int distinct = 1 + random.nextInt(30);
     int pushes = 2 + random.nextInt(12);
     for (int step = 0; step < 400; step++) {
@@ -50,92 +50,93 @@ class ListValueTest {
         case 0, 1, 2 -> {
           for (int i = 0; i < pushes; i++) {
             push(list, element, left, limits);
-            twin.add(left ? 0 : twin.size(), Ascii.text(element));
+            model.add(left ? 0 : model.size(), Ascii.text(element));
           }
         }
         case 3 -> {
-          if (!twin.isEmpty()) {
+          if (!model.isEmpty()) {
             assertThat(Ascii.text(left ? list.popLeft() : list.popRight()))
-                .isEqualTo(twin.remove(left ? 0 : twin.size() - 1));
-            list.shrunk(limits);
+                .isEqualTo(model.remove(left ? 0 : model.size() - 1));
+            list.compactAfterShrink(limits);
           }
         }
         case 4 -> {
-          int count = random.nextInt(Math.min(twin.size(), 40) + 1);
+          int count = random.nextInt(Math.min(model.size(), 40) + 1);
           if (left) {
             list.removeLeft(count);
-            twin.subList(0, count).clear();
+            model.subList(0, count).clear();
           } else {
             list.removeRight(count);
-            twin.subList(twin.size() - count, twin.size()).clear();
+            model.subList(model.size() - count, model.size()).clear();
           }
-          list.shrunk(limits);
+          list.compactAfterShrink(limits);
         }
         case 5 -> {
-          if (!twin.isEmpty()) {
-            int index = random.nextInt(twin.size());
-            assertThat(Ascii.text(list.get(index))).isEqualTo(twin.get(index));
-            list.expect(1, element.length, limits);
+          if (!model.isEmpty()) {
+            int index = random.nextInt(model.size());
+            assertThat(Ascii.text(list.get(index))).isEqualTo(model.get(index));
+            list.prepareAdd(1, element.length, limits);
             list.set(index, element);
-            twin.set(index, Ascii.text(element));
-            list.shrunk(limits);
+            model.set(index, Ascii.text(element));
+            list.compactAfterShrink(limits);
           }
         }
         case 6 -> {
           byte[] pivot = Elements.among(random, distinct);
-          int at = twin.indexOf(Ascii.text(pivot));
-          assertThat(list.insertBeside(pivot, left, element, limits)).isEqualTo(at >= 0);
+          int at = model.indexOf(Ascii.text(pivot));
+          assertThat(list.insertAtPivot(pivot, left, element, limits)).isEqualTo(at >= 0);
           if (at >= 0) {
-            twin.add(left ? at : at + 1, Ascii.text(element));
+            model.add(left ? at : at + 1, Ascii.text(element));
           }
         }
         case 7 -> {
-          byte[] sought = Elements.among(random, distinct);
-          int most = random.nextInt(4) == 0 ? Integer.MAX_VALUE : random.nextInt(3);
-          assertThat(list.remove(sought, left, most))
-              .isEqualTo(removeFromTwin(twin, Ascii.text(sought), left, most));
-          list.shrunk(limits);
+          byte[] target = Elements.among(random, distinct);
+          int max = random.nextInt(4) == 0 ? Integer.MAX_VALUE : random.nextInt(3);
+          assertThat(list.remove(target, left, max))
+              .isEqualTo(removeFromModel(model, Ascii.text(target), left, max));
+          list.compactAfterShrink(limits);
         }
         case 8 -> {
-          byte[] sought = Elements.among(random, distinct);
-          int most = random.nextInt(twin.size() + 2);
+          byte[] target = Elements.among(random, distinct);
+          int max = random.nextInt(model.size() + 2);
           List<Long> found = new ArrayList<>();
-          list.find(sought, left, most, found::add);
-          assertThat(found).isEqualTo(foundInTwin(twin, Ascii.text(sought), left, most));
+          list.find(target, left, max, found::add);
+          assertThat(found).isEqualTo(findInModel(model, Ascii.text(target), left, max));
         }
         default -> {
-          int from = random.nextInt(twin.size() + 1);
-          int count = random.nextInt(twin.size() - from + 1);
+          int from = random.nextInt(model.size() + 1);
+          int count = random.nextInt(model.size() - from + 1);
           List<String> range = new ArrayList<>();
-          list.forEach(from, count, shown -> range.add(Ascii.text(shown)));
-          assertThat(range).isEqualTo(twin.subList(from, from + count));
+          list.forEach(from, count, visited -> range.add(Ascii.text(visited)));
+          assertThat(range).isEqualTo(model.subList(from, from + count));
         }
       }
       list.validate();
-      assertThat(list.size()).isEqualTo(twin.size());
+      assertThat(list.size()).isEqualTo(model.size());
     }
-    assertThat(elements(list)).isEqualTo(twin);
+    assertThat(elements(list)).isEqualTo(model);
   }
 
-  private static long removeFromTwin(List<String> twin, String sought, boolean fromTail, int most) {
+  private static long removeFromModel(
+      List<String> model, String target, boolean fromTail, int max) {
     long removed = 0;
-    while (removed < most) {
-      int at = fromTail ? twin.lastIndexOf(sought) : twin.indexOf(sought);
+    while (removed < max) {
+      int at = fromTail ? model.lastIndexOf(target) : model.indexOf(target);
       if (at < 0) {
         break;
       }
-      twin.remove(at);
+      model.remove(at);
       removed++;
     }
     return removed;
   }
 
-  private static List<Long> foundInTwin(
-      List<String> twin, String sought, boolean fromTail, int most) {
+  private static List<Long> findInModel(
+      List<String> model, String target, boolean fromTail, int max) {
     List<Long> found = new ArrayList<>();
-    for (int i = 0; i < Math.min(most, twin.size()); i++) {
-      int at = fromTail ? twin.size() - 1 - i : i;
-      if (twin.get(at).equals(sought)) {
+    for (int i = 0; i < Math.min(max, model.size()); i++) {
+      int at = fromTail ? model.size() - 1 - i : i;
+      if (model.get(at).equals(target)) {
         found.add((long) at);
       }
     }
@@ -143,7 +144,7 @@ class ListValueTest {
   }
 
   @Property(tries = 100)
-  void aCopyACaptureAndARestoredListStayAsTheyWere(@ForAll long seed) {
+  void copyCaptureAndRestoreAreUnaffectedByWrites(@ForAll long seed) {
     Random random = new Random(seed);
     ListValue list = ListValue.empty();
     int length = random.nextInt(2000);
@@ -162,7 +163,7 @@ class ListValueTest {
 
     assertThat(elements(copy)).isEqualTo(before);
     ListValue restored = ListValue.restoring(copy.isLarge());
-    Elements.shown(captured).forEach(element -> restored.restore((byte[]) element));
+    Elements.emitted(captured).forEach(element -> restored.restore((byte[]) element));
     restored.validate();
     assertThat(elements(restored)).isEqualTo(before);
     assertThat(restored.encoding()).isEqualTo(copy.encoding());
@@ -170,7 +171,7 @@ class ListValueTest {
 
   /** Redis 7.2: a list is a listpack up to one node's size, and again below half of it. */
   @Test
-  void aListLeavesTheCompactEncodingAtItsNodeSizeAndComesBackAtHalf() {
+  void listConvertsAtNodeSizeAndBackAtHalf() {
     EncodingLimits ten = limits(10);
     ListValue list = ListValue.empty();
     for (int i = 0; i < 10; i++) {
@@ -180,16 +181,16 @@ class ListValueTest {
     push(list, Ascii.bytes("e10"), false, ten);
     assertThat(list.encoding()).isEqualTo("quicklist");
     list.removeLeft(5);
-    list.shrunk(ten);
+    list.compactAfterShrink(ten);
     assertThat(list.encoding()).isEqualTo("quicklist");
     list.removeLeft(1);
-    list.shrunk(ten);
+    list.compactAfterShrink(ten);
     assertThat(list.encoding()).isEqualTo("listpack");
     assertThat(elements(list)).containsExactly("e6", "e7", "e8", "e9", "e10");
   }
 
   @Test
-  void aQueueThatIsPushedAndPoppedStaysSmallInMemory() {
+  void queueMemoryStaysBounded() {
     ListValue queue = ListValue.empty();
     for (int i = 0; i < 100; i++) {
       push(queue, Ascii.bytes("job:" + i), false, LIMITS);

@@ -11,10 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Every element comes back as the bytes that went in, wherever it stands in an array. */
+/** Tests that every element round-trips at any offset in an array. */
 class PackedElementTest {
   @Property
-  void anElementComesBackFromTheMiddleOfAnArray(@ForAll long seed) {
+  void elementRoundTripsAtAnyOffset(@ForAll long seed) {
     Random random = new Random(seed);
     byte[] element = Elements.any(random);
     byte[] packed = PackedElement.of(element);
@@ -30,7 +30,7 @@ class PackedElementTest {
   }
 
   @Property
-  void differentElementsHaveDifferentForms(@ForAll long seed) {
+  void differentElementsHaveDifferentEncodings(@ForAll long seed) {
     Random random = new Random(seed);
     byte[] one = Elements.any(random);
     byte[] other = Elements.any(random);
@@ -66,7 +66,7 @@ class PackedElementTest {
     "'', 1",
     "a, 2"
   })
-  void integersTakeAsManyBytesAsTheyNeed(String element, int bytes) {
+  void integersUseShortestEncoding(String element, int bytes) {
     byte[] packed = PackedElement.of(Ascii.bytes(element));
 
     assertThat(packed).hasSize(bytes);
@@ -74,7 +74,7 @@ class PackedElementTest {
   }
 
   @Test
-  void lengthClassesMeetWithoutAGap() {
+  void lengthClassBoundariesRoundTrip() {
     for (int length : new int[] {0, 1, 63, 64, 4095, 4096, 70_000}) {
       byte[] element = new byte[length];
       Arrays.fill(element, (byte) 'x');

@@ -15,9 +15,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/**
- * A set beside a linked hash set: the same answers in all three forms, and through their changes.
- */
+/** Compares a set with a {@code LinkedHashSet} in all three encodings and across conversions. */
 class SetValueTest {
   private static final SipHash HASH = new SipHash(5, 6);
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
@@ -39,44 +37,44 @@ class SetValueTest {
   }
 
   @Property(tries = 300)
-  void aSetAnswersAsItsTwin(@ForAll long seed) {
+  void setMatchesModel(@ForAll long seed) {
     Random random = new Random(seed);
     SetValue set = SetValue.empty(HASH, SetValue.Form.INTEGERS);
-    Set<String> twin = new LinkedHashSet<>();
+    Set<String> model = new LinkedHashSet<>();
     int distinct = 1 + random.nextInt(random.nextBoolean() ? 60 : 1200);
-    int stranger = random.nextInt(400);
+    int firstMixedStep = random.nextInt(400);
     int kind = random.nextInt(2);
     for (int step = 0; step < 500; step++) {
-      if (step >= stranger) {
+      if (step >= firstMixedStep) {
         kind = random.nextInt(4);
       }
       byte[] member = member(random, kind, distinct);
       String name = Ascii.text(member);
       if (random.nextInt(3) > 0) {
-        assertThat(set.add(member, LIMITS)).isEqualTo(twin.add(name));
+        assertThat(set.add(member, LIMITS)).isEqualTo(model.add(name));
       } else {
-        assertThat(set.remove(member)).isEqualTo(twin.remove(name));
+        assertThat(set.remove(member)).isEqualTo(model.remove(name));
       }
-      byte[] sought = member(random, kind, distinct);
-      assertThat(set.contains(sought)).isEqualTo(twin.contains(Ascii.text(sought)));
-      assertThat(set.size()).isEqualTo(twin.size());
+      byte[] probe = member(random, kind, distinct);
+      assertThat(set.contains(probe)).isEqualTo(model.contains(Ascii.text(probe)));
+      assertThat(set.size()).isEqualTo(model.size());
       set.validate();
     }
     List<String> order = members(set);
     assertThat(order).doesNotHaveDuplicates();
-    assertThat(new HashSet<>(order)).isEqualTo(twin);
+    assertThat(new HashSet<>(order)).isEqualTo(model);
     for (int rank = 0; rank < order.size(); rank += 7) {
       assertThat(Ascii.text(set.at(rank))).isEqualTo(order.get(rank));
     }
     SetValue restored = SetValue.empty(HASH, set.form());
-    Elements.shown(set.capture()).forEach(member -> restored.restore((byte[]) member));
+    Elements.emitted(set.capture()).forEach(member -> restored.restore((byte[]) member));
     restored.validate();
     assertThat(members(restored)).isEqualTo(order);
     assertThat(restored.encoding()).isEqualTo(set.encoding());
   }
 
   @Test
-  void integersAscendWhateverTheirWidth() {
+  void integersAscendRegardlessOfWidth() {
     SetValue set = SetValue.empty(HASH, SetValue.Form.INTEGERS);
     for (String member :
         List.of("5", "-3", "70000", "9223372036854775807", "4", "-9223372036854775808")) {
@@ -92,7 +90,7 @@ class SetValueTest {
   }
 
   @Test
-  void aSetChangesItsFormAtRedissLimits() {
+  void setConvertsAtRedisLimits() {
     SetValue integers = SetValue.empty(HASH, SetValue.Form.INTEGERS);
     for (int i = 0; i < 512; i++) {
       integers.add(Ascii.bytes("" + i), LIMITS);
@@ -118,27 +116,27 @@ class SetValueTest {
   }
 
   @Property(tries = 50)
-  void aMemberThatStaysIsSeenByAScan(@ForAll long seed) {
+  void scanReturnsStableMembers(@ForAll long seed) {
     Random random = new Random(seed);
     SetValue set = SetValue.empty(HASH, SetValue.Form.SMALL);
-    Set<String> staying = new TreeSet<>();
+    Set<String> stable = new TreeSet<>();
     for (int i = 0; i < 500; i++) {
       set.add(Ascii.bytes("stay:" + i), LIMITS);
-      staying.add("stay:" + i);
+      stable.add("stay:" + i);
     }
     Set<String> seen = new HashSet<>();
     long cursor = 0;
     do {
       cursor = set.scan(cursor, 1 + random.nextInt(30), member -> seen.add(Ascii.text(member)));
       for (int i = 0; i < random.nextInt(100); i++) {
-        byte[] passing = Ascii.bytes("pass:" + random.nextInt(2000));
+        byte[] temporary = Ascii.bytes("pass:" + random.nextInt(2000));
         if (random.nextBoolean()) {
-          set.add(passing, LIMITS);
+          set.add(temporary, LIMITS);
         } else {
-          set.remove(passing);
+          set.remove(temporary);
         }
       }
     } while (cursor != 0);
-    assertThat(seen).containsAll(staying);
+    assertThat(seen).containsAll(stable);
   }
 }

@@ -17,28 +17,28 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** A sorted set beside a map that is sorted again each time: scores, ranks, ranges, removals. */
+/** Compares scores, ranks, ranges and removals with a map that is re-sorted on every query. */
 class SortedSetValueTest {
   private static final SipHash HASH = new SipHash(7, 8);
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
 
-  private static List<String> shown(SortedSetValue set) {
-    List<String> shown = new ArrayList<>();
-    set.forEach((member, score) -> shown.add(score + " " + Ascii.text(member)));
-    return shown;
+  private static List<String> formatted(SortedSetValue set) {
+    List<String> formatted = new ArrayList<>();
+    set.forEach((member, score) -> formatted.add(score + " " + Ascii.text(member)));
+    return formatted;
   }
 
   /** Members in the order of (score, member); Latin-1 text compares as its bytes do. */
-  private static List<String> ordered(Map<String, Double> twin) {
-    List<String> members = new ArrayList<>(twin.keySet());
+  private static List<String> ordered(Map<String, Double> model) {
+    List<String> members = new ArrayList<>(model.keySet());
     members.sort(
-        Comparator.comparingDouble((String member) -> twin.getOrDefault(member, 0.0) + 0.0)
+        Comparator.comparingDouble((String member) -> model.getOrDefault(member, 0.0) + 0.0)
             .thenComparing(Comparator.naturalOrder()));
     return members;
   }
 
-  private static List<String> shown(Map<String, Double> twin) {
-    return ordered(twin).stream().map(member -> twin.get(member) + " " + member).toList();
+  private static List<String> formatted(Map<String, Double> model) {
+    return ordered(model).stream().map(member -> model.get(member) + " " + member).toList();
   }
 
   private static double score(Random random, int distinct) {
@@ -52,10 +52,10 @@ class SortedSetValueTest {
   }
 
   @Property(tries = 300)
-  void aSortedSetAnswersAsItsTwin(@ForAll long seed) {
+  void sortedSetMatchesModel(@ForAll long seed) {
     Random random = new Random(seed);
     SortedSetValue set = SortedSetValue.empty(HASH, false);
-    Map<String, Double> twin = new HashMap<>();
+    Map<String, Double> model = new HashMap<>();
     int distinct = 1 + random.nextInt(random.nextBoolean() ? 100 : 1500);
     int scores = 1 + random.nextInt(200);
     for (int step = 0; step < 400; step++) {
@@ -65,22 +65,22 @@ class SortedSetValueTest {
       switch (random.nextInt(8)) {
         case 0, 1, 2, 3, 4 -> {
           double score = score(random, scores);
-          assertThat(set.put(member, score, LIMITS)).isEqualTo(twin.put(name, score) == null);
+          assertThat(set.put(member, score, LIMITS)).isEqualTo(model.put(name, score) == null);
         }
-        case 5 -> assertThat(set.remove(member)).isEqualTo(twin.remove(name) != null);
+        case 5 -> assertThat(set.remove(member)).isEqualTo(model.remove(name) != null);
         case 6 -> {
-          List<String> order = ordered(twin);
+          List<String> order = ordered(model);
           assertThat(set.rank(member)).isEqualTo(order.indexOf(name));
           double bound = score(random, scores);
           assertThat(set.membersBelow(bound, false))
-              .isEqualTo(twin.values().stream().filter(score -> score < bound).count());
+              .isEqualTo(model.values().stream().filter(score -> score < bound).count());
           assertThat(set.membersBelow(bound, true))
-              .isEqualTo(twin.values().stream().filter(score -> score <= bound).count());
+              .isEqualTo(model.values().stream().filter(score -> score <= bound).count());
         }
         default -> {
-          int from = random.nextInt(twin.size() + 1);
-          int count = random.nextInt(twin.size() - from + 1);
-          List<String> order = ordered(twin);
+          int from = random.nextInt(model.size() + 1);
+          int count = random.nextInt(model.size() - from + 1);
+          List<String> order = ordered(model);
           List<String> up = new ArrayList<>();
           List<String> down = new ArrayList<>();
           set.visitRange(from, count, false, (m, score) -> up.add(Ascii.text(m)));
@@ -92,57 +92,57 @@ class SortedSetValueTest {
           assertThat(down).isEqualTo(up);
           if (random.nextInt(10) == 0) {
             set.removeRange(from, count);
-            order.subList(from, from + count).forEach(twin::remove);
+            order.subList(from, from + count).forEach(model::remove);
           }
         }
       }
-      assertThat(set.size()).isEqualTo(twin.size());
+      assertThat(set.size()).isEqualTo(model.size());
       if (step % 20 == 0) {
         set.validate();
       }
     }
     set.validate();
-    assertThat(shown(set)).isEqualTo(shown(twin));
+    assertThat(formatted(set)).isEqualTo(formatted(model));
     SortedSetValue restored = SortedSetValue.empty(HASH, set.isLarge());
-    List<Object> seen = Elements.shown(set.capture());
+    List<Object> seen = Elements.emitted(set.capture());
     for (int i = 0; i < seen.size(); i += 2) {
       restored.restore((byte[]) seen.get(i), (Double) seen.get(i + 1));
     }
     restored.validate();
-    assertThat(shown(restored)).isEqualTo(shown(set));
+    assertThat(formatted(restored)).isEqualTo(formatted(set));
     assertThat(restored.encoding()).isEqualTo(set.encoding());
   }
 
   @Property(tries = 50)
-  void membersOfOneScoreAreOrderedByTheirBytes(@ForAll long seed) {
+  void equalScoresAreOrderedByMemberBytes(@ForAll long seed) {
     Random random = new Random(seed);
     SortedSetValue set = SortedSetValue.empty(HASH, false);
-    Set<String> twin = new HashSet<>();
+    Set<String> model = new HashSet<>();
     int size = random.nextInt(600);
     for (int i = 0; i < size; i++) {
       byte[] member = Elements.any(random);
       set.put(member, 3, LIMITS);
-      twin.add(Ascii.text(member));
+      model.add(Ascii.text(member));
     }
     for (int i = 0; i < 50; i++) {
       byte[] bound = random.nextBoolean() ? Elements.any(random) : Elements.among(random, 100);
       String text = Ascii.text(bound);
       assertThat(set.membersBefore(bound, false))
-          .isEqualTo(twin.stream().filter(member -> member.compareTo(text) < 0).count());
+          .isEqualTo(model.stream().filter(member -> member.compareTo(text) < 0).count());
       assertThat(set.membersBefore(bound, true))
-          .isEqualTo(twin.stream().filter(member -> member.compareTo(text) <= 0).count());
+          .isEqualTo(model.stream().filter(member -> member.compareTo(text) <= 0).count());
     }
   }
 
   @Property(tries = 50)
-  void aCopyStaysAsItWas(@ForAll long seed) {
+  void copyIsUnaffectedByWrites(@ForAll long seed) {
     Random random = new Random(seed);
     SortedSetValue set = SortedSetValue.empty(HASH, false);
     int distinct = random.nextBoolean() ? 100 : 1000;
     for (int i = 0; i < distinct; i++) {
       set.put(Elements.among(random, distinct), score(random, 50), LIMITS);
     }
-    List<String> before = shown(set);
+    List<String> before = formatted(set);
     SortedSetValue copy = set.copy();
     Chunks captured = set.capture();
     for (int i = 0; i < 300; i++) {
@@ -151,9 +151,9 @@ class SortedSetValueTest {
     }
     set.validate();
     copy.validate();
-    assertThat(shown(copy)).isEqualTo(before);
+    assertThat(formatted(copy)).isEqualTo(before);
     List<String> seen = new ArrayList<>();
-    List<Object> pairs = Elements.shown(captured);
+    List<Object> pairs = Elements.emitted(captured);
     for (int i = 0; i < pairs.size(); i += 2) {
       seen.add(pairs.get(i + 1) + " " + Ascii.text((byte[]) pairs.get(i)));
     }
@@ -161,7 +161,7 @@ class SortedSetValueTest {
   }
 
   @Test
-  void aSortedSetLeavesTheCompactEncodingAtRedissLimitsAndStaysOut() {
+  void sortedSetConvertsPermanentlyAtRedisLimits() {
     SortedSetValue set = SortedSetValue.empty(HASH, false);
     for (int i = 0; i < 128; i++) {
       set.put(Ascii.bytes("m" + i), i, LIMITS);
@@ -173,6 +173,6 @@ class SortedSetValueTest {
     assertThat(set.encoding()).isEqualTo("skiplist");
     set.removeRange(0, 128);
     assertThat(set.encoding()).isEqualTo("skiplist");
-    assertThat(shown(set)).containsExactly("1000.0 m5");
+    assertThat(formatted(set)).containsExactly("1000.0 m5");
   }
 }

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /**
- * A stream beside a sorted map of its entries, and a group beside a sorted map of what is pending:
- * the same answers after whatever was added, deleted, trimmed, delivered and claimed.
+ * Compares a stream's entries and a group's pending entries with sorted maps under random adds,
+ * deletes, trims, deliveries and claims.
  */
 class StreamValueTest {
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
@@ -49,7 +49,7 @@ class StreamValueTest {
     return entries;
   }
 
-  /** The next id: mostly a little later, now and then by far, up to the last that there is. */
+  /** Returns the next ID: usually slightly later, occasionally much later, up to the maximum. */
   private static StreamId nextId(Random random, StreamId last) {
     StreamId id =
         switch (random.nextInt(12)) {
@@ -79,59 +79,61 @@ class StreamValueTest {
     return all;
   }
 
-  private static StreamId someId(Random random, NavigableMap<StreamId, List<String>> twin) {
-    if (twin.isEmpty() || random.nextInt(6) == 0) {
+  private static StreamId someId(Random random, NavigableMap<StreamId, List<String>> model) {
+    if (model.isEmpty() || random.nextInt(6) == 0) {
       return new StreamId(random.nextInt(1000), random.nextInt(5));
     }
-    StreamId first = twin.firstKey();
-    StreamId last = twin.lastKey();
-    StreamId about =
+    StreamId first = model.firstKey();
+    StreamId last = model.lastKey();
+    StreamId approximate =
         new StreamId(
             first.ms() + (long) (random.nextDouble() * (last.ms() - first.ms())),
             random.nextInt(4));
-    StreamId found = twin.floorKey(about);
-    return found == null || random.nextInt(4) == 0 ? about : found;
+    StreamId found = model.floorKey(approximate);
+    return found == null || random.nextInt(4) == 0 ? approximate : found;
   }
 
   @Property(tries = 250)
-  void aStreamAnswersAsItsTwin(@ForAll long seed) {
+  void streamMatchesModel(@ForAll long seed) {
     Random random = new Random(seed);
     EncodingLimits limits =
         limits(List.of(4096, 0, 100, 20_000).get(random.nextInt(4)), random.nextInt(12) * 9);
     StreamValue stream = StreamValue.empty();
-    NavigableMap<StreamId, List<String>> twin = new TreeMap<>();
+    NavigableMap<StreamId, List<String>> model = new TreeMap<>();
     long added = 0;
     StreamId maxDeleted = StreamId.MIN;
     for (int step = 0; step < 400; step++) {
       switch (random.nextInt(14)) {
         case 0, 1 -> {
-          StreamId id = someId(random, twin);
-          boolean there = twin.remove(id) != null;
-          assertThat(stream.contains(id)).isEqualTo(there);
-          assertThat(stream.delete(id)).isEqualTo(there);
-          maxDeleted = there && id.isAfter(maxDeleted) ? id : maxDeleted;
+          StreamId id = someId(random, model);
+          boolean existed = model.remove(id) != null;
+          assertThat(stream.contains(id)).isEqualTo(existed);
+          assertThat(stream.delete(id)).isEqualTo(existed);
+          maxDeleted = existed && id.isAfter(maxDeleted) ? id : maxDeleted;
         }
         case 2 -> {
           if (random.nextInt(4) == 0) {
-            long length = random.nextInt(twin.size() + 3);
-            long went = Math.max(0, twin.size() - length);
-            for (long i = 0; i < went; i++) {
-              twin.pollFirstEntry();
+            long length = random.nextInt(model.size() + 3);
+            long removed = Math.max(0, model.size() - length);
+            for (long i = 0; i < removed; i++) {
+              model.pollFirstEntry();
             }
-            assertThat(stream.trimToLength(length, false, 0)).isEqualTo(went);
+            assertThat(stream.trimToLength(length, false, 0)).isEqualTo(removed);
           } else if (random.nextInt(4) == 0) {
-            StreamId id = someId(random, twin);
-            int before = twin.size();
-            twin.headMap(id).clear();
-            assertThat(stream.trimBefore(id, false, 0)).isEqualTo(before - twin.size());
+            StreamId id = someId(random, model);
+            int before = model.size();
+            model.headMap(id).clear();
+            assertThat(stream.trimBefore(id, false, 0)).isEqualTo(before - model.size());
           }
         }
         case 3 -> {
-          StreamId from = someId(random, twin);
-          StreamId to = someId(random, twin);
+          StreamId from = someId(random, model);
+          StreamId to = someId(random, model);
           List<String> expected = new ArrayList<>();
           if (!from.isAfter(to)) {
-            twin.subMap(from, true, to, true).forEach((id, entry) -> expected.add(id + "" + entry));
+            model
+                .subMap(from, true, to, true)
+                .forEach((id, entry) -> expected.add(id + "" + entry));
           }
           List<String> forwards = new ArrayList<>();
           stream.range(from, to, (id, entry) -> forwards.add(id + "" + texts(entry)));
@@ -149,47 +151,48 @@ class StreamValueTest {
             StreamId id = nextId(random, stream.lastId());
             byte[][] entry = someFields(random);
             stream.add(id, entry, limits);
-            twin.put(id, texts(entry));
+            model.put(id, texts(entry));
             added++;
           }
         }
       }
       stream.validate();
-      assertThat(stream.size()).isEqualTo(twin.size());
+      assertThat(stream.size()).isEqualTo(model.size());
       assertThat(stream.entriesAdded()).isEqualTo(added);
       assertThat(stream.maxDeletedId()).isEqualTo(maxDeleted);
-      assertThat(stream.firstEntryId()).isEqualTo(twin.isEmpty() ? StreamId.MIN : twin.firstKey());
-      assertThat(stream.lastEntryId()).isEqualTo(twin.isEmpty() ? StreamId.MIN : twin.lastKey());
+      assertThat(stream.firstEntryId())
+          .isEqualTo(model.isEmpty() ? StreamId.MIN : model.firstKey());
+      assertThat(stream.lastEntryId()).isEqualTo(model.isEmpty() ? StreamId.MIN : model.lastKey());
     }
   }
 
-  /** What is pending: when it was delivered, how often, and whose it is. */
+  /** Model of a pending entry: delivery time, delivery count and owner. */
   private record Pending(long delivered, long deliveries, String consumer) {}
 
   @Property(tries = 150)
-  void aGroupAnswersAsItsTwin(@ForAll long seed) {
+  void groupMatchesModel(@ForAll long seed) {
     Random random = new Random(seed);
     StreamGroup group = StreamValue.empty().addGroup(Ascii.bytes("g"), StreamId.MIN, 0);
-    TreeMap<StreamId, Pending> twin = new TreeMap<>();
+    TreeMap<StreamId, Pending> model = new TreeMap<>();
     int ids = 50 + random.nextInt(2000);
     for (int step = 0; step < 1500; step++) {
       String name = "c" + random.nextInt(5);
       StreamId id = new StreamId(random.nextInt(ids) - ids / 2, random.nextInt(2));
       switch (random.nextInt(8)) {
-        case 0, 1 -> assertThat(group.settle(id)).isEqualTo(twin.remove(id) != null);
+        case 0, 1 -> assertThat(group.removePending(id)).isEqualTo(model.remove(id) != null);
         case 2 -> {
-          Map.Entry<StreamId, Pending> expected = twin.ceilingEntry(id);
-          assertThat(shown(group.pendingFrom(id)))
+          Map.Entry<StreamId, Pending> expected = model.ceilingEntry(id);
+          assertThat(describe(group.pendingFrom(id)))
               .isEqualTo(expected == null ? "nothing" : expected.toString());
         }
         case 3 -> {
           StreamConsumer consumer = group.consumer(Ascii.bytes(name));
           if (consumer != null && random.nextInt(60) == 0) {
             group.remove(consumer);
-            twin.values().removeIf(pending -> pending.consumer.equals(name));
+            model.values().removeIf(pending -> pending.consumer.equals(name));
           } else if (consumer != null) {
             StreamId expected =
-                twin.tailMap(id).entrySet().stream()
+                model.tailMap(id).entrySet().stream()
                     .filter(entry -> entry.getValue().consumer.equals(name))
                     .map(Map.Entry::getKey)
                     .findFirst()
@@ -198,25 +201,25 @@ class StreamValueTest {
           }
         }
         default -> {
-          StreamConsumer known = group.consumer(Ascii.bytes(name));
+          StreamConsumer existing = group.consumer(Ascii.bytes(name));
           StreamConsumer consumer =
-              known != null ? known : group.addConsumer(Ascii.bytes(name), step);
-          group.pend(id, step, random.nextInt(9), consumer);
+              existing != null ? existing : group.addConsumer(Ascii.bytes(name), step);
+          group.putPending(id, step, random.nextInt(9), consumer);
           PendingEntry entry = Objects.requireNonNull(group.pending(id));
-          twin.put(id, new Pending(step, entry.deliveries(), name));
+          model.put(id, new Pending(step, entry.deliveries(), name));
         }
       }
       if (step % 50 == 0) {
         group.validate();
       }
-      assertThat(group.pendingCount()).isEqualTo(twin.size());
+      assertThat(group.pendingCount()).isEqualTo(model.size());
     }
     group.validate();
-    assertThat(shown(group.lastPending()))
-        .isEqualTo(twin.isEmpty() ? "nothing" : twin.lastEntry().toString());
+    assertThat(describe(group.lastPending()))
+        .isEqualTo(model.isEmpty() ? "nothing" : model.lastEntry().toString());
   }
 
-  private static String shown(@Nullable PendingEntry entry) {
+  private static String describe(@Nullable PendingEntry entry) {
     return entry == null
         ? "nothing"
         : entry.id()
@@ -228,7 +231,7 @@ class StreamValueTest {
   private static byte[] bytes(StreamValue stream, Chunks chunks) {
     ByteSink sink = new ByteSink(1000);
     sink.varint(stream.blockCount());
-    chunks.showAll(visitor(sink));
+    chunks.emitAll(visitor(sink));
     return sink.toByteArray();
   }
 
@@ -245,7 +248,7 @@ class StreamValueTest {
       }
 
       @Override
-      public void piece(byte[] array, int from, int length) {
+      public void stringChunk(byte[] array, int from, int length) {
         sink.raw(array, from, length);
       }
     };
@@ -256,8 +259,8 @@ class StreamValueTest {
       StreamId id = nextId(random, stream.lastId());
       stream.add(id, someFields(random), LIMITS);
       byte[] name = Ascii.bytes("g" + random.nextInt(3));
-      StreamGroup known = stream.group(name);
-      StreamGroup group = known != null ? known : stream.addGroup(name, StreamId.MIN, 0);
+      StreamGroup existing = stream.group(name);
+      StreamGroup group = existing != null ? existing : stream.addGroup(name, StreamId.MIN, 0);
       byte[] consumerName = Ascii.bytes("c" + random.nextInt(4));
       StreamConsumer consumer = group.consumer(consumerName);
       if (consumer == null) {
@@ -266,12 +269,12 @@ class StreamValueTest {
         group.remove(consumer);
         continue;
       }
-      stream.readBy(group, id);
-      group.pend(id, i, 1, consumer);
+      stream.recordDelivery(group, id);
+      group.putPending(id, i, 1, consumer);
       if (random.nextInt(4) == 0) {
         PendingEntry first = group.pendingFrom(StreamId.MIN);
         if (first != null) {
-          group.settle(first.id());
+          group.removePending(first.id());
           stream.delete(first.id());
         }
       }
@@ -279,11 +282,11 @@ class StreamValueTest {
   }
 
   @Property(tries = 100)
-  void aCopyACaptureAndARestoredStreamStayAsTheyWere(@ForAll long seed) {
+  void copyCaptureAndRestoreAreUnaffectedByWrites(@ForAll long seed) {
     Random random = new Random(seed);
     StreamValue stream = StreamValue.empty();
     change(random, stream, random.nextInt(1500));
-    byte[] before = bytes(stream, new StreamPieces(stream, LeafSequence::all));
+    byte[] before = bytes(stream, new StreamChunkEncoder(stream, LeafSequence::all));
     final int blocks = stream.blockCount();
     final StreamValue copy = stream.copy();
     Chunks captured = stream.capture();
@@ -293,10 +296,10 @@ class StreamValueTest {
 
     ByteSink sink = new ByteSink(1000);
     sink.varint(blocks);
-    captured.showAll(visitor(sink));
+    captured.emitAll(visitor(sink));
     assertThat(sink.toByteArray()).isEqualTo(before);
     copy.validate();
-    assertThat(bytes(copy, new StreamPieces(copy, LeafSequence::all))).isEqualTo(before);
+    assertThat(bytes(copy, new StreamChunkEncoder(copy, LeafSequence::all))).isEqualTo(before);
 
     ByteSource source = new ByteSource(before);
     StreamValue restored = StreamValue.read(source);
@@ -304,34 +307,34 @@ class StreamValueTest {
     restored.validate();
     assertThat(entries(restored)).isEqualTo(entries(copy));
     assertThat(bytes(restored, restored.capture())).isEqualTo(before);
-    // and both go on alike
+    // both must evolve identically
     change(new Random(seed), copy, 100);
     change(new Random(seed), restored, 100);
     assertThat(bytes(restored, restored.capture())).isEqualTo(bytes(copy, copy.capture()));
   }
 
   @Test
-  void whatIsNoStreamIsRefused() {
+  void corruptStreamIsRejected() {
     StreamValue stream = StreamValue.empty();
     stream.add(new StreamId(1, 1), fields("a", "b"), LIMITS);
     stream.add(new StreamId(1, 2), fields("a", "b"), LIMITS);
     byte[] bytes = bytes(stream, stream.capture());
-    for (int cut = 0; cut < bytes.length; cut++) {
-      byte[] shorter = Arrays.copyOf(bytes, cut);
+    for (int length = 0; length < bytes.length; length++) {
+      byte[] shorter = Arrays.copyOf(bytes, length);
       assertThatThrownBy(() -> StreamValue.read(new ByteSource(shorter)))
-          .as("cut at %s", cut)
+          .as("truncated at %s", length)
           .isInstanceOf(CorruptException.class);
     }
     byte[] swapped = bytes.clone();
-    swapped[swapped.length - 2]++; // the last entry is far behind the newest
+    swapped[swapped.length - 2]++; // moves the last entry far past the newest ID
     swapped[swapped.length - 3] = (byte) 0xff;
     assertThatThrownBy(() -> StreamValue.read(new ByteSource(swapped)))
         .isInstanceOf(CorruptException.class);
   }
 
-  /** Trimming with ~ takes whole blocks, so where they end is a promise: as a node of Redis. */
+  /** Trimming with ~ removes whole blocks, so block boundaries must match Redis's nodes. */
   @Test
-  void aBlockHoldsAHundredEntriesOrFourKilobytesDeletedOnesIncluded() {
+  void blockLimitsMatchRedisAndCountDeletedEntries() {
     StreamValue stream = StreamValue.empty();
     for (int i = 1; i <= 100; i++) {
       stream.add(new StreamId(i, 0), fields("n", "" + i), LIMITS);
@@ -341,7 +344,7 @@ class StreamValueTest {
       stream.delete(new StreamId(i, 0));
     }
     stream.add(new StreamId(101, 0), fields("n", "101"), LIMITS);
-    assertThat(stream.blockCount()).as("the deleted count").isEqualTo(2);
+    assertThat(stream.blockCount()).as("deleted entries count toward the limit").isEqualTo(2);
     assertThat(stream.trimToLength(1, true, 0)).isEqualTo(2);
     assertThat(stream.blockCount()).isEqualTo(1);
 
@@ -349,16 +352,16 @@ class StreamValueTest {
     for (int i = 1; i <= 8; i++) {
       large.add(new StreamId(i, 0), fields("field", "v".repeat(1000)), LIMITS);
     }
-    assertThat(large.blockCount()).as("four of 1000 bytes a block").isEqualTo(2);
+    assertThat(large.blockCount()).as("four 1000-byte entries per block").isEqualTo(2);
     assertThat(large.trimBefore(new StreamId(4, 0), true, 0)).isEqualTo(0);
     assertThat(large.trimBefore(new StreamId(5, 0), true, 0)).isEqualTo(4);
     large.add(new StreamId(9, 0), fields("giant", "v".repeat(100_000)), LIMITS);
     assertThat(large.blockCount()).isEqualTo(2);
   }
 
-  /** The point of the form: an entry costs its packed values and a few bytes. */
+  /** The goal of the format: an entry costs its packed values plus a few bytes. */
   @Test
-  void anEntryCostsLittleBesideItsValues() {
+  void entryOverheadIsSmall() {
     StreamValue stream = StreamValue.empty();
     int entries = 100_000;
     for (int i = 0; i < entries; i++) {

@@ -12,25 +12,26 @@ import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
 /**
- * A string that is half written to a snapshot goes on changing, and the snapshot must not see it;
- * nor may a snapshot of a long string copy it.
+ * Tests that a snapshot does not see writes to a partly emitted string, and that capturing a long
+ * string does not copy it.
  */
 class StringCaptureTest {
-  /** A capture under way, and what it must come to. */
+  /** A capture in progress and its expected bytes. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Running(Chunks chunks, byte[] wanted, ByteArrayOutputStream shown, int[] next) {
-    boolean goOn() {
+  private record OpenCapture(
+      Chunks chunks, byte[] expected, ByteArrayOutputStream emitted, int[] next) {
+    boolean emitNext() {
       if (next[0] < chunks.count()) {
-        chunks.show(next[0]++, new Piece(shown));
+        chunks.emit(next[0]++, new ChunkCollector(emitted));
       }
       return next[0] < chunks.count();
     }
   }
 
-  private record Piece(ByteArrayOutputStream shown) implements ElementVisitor {
+  private record ChunkCollector(ByteArrayOutputStream emitted) implements ElementVisitor {
     @Override
     public void element(byte[] array, int from, int length) {
-      throw new AssertionError("a string is shown in pieces");
+      throw new AssertionError("a string must be emitted in chunks");
     }
 
     @Override
@@ -39,73 +40,73 @@ class StringCaptureTest {
     }
 
     @Override
-    public void piece(byte[] array, int from, int length) {
-      shown.write(array, from, length);
+    public void stringChunk(byte[] array, int from, int length) {
+      emitted.write(array, from, length);
     }
   }
 
   @Property(tries = 200)
-  void capturesShowTheStringAsItWas(@ForAll long seed) {
+  void capturesEmitPointInTimeContent(@ForAll long seed) {
     Random random = new Random(seed);
-    byte[] first = new byte[random.nextInt(6 * StringCapture.PIECE_BYTES)];
+    byte[] first = new byte[random.nextInt(6 * StringCapture.CHUNK_BYTES)];
     random.nextBytes(first);
     StringValue value =
         random.nextBoolean() ? StringValue.of(first) : StringValue.changedInPlace(first);
-    byte[] twin = first.clone();
-    List<Running> running = new ArrayList<>();
+    byte[] model = first.clone();
+    List<OpenCapture> running = new ArrayList<>();
     for (int step = 0; step < 80; step++) {
       switch (random.nextInt(6)) {
         case 0 -> {
           if (running.size() < 2) {
             running.add(
-                new Running(
-                    value.capture(), twin.clone(), new ByteArrayOutputStream(), new int[1]));
+                new OpenCapture(
+                    value.capture(), model.clone(), new ByteArrayOutputStream(), new int[1]));
           }
         }
         case 1, 2 -> {
           byte[] more = new byte[1 + random.nextInt(random.nextInt(10) == 0 ? 100_000 : 50)];
           random.nextBytes(more);
-          int offset = random.nextInt(4) == 0 ? twin.length : random.nextInt(twin.length + 100);
+          int offset = random.nextInt(4) == 0 ? model.length : random.nextInt(model.length + 100);
           value.write(offset, more);
-          twin = Arrays.copyOf(twin, Math.max(twin.length, offset + more.length));
-          System.arraycopy(more, 0, twin, offset, more.length);
+          model = Arrays.copyOf(model, Math.max(model.length, offset + more.length));
+          System.arraycopy(more, 0, model, offset, more.length);
         }
         case 3 -> {
-          int at = random.nextInt(twin.length + 10);
+          int at = random.nextInt(model.length + 10);
           value.set(at, (byte) step);
-          twin = Arrays.copyOf(twin, Math.max(twin.length, at + 1));
-          twin[at] = (byte) step;
+          model = Arrays.copyOf(model, Math.max(model.length, at + 1));
+          model[at] = (byte) step;
         }
         default -> {
           if (!running.isEmpty()) {
-            Running one = running.get(random.nextInt(running.size()));
+            OpenCapture one = running.get(random.nextInt(running.size()));
             if (random.nextInt(20) == 0) {
               one.chunks.close();
               running.remove(one);
-            } else if (!one.goOn()) {
-              assertThat(one.shown.toByteArray()).isEqualTo(one.wanted);
+            } else if (!one.emitNext()) {
+              assertThat(one.emitted.toByteArray()).isEqualTo(one.expected);
               running.remove(one);
             }
           }
         }
       }
     }
-    for (Running one : running) {
-      while (one.goOn()) {
+    for (OpenCapture one : running) {
+      while (one.emitNext()) {
         assertThat(one.next[0]).isPositive();
       }
-      assertThat(one.shown.toByteArray()).isEqualTo(one.wanted);
+      assertThat(one.emitted.toByteArray()).isEqualTo(one.expected);
     }
-    assertThat(value.bytes()).isEqualTo(twin);
+    assertThat(value.bytes()).isEqualTo(model);
   }
 
   @Test
-  void appendsAreNotInTheWayOfACapture() {
-    StringValue value = StringValue.changedInPlace(new byte[3 * StringCapture.PIECE_BYTES]);
+  void appendDoesNotAffectCapture() {
+    StringValue value = StringValue.changedInPlace(new byte[3 * StringCapture.CHUNK_BYTES]);
     Chunks chunks = value.capture();
     value.append(new byte[] {1, 2, 3});
-    ByteArrayOutputStream shown = new ByteArrayOutputStream();
-    chunks.showAll(new Piece(shown));
-    assertThat(shown.toByteArray()).isEqualTo(new byte[3 * StringCapture.PIECE_BYTES]);
+    ByteArrayOutputStream emitted = new ByteArrayOutputStream();
+    chunks.emitAll(new ChunkCollector(emitted));
+    assertThat(emitted.toByteArray()).isEqualTo(new byte[3 * StringCapture.CHUNK_BYTES]);
   }
 }

@@ -3,38 +3,38 @@ package io.flotilla.statemachine.fuzz;
 import java.util.List;
 
 /**
- * Where ours and theirs part.
+ * A divergence between our state machine and the oracle.
  *
- * @param at the step's place
+ * @param stepIndex the index of the step
  * @param kind what differs
- * @param line the command whose answers differ; a look's own one
- * @param ours our answer, shown
- * @param theirs their answer, shown
+ * @param line the command whose replies differ; for a full comparison, the read that it issued
+ * @param ours our reply, formatted
+ * @param theirs the oracle's reply, formatted
  */
-record Difference(int at, Kind kind, Line line, String ours, String theirs) {
-  /** What differs. */
+record Difference(int stepIndex, Kind kind, FuzzCommand line, String ours, String theirs) {
+  /** The type of difference. */
   enum Kind {
     /** The replies. */
     REPLY,
-    /** The key events. */
+    /** The keyspace notifications. */
     EVENTS,
-    /** Ours threw something. */
+    /** Our state machine threw an exception. */
     FAULT,
-    /** Theirs has died. */
+    /** The oracle crashed. */
     ORACLE
   }
 
-  /** Differences of one signature are likely of one cause. */
+  /** Differences with the same signature probably have the same cause. */
   String signature() {
     return kind + " " + line.name();
   }
 
-  /** Both answers, cut to what a person reads. */
-  List<String> shown() {
-    return List.of("ours:   " + cut(ours), "theirs: " + cut(theirs));
+  /** Both replies, truncated to a readable length. */
+  List<String> format() {
+    return List.of("ours:   " + truncate(ours), "theirs: " + truncate(theirs));
   }
 
-  private static String cut(String text) {
+  private static String truncate(String text) {
     return text.length() > 2000 ? text.substring(0, 2000) + "…" : text;
   }
 }

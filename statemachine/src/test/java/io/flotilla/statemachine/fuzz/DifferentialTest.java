@@ -11,39 +11,39 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A short run of the fuzzer: random commands of all families are answered as a real Redis answers
- * them, some seconds long. It is the same run each time, so that it tells of what was changed; what
- * nobody has met yet is looked for by {@code bin/fuzz}, for hours. {@code -Dtests.seed=7
- * -Ddifferential.commands=1000000} makes it another one, or a longer one.
+ * A fuzzer run of a few seconds that checks random commands from all command groups against a real
+ * Redis. The seed is fixed, so a failure indicates a regression; use {@code bin/fuzz} to search for
+ * new bugs for hours. {@code -Dtests.seed=7 -Ddifferential.commands=1000000} changes the seed and
+ * the length.
  */
 class DifferentialTest {
   private static final long SEED = TestSeed.get();
-  private static final int DIFFERENCES = 4;
+  private static final int MAX_DIFFERENCES = 4;
 
   @Test
   @Tag("smoke")
-  void realRedisAnswersTheSameInAShortRun() {
+  void repliesMatchRedisInShortRun() {
     compare(20_000);
   }
 
   @Test
   @Tag("soak")
-  void realRedisAnswersTheSame() {
+  void repliesMatchRedis() {
     compare(Long.getLong("differential.commands", 200_000));
   }
 
   private static void compare(long commands) {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
     List<String> differences = new ArrayList<>();
-    try (RealOracle oracle = new RealOracle()) {
+    try (RedisOracle oracle = new RedisOracle()) {
       Fuzzer.Outcome outcome =
-          new Fuzzer(oracle, Fuzzer.families(), Fault.NONE)
+          new Fuzzer(oracle, Fuzzer.commandGroups(), InjectedBug.NONE)
               .run(
-                  new Fuzzer.Order(SEED, commands, null, DIFFERENCES),
-                  finding -> differences.add(Report.of(finding, Fuzzer.families(), oracle)),
-                  sofar -> {});
+                  new Fuzzer.RunOptions(SEED, commands, null, MAX_DIFFERENCES),
+                  finding -> differences.add(Report.of(finding, Fuzzer.commandGroups(), oracle)),
+                  progress -> {});
       assertThat(differences).as("with seed %s", SEED).isEmpty();
-      assertThat(outcome.counted()).as("with seed %s", SEED).isEmpty();
+      assertThat(outcome.countsBySignature()).as("with seed %s", SEED).isEmpty();
       assertThat(outcome.commands()).isGreaterThanOrEqualTo(commands);
     }
   }

@@ -9,14 +9,14 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code bin/fuzz}. */
+/** Entry point of {@code bin/fuzz}. */
 @Command(
     name = "fuzz",
     mixinStandardHelpOptions = true,
     description = {
-      "Asks random commands of our machine and of a real redis-server, compares all replies, and makes"
-          + " what differs small.",
-      "Exit codes: 0, nothing differs; 1, something does; 69, there is no redis-server."
+      "Runs random commands against our state machine and a real redis-server,"
+          + " compares all replies, and minimizes any difference.",
+      "Exit codes: 0, no differences; 1, differences found; 69, redis-server is not" + " installed."
     })
 final class Fuzz implements Callable<Integer> {
   private static final long PROGRESS_NANOS = Duration.ofSeconds(30).toNanos();
@@ -26,39 +26,40 @@ final class Fuzz implements Callable<Integer> {
       names = "--commands",
       paramLabel = "N",
       description =
-          "How many are compared, at the least. Default: ${DEFAULT-VALUE}; without end with --minutes.")
+          "Minimum number of commands to compare. Default: ${DEFAULT-VALUE}; unlimited"
+              + " with --minutes.")
   private @Nullable Long commands;
 
   @Option(
       names = "--seed",
       paramLabel = "N",
-      description = "Of the first test case; the next one has the next.")
+      description = "Seed of the first test case; incremented for each further case.")
   private @Nullable Long seed;
 
   @Option(
       names = "--families",
       paramLabel = "LIST",
       split = ",",
-      description = "Which commands; see --list. Default: all.")
-  private @Nullable List<String> families;
+      description = "Command groups to test; see --list. Default: all.")
+  private @Nullable List<String> commandGroups;
 
-  @Option(names = "--minutes", paramLabel = "M", description = "Ends after so long.")
+  @Option(names = "--minutes", paramLabel = "M", description = "Stop after this many minutes.")
   private @Nullable Long minutes;
 
   @Option(
       names = "--differences",
       paramLabel = "N",
-      description = "Ends after so many. Default: ${DEFAULT-VALUE}.",
+      description = "Stop after this many differences. Default: ${DEFAULT-VALUE}.",
       defaultValue = "20")
   private int differences = 20;
 
-  @Option(names = "--list", description = "Tells the families, and ends.")
+  @Option(names = "--list", description = "List the command groups and exit.")
   private boolean list;
 
   @Option(
       names = "--self-test",
       description =
-          "Puts faults into our machine, one after another, and tells whether each is found.")
+          "Inject bugs into our state machine one at a time and report whether each is found.")
   private boolean selfTest;
 
   private Fuzz() {}
@@ -70,75 +71,78 @@ final class Fuzz implements Callable<Integer> {
   @Override
   public Integer call() {
     if (list) {
-      Fuzzer.families().forEach(System.out::println);
+      Fuzzer.commandGroups().forEach(System.out::println);
       return 0;
     }
     if (!io.flotilla.statemachine.transcripts.RealRedis.isInstalled()) {
       System.err.println("fuzz: redis-server is not installed: apt-get install redis-server");
       return NO_SERVER;
     }
-    try (RealOracle oracle = new RealOracle()) {
+    try (RedisOracle oracle = new RedisOracle()) {
       System.out.println("redis-server " + oracle.version());
       return selfTest ? selfTest(oracle) : fuzz(oracle);
     }
   }
 
-  private int fuzz(RealOracle oracle) {
-    long first = seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 40);
-    List<String> chosen = families != null ? families : Fuzzer.families();
-    long wanted = commands != null ? commands : minutes != null ? Long.MAX_VALUE : 1_000_000;
-    long begun = System.nanoTime();
-    Long until = minutes == null ? null : begun + Duration.ofMinutes(minutes).toNanos();
-    System.out.println("seed " + first + ", families " + String.join(",", chosen));
-    long[] told = {begun};
+  private int fuzz(RedisOracle oracle) {
+    long firstSeed = seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 40);
+    List<String> chosen = commandGroups != null ? commandGroups : Fuzzer.commandGroups();
+    long minCommands = commands != null ? commands : minutes != null ? Long.MAX_VALUE : 1_000_000;
+    long startNanos = System.nanoTime();
+    Long deadlineNanos =
+        minutes == null ? null : startNanos + Duration.ofMinutes(minutes).toNanos();
+    System.out.println("seed " + firstSeed + ", command groups " + String.join(",", chosen));
+    long[] lastReportNanos = {startNanos};
     Fuzzer.Outcome outcome =
-        new Fuzzer(oracle, chosen, Fault.NONE)
+        new Fuzzer(oracle, chosen, InjectedBug.NONE)
             .run(
-                new Fuzzer.Order(first, wanted, until, differences),
+                new Fuzzer.RunOptions(firstSeed, minCommands, deadlineNanos, differences),
                 finding -> System.out.println(Report.of(finding, chosen, oracle)),
-                sofar -> {
-                  if (System.nanoTime() - told[0] > PROGRESS_NANOS) {
-                    told[0] = System.nanoTime();
-                    System.out.println(summary(sofar, begun));
+                progress -> {
+                  if (System.nanoTime() - lastReportNanos[0] > PROGRESS_NANOS) {
+                    lastReportNanos[0] = System.nanoTime();
+                    System.out.println(summary(progress, startNanos));
                   }
                 });
-    System.out.println(summary(outcome, begun));
-    System.out.println("seeds " + first + " to " + (first + outcome.cases() - 1));
-    outcome.counted().forEach((signature, times) -> System.out.println(times + " × " + signature));
-    return outcome.counted().isEmpty() ? 0 : 1;
+    System.out.println(summary(outcome, startNanos));
+    System.out.println("seeds " + firstSeed + " to " + (firstSeed + outcome.cases() - 1));
+    outcome
+        .countsBySignature()
+        .forEach((signature, count) -> System.out.println(count + " × " + signature));
+    return outcome.countsBySignature().isEmpty() ? 0 : 1;
   }
 
-  private static String summary(Fuzzer.Outcome outcome, long begun) {
-    double seconds = Math.max(0.001, (System.nanoTime() - begun) / 1e9);
-    return "%,d commands in %,d cases, %.0f s, %,.0f a second; %d differences"
+  private static String summary(Fuzzer.Outcome outcome, long startNanos) {
+    double seconds = Math.max(0.001, (System.nanoTime() - startNanos) / 1e9);
+    return "%,d commands in %,d cases, %.0f s, %,.0f per second; %d differences"
         .formatted(
             outcome.commands(),
             outcome.cases(),
             seconds,
             outcome.commands() / seconds,
-            outcome.counted().values().stream().mapToInt(n -> n).sum());
+            outcome.countsBySignature().values().stream().mapToInt(n -> n).sum());
   }
 
-  /** Each fault must be found, by what it is, and be small. */
-  private int selfTest(RealOracle oracle) {
-    boolean all = true;
-    for (Fault fault : Fault.values()) {
+  /** Checks that each injected bug is found and that a run without a bug finds nothing. */
+  private int selfTest(RedisOracle oracle) {
+    boolean allPassed = true;
+    for (InjectedBug bug : InjectedBug.values()) {
       Fuzzer.Outcome outcome =
-          new Fuzzer(oracle, Fuzzer.families(), fault)
+          new Fuzzer(oracle, Fuzzer.commandGroups(), bug)
               .run(
-                  new Fuzzer.Order(
-                      seed != null ? seed : 1, 400_000, null, fault == Fault.NONE ? 20 : 1),
-                  finding -> System.out.println(Report.of(finding, Fuzzer.families(), oracle)),
-                  sofar -> {});
-      boolean right = outcome.findings().isEmpty() == (fault == Fault.NONE);
-      all &= right;
+                  new Fuzzer.RunOptions(
+                      seed != null ? seed : 1, 400_000, null, bug == InjectedBug.NONE ? 20 : 1),
+                  finding -> System.out.println(Report.of(finding, Fuzzer.commandGroups(), oracle)),
+                  progress -> {});
+      boolean passed = outcome.findings().isEmpty() == (bug == InjectedBug.NONE);
+      allPassed &= passed;
       System.out.println(
-          fault
+          bug
               + (outcome.findings().isEmpty() ? ": nothing found in " : ": found within ")
               + outcome.commands()
               + " commands"
-              + (right ? "" : ", WHICH IS WRONG"));
+              + (passed ? "" : ", WHICH IS WRONG"));
     }
-    return all ? 0 : 1;
+    return allPassed ? 0 : 1;
   }
 }

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.fuzz;
 
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -13,83 +13,87 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs test case after test case, each by the next seed, until so many commands have been compared
- * or the time is over; what differs is made small and told.
+ * Runs test cases with consecutive seeds until enough commands have been compared or time runs out.
+ * Minimizes and reports the differences.
  */
 final class Fuzzer {
-  /** Differences of one signature that are made small; the rest is counted. */
-  private static final int OF_A_KIND = 2;
+  /** Maximum number of differences minimized per signature; the rest are only counted. */
+  private static final int MAX_MINIMIZED_PER_SIGNATURE = 2;
 
-  private final Oracle theirs;
+  private final Oracle oracle;
   private final Generator generator;
-  private final Admission admission;
-  private final Pair pair;
+  private final CommandFilter filter;
+  private final DifferentialRunner runner;
 
-  Fuzzer(Oracle theirs, Collection<String> families, Fault fault) {
-    CommandTable table = new CommandTable(Families.ALL);
-    this.theirs = theirs;
-    this.admission = new Admission(table);
-    this.generator = new Generator(Grammar.read(), families, admission);
-    this.pair = new Pair(theirs, table, fault);
+  Fuzzer(Oracle oracle, Collection<String> commandGroups, InjectedBug bug) {
+    CommandTable table = new CommandTable(CommandGroups.ALL);
+    this.oracle = oracle;
+    this.filter = new CommandFilter(table);
+    this.generator = new Generator(Grammar.read(), commandGroups, filter);
+    this.runner = new DifferentialRunner(oracle, table, bug);
   }
 
-  /** All families, in the order of their names. */
-  static List<String> families() {
+  /** All command groups, sorted by name. */
+  static List<String> commandGroups() {
     return Grammar.read().names();
   }
 
   /**
-   * What is looked for.
+   * Parameters of a run.
    *
-   * @param seed of the first case; the next one has the next
-   * @param commands how many are compared at the least, if nothing else ends the run
-   * @param untilNanos of {@link System#nanoTime}; null for no end
-   * @param differences after so many it ends
+   * @param seed the seed of the first case; incremented for each further case
+   * @param commands the minimum number of commands to compare, unless the run stops for another
+   *     reason
+   * @param deadlineNanos the deadline in {@link System#nanoTime} terms; null for none
+   * @param differences the number of differences that stops the run
    */
-  record Order(long seed, long commands, @Nullable Long untilNanos, int differences) {}
+  record RunOptions(long seed, long commands, @Nullable Long deadlineNanos, int differences) {}
 
-  /** Something found, made small. */
-  record Finding(long seed, int steps, Minimiser.Small small) {}
+  /** A minimized difference. */
+  record Finding(long seed, int steps, Minimizer.MinimizedCase minimized) {}
 
-  /** What came of a run. */
-  record Outcome(long commands, long cases, List<Finding> findings, Map<String, Integer> counted) {}
+  /** The result of a run. */
+  record Outcome(
+      long commands, long cases, List<Finding> findings, Map<String, Integer> countsBySignature) {}
 
-  Outcome run(Order order, Consumer<Finding> found, Consumer<Outcome> progress) {
+  Outcome run(RunOptions options, Consumer<Finding> onFinding, Consumer<Outcome> onProgress) {
     List<Finding> findings = new ArrayList<>();
-    Map<String, Integer> counted = new TreeMap<>();
+    Map<String, Integer> countsBySignature = new TreeMap<>();
     long cases = 0;
-    long minimised = 0;
-    while (pair.compared() - minimised < order.commands()
-        && counted.values().stream().mapToInt(n -> n).sum() < order.differences()
-        && (order.untilNanos() == null || System.nanoTime() - order.untilNanos() < 0)) {
-      Generator.Case next = generator.of(order.seed() + cases);
+    long minimizerCommands = 0;
+    while (runner.compared() - minimizerCommands < options.commands()
+        && countsBySignature.values().stream().mapToInt(n -> n).sum() < options.differences()
+        && (options.deadlineNanos() == null || System.nanoTime() - options.deadlineNanos() < 0)) {
+      Generator.Case next = generator.of(options.seed() + cases);
       Difference difference;
       try {
-        difference = pair.run(next.frame(), next.steps());
+        difference = runner.run(next.config(), next.steps());
       } catch (UncheckedIOException e) {
         throw new UncheckedIOException(
-            "in the case of seed " + next.seed(), new IOException("the server is not heard", e));
+            "in test case with seed " + next.seed(),
+            new IOException("no reply from the server", e));
       }
       cases++;
       if (difference != null) {
-        int sofar = counted.merge(difference.signature(), 1, Integer::sum);
-        if (sofar <= OF_A_KIND) {
-          long before = pair.compared();
+        int count = countsBySignature.merge(difference.signature(), 1, Integer::sum);
+        if (count <= MAX_MINIMIZED_PER_SIGNATURE) {
+          long before = runner.compared();
           Finding finding =
               new Finding(
                   next.seed(),
                   next.steps().size(),
-                  Minimiser.minimise(pair, admission, next.frame(), next.steps(), difference));
-          minimised += pair.compared() - before;
+                  Minimizer.minimize(runner, filter, next.config(), next.steps(), difference));
+          minimizerCommands += runner.compared() - before;
           findings.add(finding);
-          found.accept(finding);
+          onFinding.accept(finding);
         }
-        if (!theirs.isAlive()) {
+        if (!oracle.isAlive()) {
           break;
         }
       }
-      progress.accept(new Outcome(pair.compared() - minimised, cases, findings, counted));
+      onProgress.accept(
+          new Outcome(runner.compared() - minimizerCommands, cases, findings, countsBySignature));
     }
-    return new Outcome(pair.compared() - minimised, cases, findings, counted);
+    return new Outcome(runner.compared() - minimizerCommands, cases, findings, countsBySignature);
   }
 }

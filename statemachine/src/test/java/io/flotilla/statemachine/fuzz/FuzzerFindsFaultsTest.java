@@ -7,23 +7,23 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * A check that cannot fail is worth nothing: with a second machine as the oracle, faults that are
- * put in on purpose are found and made small, and without one nothing is.
+ * Verifies that the fuzzer can fail. With a second state machine as the oracle, it finds and
+ * minimizes injected bugs, and finds nothing without them.
  */
 class FuzzerFindsFaultsTest {
-  private static Fuzzer.Outcome run(Fault fault, long commands) {
-    try (TwinOracle oracle =
-        new TwinOracle(
+  private static Fuzzer.Outcome run(InjectedBug bug, long commands) {
+    try (StateMachineOracle oracle =
+        new StateMachineOracle(
             new io.flotilla.statemachine.command.CommandTable(
-                io.flotilla.statemachine.commands.Families.ALL))) {
-      return new Fuzzer(oracle, Fuzzer.families(), fault)
-          .run(new Fuzzer.Order(7, commands, null, 1), finding -> {}, sofar -> {});
+                io.flotilla.statemachine.commands.CommandGroups.ALL))) {
+      return new Fuzzer(oracle, Fuzzer.commandGroups(), bug)
+          .run(new Fuzzer.RunOptions(7, commands, null, 1), finding -> {}, progress -> {});
     }
   }
 
   @Test
-  void twoMachinesAreTheSame() {
-    Fuzzer.Outcome outcome = run(Fault.NONE, 60_000);
+  void identicalStateMachinesDoNotDiffer() {
+    Fuzzer.Outcome outcome = run(InjectedBug.NONE, 60_000);
     assertThat(outcome.findings()).isEmpty();
     assertThat(outcome.commands()).isGreaterThanOrEqualTo(60_000);
   }
@@ -35,14 +35,14 @@ class FuzzerFindsFaultsTest {
     "OTHER_WORDS, REPLY HSETNX, 2",
     "BROKEN, FAULT SINTERSTORE, 1"
   })
-  void faultsAreFoundAndMadeSmall(Fault fault, String signature, int steps) {
-    Fuzzer.Outcome outcome = run(fault, 400_000);
+  void injectedBugsAreFoundAndMinimized(InjectedBug bug, String signature, int steps) {
+    Fuzzer.Outcome outcome = run(bug, 400_000);
     assertThat(outcome.findings()).hasSize(1);
-    Minimiser.Small small = outcome.findings().getFirst().small();
-    assertThat(small.difference().signature()).startsWith(signature);
-    assertThat(small.steps()).as(Report.transcript(small)).hasSizeLessThanOrEqualTo(steps);
-    assertThat(small.steps().stream().mapToLong(Step::weight).sum())
-        .as(Report.transcript(small))
+    Minimizer.MinimizedCase minimized = outcome.findings().getFirst().minimized();
+    assertThat(minimized.difference().signature()).startsWith(signature);
+    assertThat(minimized.steps()).as(Report.transcript(minimized)).hasSizeLessThanOrEqualTo(steps);
+    assertThat(minimized.steps().stream().mapToLong(Step::weight).sum())
+        .as(Report.transcript(minimized))
         .isLessThan(90);
   }
 }

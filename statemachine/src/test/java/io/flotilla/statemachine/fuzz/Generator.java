@@ -8,21 +8,21 @@ import java.util.Locale;
 import java.util.Random;
 
 /**
- * Test cases by seed: the same seed and families give the same steps. What is drawn does not depend
- * on any answer.
+ * Generates test cases from a seed. The same seed and command groups give the same steps,
+ * regardless of any reply.
  *
- * <p>Most lines are of one or two families, so that values grow over the limits of their encodings;
- * some come from everywhere. One line in fourteen is spoilt: an argument is lost, doubled, moved or
- * replaced by one that is seldom right.
+ * <p>Most commands come from one or two groups, so that values outgrow their encoding limits; some
+ * come from any group. One command in fourteen is mutated: an argument is dropped, duplicated,
+ * moved or replaced with a probably invalid one.
  */
 final class Generator {
-  private static final int SPOILT = 14;
-  private static final int SHORTEST = 200;
-  private static final int LONGEST = 3000;
-  private static final int LOOK_EVERY = 700;
+  private static final int MUTATE_ONE_IN = 14;
+  private static final int MIN_STEPS = 200;
+  private static final int MAX_STEPS = 3000;
+  private static final int FULL_COMPARISON_INTERVAL = 700;
 
-  /** Words that are put where they do not belong. */
-  private static final String[] WORDS = {
+  /** Option keywords that mutations insert at arbitrary positions. */
+  private static final String[] KEYWORDS = {
     "LIMIT",
     "COUNT",
     "WITHSCORES",
@@ -57,133 +57,138 @@ final class Generator {
   };
 
   private final Grammar grammar;
-  private final List<String> families;
-  private final Admission admission;
+  private final List<String> commandGroups;
+  private final CommandFilter filter;
 
-  Generator(Grammar grammar, Collection<String> families, Admission admission) {
+  Generator(Grammar grammar, Collection<String> commandGroups, CommandFilter filter) {
     this.grammar = grammar;
-    this.families = List.copyOf(families);
-    this.admission = admission;
-    grammar.forms(families); // an unknown family is told at once
+    this.commandGroups = List.copyOf(commandGroups);
+    this.filter = filter;
+    grammar.forms(commandGroups); // fail fast on an unknown command group
   }
 
   /** A test case. */
-  record Case(long seed, Frame frame, List<Step> steps) {}
+  record Case(long seed, CaseConfig config, List<Step> steps) {}
 
-  /** The test case of a seed. */
+  /** Generates the test case for a seed. */
   Case of(long seed) {
     Random random = new Random(seed * 0x9e3779b97f4a7c15L);
-    Frame frame = Frame.random(random);
-    Values values = new Values(random);
-    List<Grammar.Form> everywhere = grammar.forms(families);
+    CaseConfig config = CaseConfig.random(random);
+    ArgumentGenerator values = new ArgumentGenerator(random);
+    List<Grammar.Form> allForms = grammar.forms(commandGroups);
     List<String> chosen = new ArrayList<>();
     for (int i = random.nextInt(2); i >= 0; i--) {
-      chosen.add(families.get(random.nextInt(families.size())));
+      chosen.add(commandGroups.get(random.nextInt(commandGroups.size())));
     }
-    List<Grammar.Form> here = grammar.forms(chosen);
-    int length = SHORTEST + random.nextInt(LONGEST - SHORTEST);
+    List<Grammar.Form> focusForms = grammar.forms(chosen);
+    int length = MIN_STEPS + random.nextInt(MAX_STEPS - MIN_STEPS);
     List<Step> steps = new ArrayList<>(length + 16);
-    Draft draft = new Draft(random, values, here, everywhere);
+    CommandSource source = new CommandSource(random, values, focusForms, allForms);
     while (steps.size() < length) {
       switch (random.nextInt(1000)) {
         case 0, 1 -> steps.add(Step.REBIRTH);
-        case 2, 3, 4, 5, 6 -> steps.add(exchange(random, values));
+        case 2, 3, 4, 5, 6 -> steps.add(dumpRestore(random, values));
         case 7, 8 -> {
-          if (!frame.listens()) {
-            steps.add(new Step(Kind.DOOM, List.of(doom(random, values))));
+          if (!config.comparesEvents()) {
+            steps.add(new Step(Kind.DOOM, List.of(shortTtlCommand(random, values))));
           }
         }
         case 9, 10, 11, 12, 13, 14, 15, 16 -> {
-          if (!frame.listens()) {
-            steps.add(new Step(Kind.CHANCE, List.of(chance(random, values))));
+          if (!config.comparesEvents()) {
+            steps.add(new Step(Kind.CHANCE, List.of(randomReplyCommand(random, values))));
           }
         }
         case 17, 18, 19, 20, 21, 22 ->
-            steps.add(new Step(Kind.WALK, List.of(walk(random, values))));
-        case 23, 24, 25, 26, 27, 28, 29, 30, 31, 32 -> steps.add(transaction(random, draft));
-        default -> draft.lines().forEach(line -> steps.add(Step.say(line)));
+            steps.add(new Step(Kind.WALK, List.of(scanCommand(random, values))));
+        case 23, 24, 25, 26, 27, 28, 29, 30, 31, 32 -> steps.add(transaction(random, source));
+        default -> source.lines().forEach(line -> steps.add(Step.command(line)));
       }
-      if (steps.size() % LOOK_EVERY == 0) {
+      if (steps.size() % FULL_COMPARISON_INTERVAL == 0) {
         steps.add(Step.LOOK);
       }
     }
     steps.add(Step.LOOK);
-    return new Case(seed, frame, steps);
+    return new Case(seed, config, steps);
   }
 
-  /** Draws lines. */
-  private final class Draft {
+  /** Generates commands. */
+  private final class CommandSource {
     private final Random random;
-    private final Values values;
-    private final List<Grammar.Form> here;
-    private final List<Grammar.Form> everywhere;
+    private final ArgumentGenerator values;
+    private final List<Grammar.Form> focusForms;
+    private final List<Grammar.Form> allForms;
 
-    Draft(Random random, Values values, List<Grammar.Form> here, List<Grammar.Form> everywhere) {
+    CommandSource(
+        Random random,
+        ArgumentGenerator values,
+        List<Grammar.Form> focusForms,
+        List<Grammar.Form> allForms) {
       this.random = random;
       this.values = values;
-      this.here = here;
-      this.everywhere = everywhere;
+      this.focusForms = focusForms;
+      this.allForms = allForms;
     }
 
-    /** A line that may be said, behind one that makes its consumer if it names one. */
-    List<Line> lines() {
+    /** Returns an accepted command, preceded by one that creates its consumer if it names one. */
+    List<FuzzCommand> lines() {
       while (true) {
-        Line line = line(random.nextInt(SPOILT) == 0);
-        if (!admission.admits(line)) {
+        FuzzCommand line = line(random.nextInt(MUTATE_ONE_IN) == 0);
+        if (!filter.accepts(line)) {
           continue;
         }
-        if (!Admission.namesConsumer(line)) {
+        if (!CommandFilter.namesConsumer(line)) {
           return List.of(line);
         }
-        Line consumer = Admission.consumer(line);
+        FuzzCommand consumer = CommandFilter.consumer(line);
         if (consumer != null) {
           return List.of(consumer, line);
         }
       }
     }
 
-    private Line line(boolean spoilt) {
-      List<Grammar.Form> forms = random.nextInt(8) == 0 ? everywhere : here;
+    private FuzzCommand line(boolean mutated) {
+      List<Grammar.Form> forms = random.nextInt(8) == 0 ? allForms : focusForms;
       List<String> argv =
           Grammar.arguments(forms.get(random.nextInt(forms.size())), random, values);
       if (random.nextInt(40) == 0) {
         argv.set(0, argv.getFirst().toLowerCase(Locale.ROOT));
       }
-      if (spoilt) {
-        spoil(argv);
+      if (mutated) {
+        mutate(argv);
       }
-      return Line.of(argv.toArray(String[]::new));
+      return FuzzCommand.of(argv.toArray(String[]::new));
     }
 
-    private void spoil(List<String> argv) {
+    private void mutate(List<String> argv) {
       for (int i = random.nextInt(3) == 0 ? 2 : 1; i > 0 && argv.size() > 1; i--) {
-        int place = 1 + random.nextInt(argv.size() - 1);
+        int index = 1 + random.nextInt(argv.size() - 1);
         switch (random.nextInt(9)) {
-          case 0 -> argv.remove(place);
-          case 1 -> argv.add(place, argv.get(place));
+          case 0 -> argv.remove(index);
+          case 1 -> argv.add(index, argv.get(index));
           case 2 -> {
             int other = 1 + random.nextInt(argv.size() - 1);
-            String moved = argv.get(place);
-            argv.set(place, argv.get(other));
+            String moved = argv.get(index);
+            argv.set(index, argv.get(other));
             argv.set(other, moved);
           }
-          case 3 -> argv.add(WORDS[random.nextInt(WORDS.length)]);
-          case 4 -> argv.add(place, WORDS[random.nextInt(WORDS.length)]);
-          case 5 -> argv.add(values.odd());
+          case 3 -> argv.add(KEYWORDS[random.nextInt(KEYWORDS.length)]);
+          case 4 -> argv.add(index, KEYWORDS[random.nextInt(KEYWORDS.length)]);
+          case 5 -> argv.add(values.invalidArgument());
           case 6 -> argv.set(1, values.anyKey());
-          case 7 -> argv.set(place, argv.get(place).toLowerCase(Locale.ROOT));
-          default -> argv.set(place, values.odd());
+          case 7 -> argv.set(index, argv.get(index).toLowerCase(Locale.ROOT));
+          default -> argv.set(index, values.invalidArgument());
         }
       }
     }
   }
 
-  private Step transaction(Random random, Draft draft) {
-    List<Line> lines = new ArrayList<>();
+  private Step transaction(Random random, CommandSource source) {
+    List<FuzzCommand> lines = new ArrayList<>();
     for (int i = 1 + random.nextInt(8); i > 0; i--) {
-      for (Line line : draft.lines()) {
-        boolean remembers = line.name().equals("PFCOUNT") && line.size() == 2; // see Pair
-        if (admission.isQueued(line) && !remembers) {
+      for (FuzzCommand line : source.lines()) {
+        boolean updatesCache =
+            line.name().equals("PFCOUNT") && line.size() == 2; // see DifferentialRunner
+        if (filter.isQueued(line) && !updatesCache) {
           lines.add(line);
         }
       }
@@ -191,70 +196,71 @@ final class Generator {
     return lines.isEmpty() ? Step.REBIRTH : new Step(Kind.TRANSACTION, lines);
   }
 
-  private static Step exchange(Random random, Values values) {
+  private static Step dumpRestore(Random random, ArgumentGenerator values) {
     String from = values.anyKey();
-    while (from.startsWith(Values.TAG + "r")) { // its nodes would end elsewhere than the other's
+    while (from.startsWith(
+        ArgumentGenerator.TAG + "r")) { // stream node boundaries would differ between the two sides
       from = values.anyKey();
     }
     return new Step(
         random.nextBoolean() ? Kind.FROM_THEIRS : Kind.FROM_OURS,
         List.of(
-            Line.of("DUMP", from),
-            Line.of(
+            FuzzCommand.of("DUMP", from),
+            FuzzCommand.of(
                 "RESTORE",
-                random.nextInt(3) == 0 ? from : sameKind(from, random),
+                random.nextInt(3) == 0 ? from : keyOfSameType(from, random),
                 "0",
                 "",
                 "REPLACE")));
   }
 
-  private static String sameKind(String key, Random random) {
+  private static String keyOfSameType(String key, Random random) {
     return key.substring(0, key.length() - 1) + random.nextInt(3);
   }
 
-  private static Line doom(Random random, Values values) {
+  private static FuzzCommand shortTtlCommand(Random random, ArgumentGenerator values) {
     String key = values.anyKey();
     return switch (random.nextInt(4)) {
-      case 0 -> Line.of("SET", values.draw('t'), "short", "PX", "1");
-      case 1 -> Line.of("PSETEX", values.draw('t'), "1", "short");
-      case 2 -> Line.of("GETEX", values.draw('t'), "PX", "1");
-      default -> Line.of("PEXPIRE", key, "1");
+      case 0 -> FuzzCommand.of("SET", values.generate('t'), "short", "PX", "1");
+      case 1 -> FuzzCommand.of("PSETEX", values.generate('t'), "1", "short");
+      case 2 -> FuzzCommand.of("GETEX", values.generate('t'), "PX", "1");
+      default -> FuzzCommand.of("PEXPIRE", key, "1");
     };
   }
 
-  private static Line chance(Random random, Values values) {
+  private static FuzzCommand randomReplyCommand(Random random, ArgumentGenerator values) {
     String count = "" + (random.nextInt(24) - 8);
     return switch (random.nextInt(10)) {
-      case 0 -> Line.of("SPOP", values.draw('s'));
-      case 1 -> Line.of("SPOP", values.draw('s'), count);
-      case 2 -> Line.of("SRANDMEMBER", values.draw('s'));
-      case 3 -> Line.of("SRANDMEMBER", values.draw('s'), count);
-      case 4 -> Line.of("HRANDFIELD", values.draw('h'));
-      case 5 -> Line.of("HRANDFIELD", values.draw('h'), count);
-      case 6 -> Line.of("HRANDFIELD", values.draw('h'), count, "WITHVALUES");
-      case 7 -> Line.of("ZRANDMEMBER", values.draw('z'));
-      case 8 -> Line.of("ZRANDMEMBER", values.draw('z'), count);
-      default -> Line.of("ZRANDMEMBER", values.draw('z'), count, "WITHSCORES");
+      case 0 -> FuzzCommand.of("SPOP", values.generate('s'));
+      case 1 -> FuzzCommand.of("SPOP", values.generate('s'), count);
+      case 2 -> FuzzCommand.of("SRANDMEMBER", values.generate('s'));
+      case 3 -> FuzzCommand.of("SRANDMEMBER", values.generate('s'), count);
+      case 4 -> FuzzCommand.of("HRANDFIELD", values.generate('h'));
+      case 5 -> FuzzCommand.of("HRANDFIELD", values.generate('h'), count);
+      case 6 -> FuzzCommand.of("HRANDFIELD", values.generate('h'), count, "WITHVALUES");
+      case 7 -> FuzzCommand.of("ZRANDMEMBER", values.generate('z'));
+      case 8 -> FuzzCommand.of("ZRANDMEMBER", values.generate('z'), count);
+      default -> FuzzCommand.of("ZRANDMEMBER", values.generate('z'), count, "WITHSCORES");
     };
   }
 
-  private static Line walk(Random random, Values values) {
+  private static FuzzCommand scanCommand(Random random, ArgumentGenerator values) {
     List<String> argv = new ArrayList<>();
     switch (random.nextInt(4)) {
       case 0 -> argv.addAll(List.of("SCAN", "0"));
-      case 1 -> argv.addAll(List.of("SSCAN", values.draw('s'), "0"));
-      case 2 -> argv.addAll(List.of("HSCAN", values.draw('h'), "0"));
-      default -> argv.addAll(List.of("ZSCAN", values.draw('z'), "0"));
+      case 1 -> argv.addAll(List.of("SSCAN", values.generate('s'), "0"));
+      case 2 -> argv.addAll(List.of("HSCAN", values.generate('h'), "0"));
+      default -> argv.addAll(List.of("ZSCAN", values.generate('z'), "0"));
     }
     if (random.nextInt(3) == 0) {
-      argv.addAll(List.of("MATCH", values.draw('P')));
+      argv.addAll(List.of("MATCH", values.generate('P')));
     }
     if (random.nextInt(3) == 0) {
-      argv.addAll(List.of("COUNT", values.draw('n')));
+      argv.addAll(List.of("COUNT", values.generate('n')));
     }
     if (argv.getFirst().equals("SCAN") && random.nextInt(3) == 0) {
       argv.addAll(List.of("TYPE", random.nextBoolean() ? "zset" : "string"));
     }
-    return Line.of(argv.toArray(String[]::new));
+    return FuzzCommand.of(argv.toArray(String[]::new));
   }
 }

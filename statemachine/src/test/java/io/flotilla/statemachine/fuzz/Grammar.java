@@ -12,29 +12,29 @@ import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
 
-/** The forms of commands, by family, as {@code fuzz/commands.txt} has them. */
+/** Command templates by command group, read from {@code fuzz/commands.txt}. */
 final class Grammar {
   private static final String FILE = "/fuzz/commands.txt";
   private static final int MANY = 200;
   private static final int SOME = 20;
   private static final int FEW = 4;
 
-  private final TreeMap<String, List<Form>> families = new TreeMap<>();
+  private final TreeMap<String, List<Form>> commandGroups = new TreeMap<>();
 
-  /** A form: parts that become arguments. */
+  /** A command template: a list of parts that expand to arguments. */
   record Form(List<Part> parts) {}
 
-  /** A part of a form. */
+  /** A part of a template. */
   sealed interface Part {}
 
-  /** A word that stands for itself, or one of several. */
-  record Words(List<String> choices) implements Part {}
+  /** A literal, or a choice of literals. */
+  record Literals(List<String> choices) implements Part {}
 
-  /** Arguments of these kinds, a letter each, in turn, so many times. */
-  record Kinds(String letters, int most) implements Part {}
+  /** A sequence of argument kinds, one letter each, repeated up to {@code maxRepeats} times. */
+  record Kinds(String letters, int maxRepeats) implements Part {}
 
-  /** Parts that are there or not. */
-  record Maybe(List<Part> parts) implements Part {}
+  /** Optional parts. */
+  record OptionalParts(List<Part> parts) implements Part {}
 
   private Grammar() {}
 
@@ -46,103 +46,110 @@ final class Grammar {
         throw new IllegalStateException(FILE + " is missing");
       }
       BufferedReader lines = new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8));
-      List<Form> family = List.of();
+      List<Form> group = List.of();
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {
         if (line.startsWith("[")) {
-          family = new ArrayList<>();
-          grammar.families.put(line.substring(1, line.length() - 1), family);
+          group = new ArrayList<>();
+          grammar.commandGroups.put(line.substring(1, line.length() - 1), group);
         } else if (!line.isBlank() && !line.startsWith("# ") && !line.equals("#")) {
-          family.add(form(line));
+          group.add(form(line));
         }
       }
-    } catch (IOException unreadable) {
-      throw new UncheckedIOException(unreadable);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
     return grammar;
   }
 
-  /** The families' names, in order. */
+  /** The command group names, sorted. */
   List<String> names() {
-    return List.copyOf(families.keySet());
+    return List.copyOf(commandGroups.keySet());
   }
 
-  /** The forms of these families. */
+  /** The templates of the given command groups. */
   List<Form> forms(Collection<String> names) {
     List<Form> forms = new ArrayList<>();
     for (String name : names) {
-      List<Form> family = families.get(name);
-      if (family == null) {
+      List<Form> group = commandGroups.get(name);
+      if (group == null) {
         throw new IllegalArgumentException(
-            "no family '" + name + "'; there are: " + String.join(", ", families.keySet()));
+            "unknown command group '"
+                + name
+                + "'; expected one of: "
+                + String.join(", ", commandGroups.keySet()));
       }
-      forms.addAll(family);
+      forms.addAll(group);
     }
     return forms;
   }
 
   private static Form form(String line) {
     List<Part> parts = new ArrayList<>();
-    List<Part> within = null;
+    List<Part> optionalParts = null;
     for (String each : line.split(" ", -1)) {
-      String word = each;
-      if (word.startsWith("{")) {
-        within = new ArrayList<>();
-        word = word.substring(1);
+      String token = each;
+      if (token.startsWith("{")) {
+        optionalParts = new ArrayList<>();
+        token = token.substring(1);
       }
-      boolean ends = word.endsWith("}");
-      if (ends) {
-        word = word.substring(0, word.length() - 1);
+      boolean closesOptional = token.endsWith("}");
+      if (closesOptional) {
+        token = token.substring(0, token.length() - 1);
       }
-      Part part = part(word, parts.isEmpty());
-      if (within == null) {
+      Part part = part(token, parts.isEmpty());
+      if (optionalParts == null) {
         parts.add(part);
       } else {
-        within.add(part);
-        if (ends) {
-          parts.add(new Maybe(List.copyOf(within)));
-          within = null;
+        optionalParts.add(part);
+        if (closesOptional) {
+          parts.add(new OptionalParts(List.copyOf(optionalParts)));
+          optionalParts = null;
         }
       }
     }
     return new Form(List.copyOf(parts));
   }
 
-  private static Part part(String word, boolean first) {
-    if (word.endsWith("…")) {
-      return new Kinds(word.substring(0, word.length() - 1), MANY);
+  private static Part part(String token, boolean first) {
+    if (token.endsWith("…")) {
+      return new Kinds(token.substring(0, token.length() - 1), MANY);
     }
-    if (word.length() > 1 && word.endsWith("+")) {
-      return new Kinds(word.substring(0, word.length() - 1), FEW);
+    if (token.length() > 1 && token.endsWith("+")) {
+      return new Kinds(token.substring(0, token.length() - 1), FEW);
     }
-    if (word.length() == 1 && !first) {
-      return new Kinds(word, 1);
+    if (token.length() == 1 && !first) {
+      return new Kinds(token, 1);
     }
-    return new Words(List.of(word.split("\\|", -1)));
+    return new Literals(List.of(token.split("\\|", -1)));
   }
 
-  /** The arguments of a form, each drawn by its letter. */
-  static List<String> arguments(Form form, Random random, Values values) {
+  /** Expands a template into arguments, generating each according to its letter. */
+  static List<String> arguments(Form form, Random random, ArgumentGenerator values) {
     List<String> argv = new ArrayList<>();
     form.parts().forEach(part -> add(part, random, values, argv));
     return argv;
   }
 
-  /** How many of at the most so many: seldom a great many, which cost as much as all the rest. */
-  private static int times(int most, Random random) {
-    return 1 + random.nextInt(most == MANY && random.nextInt(5) != 0 ? SOME : most);
+  /**
+   * Picks a repeat count up to {@code maxRepeats}. Large counts are rare because they cost as much
+   * as everything else together.
+   */
+  private static int repeatCount(int maxRepeats, Random random) {
+    return 1 + random.nextInt(maxRepeats == MANY && random.nextInt(5) != 0 ? SOME : maxRepeats);
   }
 
-  private static void add(Part part, Random random, Values values, List<String> argv) {
+  private static void add(Part part, Random random, ArgumentGenerator values, List<String> argv) {
     switch (part) {
-      case Words words -> argv.add(words.choices().get(random.nextInt(words.choices().size())));
+      case Literals literals ->
+          argv.add(literals.choices().get(random.nextInt(literals.choices().size())));
       case Kinds kinds -> {
-        for (int i = times(kinds.most(), random); i > 0; i--) {
-          kinds.letters().chars().forEach(letter -> argv.add(values.draw((char) letter)));
+        for (int i = repeatCount(kinds.maxRepeats(), random); i > 0; i--) {
+          kinds.letters().chars().forEach(letter -> argv.add(values.generate((char) letter)));
         }
       }
-      case Maybe maybe -> {
+      case OptionalParts optional -> {
         if (random.nextInt(5) < 2) {
-          maybe.parts().forEach(each -> add(each, random, values, argv));
+          optional.parts().forEach(each -> add(each, random, values, argv));
         }
       }
     }

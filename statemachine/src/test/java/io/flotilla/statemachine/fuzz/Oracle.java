@@ -3,33 +3,33 @@ package io.flotilla.statemachine.fuzz;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
-/** Whoever is right: commands are said ahead of their answers, which come in order. */
+/** The reference implementation. Commands are pipelined and replies arrive in order. */
 interface Oracle extends AutoCloseable {
-  /** Forgets everything, and goes on in this frame. */
-  void begin(Frame frame);
+  /** Clears all state and applies this configuration. */
+  void reset(CaseConfig config);
 
-  /** Says a command without waiting. */
-  void say(byte[][] argv);
+  /** Buffers a command without waiting for its reply. */
+  void send(byte[][] argv);
 
-  /** Sends what was said. */
+  /** Sends the buffered commands. */
   void flush();
 
-  /** The next answer. */
-  Reply hear();
+  /** Reads the next reply. */
+  Reply receive();
 
-  /** The key events since the last asking. */
+  /** Returns the keyspace notifications since the last call. */
   List<String> events();
 
-  /** Whether PFCOUNT of one key writes what it counted into the value. */
-  boolean remembersCounts();
+  /** Whether single-key PFCOUNT caches the cardinality in the value. */
+  boolean cachesCardinality();
 
-  /** Its time, Unix milliseconds. */
+  /** The oracle's time in Unix milliseconds. */
   long nowMillis();
 
-  /** Lets time pass. */
-  void pass(long millis);
+  /** Advances time. */
+  void advanceTime(long millis);
 
-  /** Whether it still answers. */
+  /** Whether the oracle still responds. */
   boolean isAlive();
 
   @Override

@@ -4,58 +4,58 @@ import io.flotilla.statemachine.transcripts.ServerSubject;
 import io.flotilla.statemachine.transcripts.Transcript;
 import java.util.List;
 
-/** A finding as a person wants it: a transcript, both answers, and what repeats it. */
+/** Formats a finding: a transcript, both replies, and the command that reproduces it. */
 final class Report {
   private Report() {}
 
   /**
-   * The text of a finding.
+   * Formats a finding.
    *
-   * @param oracle whose answers the transcript gets; null leaves it without
+   * @param oracle supplies the replies recorded in the transcript
    */
-  static String of(Fuzzer.Finding finding, List<String> families, RealOracle oracle) {
-    Minimiser.Small small = finding.small();
+  static String of(Fuzzer.Finding finding, List<String> commandGroups, RedisOracle oracle) {
+    Minimizer.MinimizedCase minimized = finding.minimized();
     StringBuilder text = new StringBuilder();
     text.append(
         "---- seed %d (%s): %s, %d steps left of %d, %d runs%n"
             .formatted(
                 finding.seed(),
-                small.frame(),
-                small.difference().signature(),
-                small.steps().size(),
+                minimized.config(),
+                minimized.difference().signature(),
+                minimized.steps().size(),
                 finding.steps(),
-                small.runs()));
-    String commands = transcript(small);
-    text.append(isPlain(small) ? recorded(commands, small.frame(), oracle) : commands);
-    if (!small.steps().getLast().lines().contains(small.difference().line())) {
-      text.append("# it shows in: ").append(small.difference().line()).append('\n');
+                minimized.runs()));
+    String commands = transcript(minimized);
+    text.append(isPlain(minimized) ? recorded(commands, minimized.config(), oracle) : commands);
+    if (!minimized.steps().getLast().lines().contains(minimized.difference().line())) {
+      text.append("# differs at: ").append(minimized.difference().line()).append('\n');
     }
-    small.difference().shown().forEach(line -> text.append("# ").append(line).append('\n'));
-    text.append("again: bin/fuzz --seed ").append(finding.seed()).append(" --commands 1");
-    if (!families.equals(Fuzzer.families())) {
-      text.append(" --families ").append(String.join(",", families));
+    minimized.difference().format().forEach(line -> text.append("# ").append(line).append('\n'));
+    text.append("reproduce: bin/fuzz --seed ").append(finding.seed()).append(" --commands 1");
+    if (!commandGroups.equals(Fuzzer.commandGroups())) {
+      text.append(" --families ").append(String.join(",", commandGroups));
     }
     return text.append('\n').toString();
   }
 
-  /** Whether a transcript can say all of it. */
-  private static boolean isPlain(Minimiser.Small small) {
-    return small.difference().kind() != Difference.Kind.ORACLE
-        && small.steps().stream()
+  /** Whether every step can be expressed in a transcript. */
+  private static boolean isPlain(Minimizer.MinimizedCase minimized) {
+    return minimized.difference().kind() != Difference.Kind.ORACLE
+        && minimized.steps().stream()
             .allMatch(step -> step.kind() == Step.Kind.SAY || step.kind() == Step.Kind.DOOM);
   }
 
-  /** The commands as a transcript has them; what it has no words for stands in prose. */
-  static String transcript(Minimiser.Small small) {
+  /** Formats the commands as a transcript; step kinds that it cannot express become comments. */
+  static String transcript(Minimizer.MinimizedCase minimized) {
     StringBuilder text = new StringBuilder();
-    if (small.frame().listens()) {
+    if (minimized.config().comparesEvents()) {
       text.append("@events on\n");
     }
-    for (Step step : small.steps()) {
+    for (Step step : minimized.steps()) {
       if (step.kind() != Step.Kind.SAY) {
         text.append("# ").append(step.kind()).append('\n');
       }
-      step.lines().forEach(line -> text.append("> ").append(line.shown()).append('\n'));
+      step.lines().forEach(line -> text.append("> ").append(line.formatted()).append('\n'));
       if (step.kind() == Step.Kind.DOOM) {
         text.append("@advance 5ms\n");
       }
@@ -63,11 +63,12 @@ final class Report {
     return text.toString();
   }
 
-  private static String recorded(String commands, Frame frame, RealOracle oracle) {
-    oracle.begin(frame);
-    try (ServerSubject two = oracle.redis().session(2);
-        ServerSubject three = oracle.redis().session(3)) {
-      return Transcript.of(commands).recorded(two, three, Transcript.Judge.ALL);
+  private static String recorded(String commands, CaseConfig config, RedisOracle oracle) {
+    oracle.reset(config);
+    try (ServerSubject resp2Session = oracle.redis().session(2);
+        ServerSubject resp3Session = oracle.redis().session(3)) {
+      return Transcript.of(commands)
+          .recorded(resp2Session, resp3Session, Transcript.CheckFilter.ALL);
     }
   }
 }

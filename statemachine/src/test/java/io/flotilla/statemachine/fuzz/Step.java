@@ -3,58 +3,58 @@ package io.flotilla.statemachine.fuzz;
 import java.util.List;
 
 /**
- * What both sides are told, and how their answers are compared. A test case is a list of steps.
+ * One step of a test case: commands sent to both sides, and the way their replies are compared.
  *
- * @param kind how the lines are said
- * @param lines the commands in it, at least one but for those that have none
+ * @param kind how the commands are run
+ * @param lines the commands; at least one, except for kinds that take none
  */
-record Step(Kind kind, List<Line> lines) {
-  /** How a step is said and compared. */
+record Step(Kind kind, List<FuzzCommand> lines) {
+  /** How a step is run and compared. */
   enum Kind {
     /** One command, whose replies must be the same. */
     SAY,
     /** Commands between MULTI and EXEC. */
     TRANSACTION,
     /**
-     * A command that answers by chance: the same kind and number of elements, each of them there,
-     * and what only one side popped goes on the other too.
+     * A command with a random reply. The type and number of elements must match, each element must
+     * exist, and members popped on only one side are removed on the other.
      */
     CHANCE,
-    /** A cursor's way from 0 to its end: the same elements, in whatever order. */
+    /** A full cursor scan, which must return the same elements in any order. */
     WALK,
-    /** DUMP and RESTORE: both sides restore what the real one dumped. */
+    /** DUMP and RESTORE: both sides restore the oracle's payload. */
     FROM_THEIRS,
-    /** DUMP and RESTORE: both sides restore what ours dumped. */
+    /** DUMP and RESTORE: both sides restore our payload. */
     FROM_OURS,
-    /** A command that gives a short life, and time until it is over. */
+    /** A command that sets a short TTL, followed by a wait until it elapses. */
     DOOM,
-    /** Ours goes on from its own snapshot. */
+    /** Our state machine restarts from its own snapshot. */
     REBIRTH,
-    /** All keys and values are compared. */
+    /** A full comparison of all keys and values. */
     LOOK
   }
 
   static final Step REBIRTH = new Step(Kind.REBIRTH, List.of());
   static final Step LOOK = new Step(Kind.LOOK, List.of());
 
-  static Step say(Line line) {
+  static Step command(FuzzCommand line) {
     return new Step(Kind.SAY, List.of(line));
   }
 
-  /** The same with other lines. */
-  Step with(List<Line> others) {
+  /** Returns a copy with other commands. */
+  Step with(List<FuzzCommand> others) {
     return new Step(kind, others);
   }
 
-  /** Whether it may be said before the answer to the one before it has come. */
+  /** Whether the step may be sent before the previous reply has arrived. */
   boolean isPipelined() {
     return kind == Kind.SAY || kind == Kind.TRANSACTION;
   }
 
-  /** The bytes of its arguments, and their number: what is made small. */
+  /** The size that minimization reduces: the number of arguments plus their bytes. */
   long weight() {
     long weight = 1;
-    for (Line line : lines) {
+    for (FuzzCommand line : lines) {
       for (byte[] argument : line.argv()) {
         weight += 1 + argument.length;
       }

@@ -1,6 +1,6 @@
 /**
- * The differential fuzzer: random commands of all families, asked of the bare machine and of a real
- * Redis, and what differs made small.
+ * Differential fuzzer: runs random commands from all command groups against the bare state machine
+ * and a real Redis, and minimizes any difference.
  */
 @NullMarked
 package io.flotilla.statemachine.fuzz;

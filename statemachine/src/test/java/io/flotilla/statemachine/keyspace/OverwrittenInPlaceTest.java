@@ -13,8 +13,8 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 
 /**
- * A short string is overwritten where it lies. A reply that still waits to be sent must not change
- * by that, nor a command's arguments, which the slow log shows, by what later commands do.
+ * A short string is overwritten in place. That must not alter a reply that has not been sent yet,
+ * or the arguments of an earlier command, which the slow log shows.
  */
 class OverwrittenInPlaceTest {
   private static final byte[] KEY = Ascii.bytes("key");
@@ -31,9 +31,9 @@ class OverwrittenInPlaceTest {
     return Objects.requireNonNull(keyspace.read(KEY, DataType.STRING)).bytes();
   }
 
-  /** Lengths on both sides of what counts as short. */
+  /** Covers lengths on both sides of the short string limit. */
   @Property
-  void neitherWhatWasPutInNorWhatWasGivenOutEverChanges(
+  void overwriteNeverChangesInputOrReturnedArrays(
       @ForAll @IntRange(max = 600) int first, @ForAll @IntRange(max = 600) int second) {
     byte[] putFirst = bytes('a', first);
     byte[] putSecond = bytes('b', second);
@@ -50,14 +50,14 @@ class OverwrittenInPlaceTest {
   }
 
   @Example
-  void aValueOfTheSameLengthKeepsItsKeysDeadlineOnlyIfItIsTold() {
+  void sameLengthOverwriteKeepsTtlOnlyOnRequest() {
     set(bytes('a', 8));
-    keyspace.deadline(KEY, 1_000, "expire");
+    keyspace.setExpiresAt(KEY, 1_000, "expire");
     keyspace.changed(KEY, StringValue.of(bytes('b', 8)));
-    assertThat(keyspace.deadlineMillis(KEY)).isEqualTo(1_000);
+    assertThat(keyspace.expiresAtMillis(KEY)).isEqualTo(1_000);
     assertThat(get()).isEqualTo(bytes('b', 8));
     set(bytes('c', 8));
-    assertThat(keyspace.deadlineMillis(KEY)).isNegative();
+    assertThat(keyspace.expiresAtMillis(KEY)).isNegative();
     assertThat(get()).isEqualTo(bytes('c', 8));
   }
 

@@ -16,7 +16,7 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
 import java.util.Locale;
 
-/** Small clusters and entries for tests; ids tell at a glance what they name. */
+/** Builds small clusters and entries for tests, with easily recognizable ids. */
 final class Clusters {
   private Clusters() {}
 

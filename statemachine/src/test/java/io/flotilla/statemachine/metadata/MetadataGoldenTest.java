@@ -39,11 +39,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Why: what stands in a log or a snapshot must stay readable by every later release, byte for byte.
+ * Log entries and snapshots must stay readable by every later release, byte for byte.
  *
- * <p>The golden file holds one line per entry of a history that uses every kind, and the snapshot
- * at its end. To add a kind, append to {@link #history}, and write a new file under the next
- * level's name with {@code -Dgolden.write=true}; a line that exists is never changed.
+ * <p>The golden file holds one line per entry of a history that uses every kind, followed by the
+ * final snapshot. To add a kind, append to {@link #history}, and write a new file under the next
+ * level's name with {@code -Dgolden.write=true}. Never change an existing line.
  */
 final class MetadataGoldenTest {
   private static String file(int level) {
@@ -174,7 +174,7 @@ final class MetadataGoldenTest {
   }
 
   @Test
-  void theHistoryUsesEveryKind() {
+  void historyUsesEveryKind() {
     Set<ChangeCase> used = EnumSet.noneOf(ChangeCase.class);
     history(MetadataMachine.FEATURE_LEVEL).forEach(e -> used.add(e.getChangeCase()));
     assertThat(used)
@@ -184,14 +184,14 @@ final class MetadataGoldenTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
-  void entriesAndSnapshotHaveTheBytesThatTheyAlwaysHad(int level) throws IOException {
+  void entriesAndSnapshotMatchGoldenBytes(int level) throws IOException {
     MetadataMachine machine = new MetadataMachine();
     List<String> lines = new ArrayList<>();
     long index = 0;
     for (MetadataEntry entry : history(level)) {
       index++;
-      Verdict verdict = machine.apply(index, entry);
-      assertThat(verdict.done()).as("%s: %s", entry.getChangeCase(), verdict).isTrue();
+      ApplyResult result = machine.apply(index, entry);
+      assertThat(result.done()).as("%s: %s", entry.getChangeCase(), result).isTrue();
       lines.add(entry.getChangeCase() + " " + HexFormat.of().formatHex(entry.toByteArray()));
     }
     lines.add("SNAPSHOT " + HexFormat.of().formatHex(MetadataSnapshot.encode(machine.state())));
@@ -203,7 +203,7 @@ final class MetadataGoldenTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
-  void goldenBytesAreStillRead(int level) throws Exception {
+  void goldenBytesAreStillReadable(int level) throws Exception {
     List<String> lines = golden(level);
     MetadataMachine machine = new MetadataMachine();
     for (int i = 0; i < lines.size() - 1; i++) {

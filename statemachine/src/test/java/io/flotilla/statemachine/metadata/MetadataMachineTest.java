@@ -30,22 +30,22 @@ import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: the metadata decides who owns a slot; a change that half happens, or happens twice, would
- * lose data.
+ * The metadata determines slot ownership, so a change that is applied partially or twice would lose
+ * data.
  */
 final class MetadataMachineTest {
   private final MetadataMachine machine = new MetadataMachine();
   private long index;
 
-  private Verdict apply(MetadataEntry entry) {
+  private ApplyResult apply(MetadataEntry entry) {
     MetadataState before = machine.state();
-    Verdict verdict = machine.apply(++index, entry.toByteString().asReadOnlyByteBuffer());
+    ApplyResult result = machine.apply(++index, entry.toByteString().asReadOnlyByteBuffer());
     MetadataInvariants.checkStep(before, machine.state());
-    assertThat(verdict.version()).isEqualTo(machine.version());
-    if (!(verdict instanceof Verdict.Applied)) {
+    assertThat(result.version()).isEqualTo(machine.version());
+    if (!(result instanceof ApplyResult.Applied)) {
       assertThat(machine.state()).isEqualTo(before);
     }
-    return verdict;
+    return result;
   }
 
   private Shard shard(int number) {
@@ -57,7 +57,7 @@ final class MetadataMachineTest {
   }
 
   @Test
-  void aCheckTellsTheDigestAndChangesNothing() {
+  void checkReportsDigestAndChangesNothing() {
     List<String> found = new ArrayList<>();
     MetadataMachine checked =
         new MetadataMachine((id, at, digest) -> found.add(id + "@" + at + " " + digest));
@@ -67,7 +67,7 @@ final class MetadataMachineTest {
             .build();
     checked.apply(1, Clusters.form());
     MetadataState before = checked.state();
-    assertThat(checked.apply(2, check)).isEqualTo(new Verdict.Already(1));
+    assertThat(checked.apply(2, check)).isEqualTo(new ApplyResult.Already(1));
     assertThat(checked.state()).isEqualTo(before);
     MetadataMachine restored =
         MetadataMachine.of(before, (id, at, digest) -> found.add(id + "@" + at + " " + digest));
@@ -82,49 +82,49 @@ final class MetadataMachineTest {
 
   @Test
   void formationHappensOnce() {
-    assertThat(apply(form())).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(form())).isInstanceOf(ApplyResult.Applied.class);
     assertThat(machine.slots().assigned()).isEqualTo(16384);
-    assertThat(apply(form())).isInstanceOf(Verdict.Already.class);
+    assertThat(apply(form())).isInstanceOf(ApplyResult.Already.class);
 
     FormCluster other = form().getFormCluster().toBuilder().setClusterId("d".repeat(40)).build();
     assertThat(apply(MetadataEntry.newBuilder().setFormCluster(other).build()))
-        .isInstanceOf(Verdict.Conflict.class);
+        .isInstanceOf(ApplyResult.Conflict.class);
   }
 
   @Test
-  void formationRefusesASlotMapWithHolesOrOverlaps() {
+  void formationRejectsSlotMapWithGapsOrOverlaps() {
     FormCluster good = form().getFormCluster();
     FormCluster hole = good.toBuilder().removeSlots(1).build();
     FormCluster overlap =
         good.toBuilder().addSlots(good.getSlots(0).toBuilder().setRange(range(0, 0))).build();
 
     assertThat(apply(MetadataEntry.newBuilder().setFormCluster(hole).build()))
-        .isInstanceOf(Verdict.Invalid.class);
+        .isInstanceOf(ApplyResult.Invalid.class);
     assertThat(apply(MetadataEntry.newBuilder().setFormCluster(overlap).build()))
-        .isInstanceOf(Verdict.Invalid.class);
+        .isInstanceOf(ApplyResult.Invalid.class);
     assertThat(machine.formed()).isFalse();
   }
 
   @Test
-  void nothingButFormationAndBarriersIsDoneBeforeFormation() {
-    assertThat(apply(register(4))).isInstanceOf(Verdict.Conflict.class);
+  void unformedClusterAcceptsOnlyFormationAndBarriers() {
+    assertThat(apply(register(4))).isInstanceOf(ApplyResult.Conflict.class);
     assertThat(apply(MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()).build()))
-        .isInstanceOf(Verdict.Already.class);
+        .isInstanceOf(ApplyResult.Already.class);
   }
 
   @Test
-  void aRecordedLeaderNeverGoesBackInTerm() {
+  void recordedLeaderTermNeverDecreases() {
     apply(form());
-    assertThat(apply(recordLeader(0, 5, 2))).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(recordLeader(0, 5, 2))).isInstanceOf(ApplyResult.Applied.class);
     assertThat(machine.epoch()).isEqualTo(2);
-    assertThat(apply(recordLeader(0, 5, 2))).isInstanceOf(Verdict.Already.class);
-    assertThat(apply(recordLeader(0, 5, 3))).isInstanceOf(Verdict.Conflict.class);
-    assertThat(apply(recordLeader(0, 4, 1))).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(recordLeader(0, 5, 2))).isInstanceOf(ApplyResult.Already.class);
+    assertThat(apply(recordLeader(0, 5, 3))).isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(apply(recordLeader(0, 4, 1))).isInstanceOf(ApplyResult.Conflict.class);
     assertThat(shard(0).getLeader()).isEqualTo(nodeId(2));
   }
 
   @Test
-  void theSameLeaderInANewTermIsRecordedWithoutANewEpoch() {
+  void sameLeaderInNewTermKeepsEpoch() {
     apply(form());
     apply(recordLeader(0, 5, 2));
     apply(recordLeader(0, 6, 2));
@@ -133,50 +133,52 @@ final class MetadataMachineTest {
   }
 
   @Test
-  void aReplacedNodeLeavesOnlyWhenNothingNamesItAndNeverComesBack() {
+  void replacedNodeRetiresOnlyWhenUnreferencedAndCannotRejoin() {
     apply(form());
-    assertThat(apply(register(4))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(retire(3))).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(register(4))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(retire(3))).isInstanceOf(ApplyResult.Conflict.class);
     for (int shard = 0; shard < 3; shard++) {
-      assertThat(apply(replaceReplica(shard, 3, 4))).isInstanceOf(Verdict.Applied.class);
-      assertThat(apply(replaceReplica(shard, 3, 4))).isInstanceOf(Verdict.Already.class);
+      assertThat(apply(replaceReplica(shard, 3, 4))).isInstanceOf(ApplyResult.Applied.class);
+      assertThat(apply(replaceReplica(shard, 3, 4))).isInstanceOf(ApplyResult.Already.class);
     }
     assertThat(shard(2).getPreferredLeader())
-        .as("who took the place also takes the preference")
+        .as("the replacement inherits the leader preference")
         .isEqualTo(nodeId(4));
-    assertThat(apply(retire(3))).as("still votes on metadata").isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(retire(3)))
+        .as("still a metadata voter")
+        .isInstanceOf(ApplyResult.Conflict.class);
     apply(changeVoter(4, true));
     apply(changeVoter(3, false));
-    assertThat(apply(retire(3))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(retire(3))).isInstanceOf(Verdict.Already.class);
-    assertThat(apply(register(3))).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(retire(3))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(retire(3))).isInstanceOf(ApplyResult.Already.class);
+    assertThat(apply(register(3))).isInstanceOf(ApplyResult.Conflict.class);
   }
 
   @Test
-  void aNameIsFreeAgainOnceItsNodeIsRetired() {
+  void retiredNodeNameCanBeReused() {
     apply(form());
     apply(register(4));
     apply(retire(4));
     MetadataEntry.Builder again = register(5).toBuilder();
     again.getRegisterNodeBuilder().getNodeBuilder().setName("n4");
-    assertThat(apply(again.build())).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(again.build())).isInstanceOf(ApplyResult.Applied.class);
   }
 
   @Test
-  void whoReplacesANodeMayTakeItsName() {
+  void replacementMayTakeReplacedNodeName() {
     apply(form());
-    assertThat(apply(replacing(4, 3, "n3"))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(replacing(4, 3, "n3"))).isInstanceOf(Verdict.Already.class);
+    assertThat(apply(replacing(4, 3, "n3"))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(replacing(4, 3, "n3"))).isInstanceOf(ApplyResult.Already.class);
     assertThat(Objects.requireNonNull(machine.nodes().get(nodeId(4))).getName()).isEqualTo("n3");
     assertThat(Objects.requireNonNull(machine.nodes().get(nodeId(3))).getName())
         .isEqualTo("n3~a0000000");
     assertThat(apply(replacing(5, 3, "n5")))
         .as("one replacement at a time")
-        .isInstanceOf(Verdict.Conflict.class);
+        .isInstanceOf(ApplyResult.Conflict.class);
     assertThat(apply(replacing(5, 2, "n1")))
-        .as("only the name of whom it replaces")
-        .isInstanceOf(Verdict.Conflict.class);
-    assertThat(apply(replacing(5, 9, "n5"))).isInstanceOf(Verdict.Conflict.class);
+        .as("may only take the replaced node's name")
+        .isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(apply(replacing(5, 9, "n5"))).isInstanceOf(ApplyResult.Conflict.class);
   }
 
   private static MetadataEntry replacing(int node, int old, String name) {
@@ -186,7 +188,7 @@ final class MetadataMachineTest {
   }
 
   @Test
-  void anUpdatedNodeKeepsItsVote() {
+  void updatedNodeRemainsVoter() {
     apply(form());
     MetadataEntry moved =
         MetadataEntry.newBuilder()
@@ -195,90 +197,92 @@ final class MetadataMachineTest {
                     .setNode(
                         Clusters.node(1, false).toBuilder().setClient(Clusters.endpoint(9999))))
             .build();
-    assertThat(apply(moved)).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(moved)).isInstanceOf(ApplyResult.Applied.class);
     assertThat(firstNode().getMetadataVoter()).isTrue();
     assertThat(firstNode().getClient().getPort()).isEqualTo(9999);
-    assertThat(apply(moved)).isInstanceOf(Verdict.Already.class);
+    assertThat(apply(moved)).isInstanceOf(ApplyResult.Already.class);
   }
 
   @Test
-  void aChangeForAnOlderVersionIsRefused() {
+  void changeForStaleVersionIsRejected() {
     apply(form());
     long seen = machine.version();
     apply(recordLeader(0, 1, 1));
     MetadataEntry late = recordLeader(1, 1, 2).toBuilder().setIfVersion(seen).build();
-    assertThat(apply(late)).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(late)).isInstanceOf(ApplyResult.Conflict.class);
     MetadataEntry current =
         recordLeader(1, 1, 2).toBuilder().setIfVersion(machine.version()).build();
-    assertThat(apply(current)).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(current)).isInstanceOf(ApplyResult.Applied.class);
   }
 
   @Test
-  void aMigrationMovesItsSlotsAtTheCommitOnly() {
+  void migrationMovesSlotsOnlyOnCommit() {
     apply(form());
-    assertThat(apply(begin("m1", 100, 200, 0, 1))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(begin("m1", 100, 200, 0, 1))).isInstanceOf(Verdict.Already.class);
+    assertThat(apply(begin("m1", 100, 200, 0, 1))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(begin("m1", 100, 200, 0, 1))).isInstanceOf(ApplyResult.Already.class);
     assertThat(apply(begin("m2", 200, 300, 0, 2)))
         .as("one migration per slot at a time")
-        .isInstanceOf(Verdict.Conflict.class);
-    assertThat(apply(end("m1"))).as("undecided").isInstanceOf(Verdict.Conflict.class);
+        .isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(apply(end("m1"))).as("undecided").isInstanceOf(ApplyResult.Conflict.class);
     assertThat(machine.slots().owner(150)).isEqualTo(0);
 
-    assertThat(apply(decide("m1", true))).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(decide("m1", true))).isInstanceOf(ApplyResult.Applied.class);
     assertThat(machine.slots().owner(150)).isEqualTo(1);
     assertThat(machine.slots().epoch(150)).isEqualTo(machine.epoch());
-    assertThat(apply(decide("m1", true))).isInstanceOf(Verdict.Already.class);
+    assertThat(apply(decide("m1", true))).isInstanceOf(ApplyResult.Already.class);
     assertThat(apply(decide("m1", false)))
         .as("a committed migration cannot be aborted")
-        .isInstanceOf(Verdict.Conflict.class);
-    assertThat(apply(end("m1"))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(end("m1"))).isInstanceOf(Verdict.Already.class);
+        .isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(apply(end("m1"))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(end("m1"))).isInstanceOf(ApplyResult.Already.class);
     assertThat(apply(begin("m1", 100, 200, 1, 0)))
-        .as("ids are not used again")
-        .isInstanceOf(Verdict.Conflict.class);
+        .as("ids are not reused")
+        .isInstanceOf(ApplyResult.Conflict.class);
   }
 
   @Test
-  void anAbortedMigrationMovesNothing() {
+  void abortedMigrationMovesNothing() {
     apply(form());
     apply(begin("m1", 100, 200, 0, 1));
     long epoch = machine.epoch();
-    assertThat(apply(decide("m1", false))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(decide("m1", true))).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(decide("m1", false))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(decide("m1", true))).isInstanceOf(ApplyResult.Conflict.class);
     assertThat(machine.slots().owner(150)).isEqualTo(0);
     assertThat(machine.epoch()).isEqualTo(epoch);
   }
 
   @Test
-  void settingsAreSetByCompareAndSetAndTakenBack() {
+  void settingsSupportCompareAndSetAndRemoval() {
     apply(form());
-    assertThat(apply(setting("maxmemory", "1gb", 0))).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(setting("maxmemory", "1gb", 0))).isInstanceOf(ApplyResult.Applied.class);
     long seen = machine.settingsVersion();
-    assertThat(apply(setting("maxmemory", "2gb", seen))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(setting("maxmemory", "3gb", seen))).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(setting("maxmemory", "2gb", seen))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(setting("maxmemory", "3gb", seen))).isInstanceOf(ApplyResult.Conflict.class);
     assertThat(machine.settings()).containsEntry("maxmemory", "2gb");
     MetadataEntry back =
         MetadataEntry.newBuilder()
             .setPutSetting(PutSetting.newBuilder().setName("maxmemory"))
             .build();
-    assertThat(apply(back)).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(back)).isInstanceOf(ApplyResult.Applied.class);
     assertThat(machine.settings()).isEmpty();
   }
 
   @Test
-  void severalSettingsAreSetTogetherOrNotAtAll() {
+  void multipleSettingsAreSetAtomically() {
     apply(form());
     PutSetting.Builder good = PutSetting.newBuilder().setName("maxmemory").setValue("1gb");
     PutSetting.Builder other = PutSetting.newBuilder().setName("save").setValue("no");
     PutSetting.Builder bad = PutSetting.newBuilder().setName("").setValue("x");
     assertThat(apply(settings(good.clone().addMore(other).addMore(bad))))
-        .isInstanceOf(Verdict.Invalid.class);
+        .isInstanceOf(ApplyResult.Invalid.class);
     assertThat(machine.settings()).isEmpty();
-    assertThat(apply(settings(good.clone().addMore(other)))).isInstanceOf(Verdict.Applied.class);
+    assertThat(apply(settings(good.clone().addMore(other))))
+        .isInstanceOf(ApplyResult.Applied.class);
     assertThat(machine.settings()).containsEntry("maxmemory", "1gb").containsEntry("save", "no");
-    assertThat(apply(settings(good.clone().addMore(other)))).isInstanceOf(Verdict.Already.class);
+    assertThat(apply(settings(good.clone().addMore(other))))
+        .isInstanceOf(ApplyResult.Already.class);
     assertThat(apply(settings(good.clone().addMore(other).setIfSettingsVersion(1).setValue("2gb"))))
-        .isInstanceOf(Verdict.Conflict.class);
+        .isInstanceOf(ApplyResult.Conflict.class);
     assertThat(machine.settings()).containsEntry("maxmemory", "1gb");
   }
 
@@ -287,16 +291,18 @@ final class MetadataMachineTest {
   }
 
   @Test
-  void theFeatureLevelWaitsForTheLastNode() {
+  void featureLevelRequiresSupportFromAllNodes() {
     apply(form());
-    assertThat(apply(level(2))).isInstanceOf(Verdict.Conflict.class);
-    allNodesKnow(2);
-    assertThat(apply(level(2))).isInstanceOf(Verdict.Applied.class);
-    assertThat(apply(level(1))).isInstanceOf(Verdict.Already.class);
-    assertThat(apply(register(4))).as("knows level 1 only").isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(level(2))).isInstanceOf(ApplyResult.Conflict.class);
+    allNodesSupport(2);
+    assertThat(apply(level(2))).isInstanceOf(ApplyResult.Applied.class);
+    assertThat(apply(level(1))).isInstanceOf(ApplyResult.Already.class);
+    assertThat(apply(register(4)))
+        .as("only supports level 1")
+        .isInstanceOf(ApplyResult.Conflict.class);
   }
 
-  private void allNodesKnow(int level) {
+  private void allNodesSupport(int level) {
     for (int n = 1; n <= 3; n++) {
       apply(
           MetadataEntry.newBuilder()
@@ -307,12 +313,12 @@ final class MetadataMachineTest {
     }
   }
 
-  /** Somebody went back to an old program after the cluster had been raised. */
+  /** Simulates a downgrade after the cluster's feature level was raised. */
   @Test
-  void aProgramThatDoesNotKnowTheLevelGoesNoFurther() {
+  void unsupportedFeatureLevelStopsReplica() {
     int tooNew = MetadataMachine.FEATURE_LEVEL + 1;
     apply(form());
-    allNodesKnow(tooNew);
+    allNodesSupport(tooNew);
     assertThatThrownBy(() -> apply(level(tooNew)))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("feature level " + tooNew);
@@ -324,7 +330,7 @@ final class MetadataMachineTest {
   }
 
   @Test
-  void anEntryOfAnUnknownKindStopsTheReplica() {
+  void unknownEntryKindStopsReplica() {
     assertThatThrownBy(() -> machine.apply(1, ByteBuffer.allocate(0)))
         .isInstanceOf(IllegalStateException.class)
         .hasMessageContaining("feature level");
@@ -334,11 +340,11 @@ final class MetadataMachineTest {
   }
 
   @Test
-  void theMetadataGroupKeepsAVoter() {
+  void lastMetadataVoterCannotBeRemoved() {
     apply(form());
     apply(changeVoter(1, false));
     apply(changeVoter(2, false));
-    assertThat(apply(changeVoter(3, false))).isInstanceOf(Verdict.Conflict.class);
+    assertThat(apply(changeVoter(3, false))).isInstanceOf(ApplyResult.Conflict.class);
   }
 
   private static MetadataEntry changeVoter(int node, boolean voter) {

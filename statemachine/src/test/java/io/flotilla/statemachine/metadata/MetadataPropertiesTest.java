@@ -20,9 +20,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.constraints.IntRange;
 
-/**
- * Why: a replica restored from a snapshot must be the same machine as one that replayed the log.
- */
+/** A replica restored from a snapshot must behave exactly like one that replayed the log. */
 final class MetadataPropertiesTest {
 
   @Provide
@@ -30,7 +28,7 @@ final class MetadataPropertiesTest {
     return change().list().ofMinSize(1).ofMaxSize(80);
   }
 
-  /** Few nodes, shards, slots and ids, so that changes meet and contradict one another. */
+  /** Uses few nodes, shards, slots and ids, so that changes overlap and conflict. */
   private static Arbitrary<MetadataEntry> change() {
     Arbitrary<Integer> node = Arbitraries.integers().between(1, 6);
     Arbitrary<Integer> shard = Arbitraries.integers().between(0, 3);
@@ -87,29 +85,28 @@ final class MetadataPropertiesTest {
   }
 
   @Property(tries = 300)
-  void everyStepKeepsTheInvariantsAndASecondTimeChangesNothing(
-      @ForAll("histories") List<MetadataEntry> history) {
+  void everyChangeKeepsInvariantsAndIsIdempotent(@ForAll("histories") List<MetadataEntry> history) {
     MetadataMachine machine = new MetadataMachine();
     machine.apply(1, Clusters.form());
     long index = 1;
     for (MetadataEntry entry : history) {
       MetadataState before = machine.state();
-      Verdict verdict = machine.apply(++index, entry);
+      ApplyResult result = machine.apply(++index, entry);
       MetadataState after = machine.state();
       MetadataInvariants.checkStep(before, after);
-      assertThat(after.equals(before)).isEqualTo(!(verdict instanceof Verdict.Applied));
+      assertThat(after.equals(before)).isEqualTo(!(result instanceof ApplyResult.Applied));
 
-      Verdict again = machine.apply(++index, entry);
+      ApplyResult again = machine.apply(++index, entry);
       assertThat(machine.state()).isEqualTo(after);
-      if (verdict.done()) {
-        assertThat(again).isInstanceOf(Verdict.Already.class);
+      if (result.done()) {
+        assertThat(again).isInstanceOf(ApplyResult.Already.class);
       }
     }
   }
 
   @Property(tries = 200)
-  void aRestoredMachineGoesOnLikeOneThatReplayed(
-      @ForAll("histories") List<MetadataEntry> history, @ForAll @IntRange(max = 80) int cut)
+  void restoredMachineMatchesReplayedMachine(
+      @ForAll("histories") List<MetadataEntry> history, @ForAll @IntRange(max = 80) int snapshotAt)
       throws Exception {
     MetadataMachine replayed = new MetadataMachine();
     MetadataMachine restored = new MetadataMachine();
@@ -117,7 +114,7 @@ final class MetadataPropertiesTest {
     restored.apply(1, Clusters.form());
     long index = 1;
     for (int i = 0; i < history.size(); i++) {
-      if (i == cut % history.size()) {
+      if (i == snapshotAt % history.size()) {
         byte[] snapshot = MetadataSnapshot.encode(restored.state());
         restored = MetadataMachine.of(MetadataSnapshot.decode(snapshot));
       }
@@ -130,7 +127,7 @@ final class MetadataPropertiesTest {
   }
 
   @Property(tries = 300)
-  void aSnapshotWithAFlippedBitIsRefused(
+  void snapshotWithFlippedBitIsRejected(
       @ForAll("histories") List<MetadataEntry> history, @ForAll @IntRange(min = 0) int where) {
     MetadataMachine machine = new MetadataMachine();
     machine.apply(1, Clusters.form());
@@ -146,7 +143,7 @@ final class MetadataPropertiesTest {
   }
 
   @Property(tries = 100)
-  void aSnapshotCutShortIsRefused(@ForAll @IntRange(min = 0) int length) {
+  void truncatedSnapshotIsRejected(@ForAll @IntRange(min = 0) int length) {
     MetadataMachine machine = new MetadataMachine();
     machine.apply(1, Clusters.form());
     byte[] snapshot = MetadataSnapshot.encode(machine.state());

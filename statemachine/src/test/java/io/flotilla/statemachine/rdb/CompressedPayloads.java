@@ -2,11 +2,11 @@ package io.flotilla.statemachine.rdb;
 
 import io.flotilla.statemachine.bytes.ByteSink;
 
-/** RESTORE payloads that stand for far more than their own size. */
+/** RESTORE payloads that expand to far more than their own size. */
 public final class CompressedPayloads {
   private CompressedPayloads() {}
 
-  /** A string of one literal byte and so many back references of 264 bytes each. */
+  /** A string of one literal byte and the given number of 264-byte back references. */
   public static byte[] string(int references) {
     ByteSink payload = new ByteSink(64).u8(RdbType.STRING).u8(0xc3);
     payload.u8(0x80).u32(2 + 3 * references).u8(0x80).u32(1 + 264 * references).u8(0).u8('x');

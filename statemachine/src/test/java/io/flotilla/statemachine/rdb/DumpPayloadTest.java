@@ -28,13 +28,13 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
-/** Payloads come back as what they were, and nothing but a value or a refusal comes of damage. */
+/** Tests that payloads round-trip, and that a corrupt one yields a valid value or is rejected. */
 class DumpPayloadTest {
   static final SipHash HASH = new SipHash(7, 8);
   static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
 
   @Example
-  void theChecksumIsThatOfJones() {
+  void checksumMatchesJonesTestVector() {
     byte[] digits = Ascii.bytes("123456789");
     assertThat(Crc64.update(0, digits, 0, digits.length)).isEqualTo(0xe9c6d914c4b8d9caL);
   }
@@ -56,7 +56,7 @@ class DumpPayloadTest {
       case 2 -> {
         boolean integers = random.nextBoolean();
         byte[] first = integers ? Ascii.bytes("" + random.nextInt(9)) : element(random);
-        SetValue set = SetValue.beginning(HASH, first, size, LIMITS);
+        SetValue set = SetValue.sizedFor(HASH, first, size, LIMITS);
         set.add(first, LIMITS);
         for (int i = 1; i < size; i++) {
           long number = random.nextLong() >> (random.nextInt(3) * 20 + 8);
@@ -65,7 +65,7 @@ class DumpPayloadTest {
         yield set;
       }
       case 3 -> {
-        SortedSetValue set = SortedSetValue.beginning(HASH, size, 1, LIMITS);
+        SortedSetValue set = SortedSetValue.sizedFor(HASH, size, 1, LIMITS);
         for (int i = 0; i < size; i++) {
           double score =
               switch (random.nextInt(6)) {
@@ -84,7 +84,7 @@ class DumpPayloadTest {
           byte[] field = element(random);
           hash.set(field, element(random), LIMITS);
           if (random.nextInt(200) == 0) {
-            hash.deadline(field, 1_700_000_000_000L + random.nextInt(1_000_000));
+            hash.expireAt(field, 1_700_000_000_000L + random.nextInt(1_000_000));
           }
         }
         yield hash;
@@ -109,7 +109,7 @@ class DumpPayloadTest {
     return bytes;
   }
 
-  /** All that a value holds, in an order that its encoding does not move. */
+  /** Returns a value's contents in an order that does not depend on its encoding. */
   static List<String> content(Value value) {
     List<String> content = new ArrayList<>();
     switch (value) {
@@ -126,7 +126,7 @@ class DumpPayloadTest {
                       + " "
                       + Ascii.text(content1)
                       + " "
-                      + hash.deadlineMillis(field)));
+                      + hash.expiresAtMillis(field)));
     }
     if (!(value instanceof ListValue)
         && !(value instanceof StringValue)
@@ -195,7 +195,7 @@ class DumpPayloadTest {
       for (int c = random.nextInt(3); c > 0; c--) {
         StreamConsumer consumer = group.addConsumer(Ascii.bytes("c" + c), 1_700_000_000_000L + c);
         for (int p = random.nextInt(5); p > 0; p--) {
-          group.pend(ids.get(random.nextInt(ids.size())), 1_700_000_000_000L, p, consumer);
+          group.putPending(ids.get(random.nextInt(ids.size())), 1_700_000_000_000L, p, consumer);
         }
       }
     }
@@ -207,10 +207,10 @@ class DumpPayloadTest {
   }
 
   @Property(tries = 500)
-  void aValueComesBackAsItWas(@ForAll long seed) {
+  void valueRoundTrips(@ForAll long seed) {
     Value value = any(new Random(seed));
     byte[] payload = DumpPayload.of(value);
-    assertThat(DumpPayload.isWhole(payload)).isTrue();
+    assertThat(DumpPayload.hasValidFooter(payload)).isTrue();
     Value back = restored(payload);
     assertThat(content(back)).isEqualTo(content(value));
     if (!(value instanceof StringValue)) {
@@ -219,25 +219,25 @@ class DumpPayloadTest {
   }
 
   @Property(tries = 3000)
-  void damageMakesAnotherValueOrIsRefused(@ForAll long seed) {
+  void corruptPayloadYieldsValidValueOrIsRejected(@ForAll long seed) {
     Random random = new Random(seed);
-    List<byte[]> older = OlderForms.payloads();
+    List<byte[]> older = LegacyPayloads.payloads();
     byte[] whole =
         random.nextInt(3) == 0
             ? older.get(random.nextInt(older.size()))
             : DumpPayload.of(any(random));
     byte[] damaged = damaged(whole, random);
-    assertThat(DumpPayload.isWhole(damaged)).isTrue();
+    assertThat(DumpPayload.hasValidFooter(damaged)).isTrue();
     try {
       Value value = restored(damaged);
       assertThat(value.isEmpty()).isFalse();
       assertThat(content(restored(DumpPayload.of(value)))).isEqualTo(content(value));
-    } catch (CorruptException refused) {
-      assertThat(refused).hasMessageMatching("(?s).+");
+    } catch (CorruptException rejected) {
+      assertThat(rejected).hasMessageMatching("(?s).+");
     }
   }
 
-  /** Some bytes other than they were, with a checksum that knows nothing of it. */
+  /** Corrupts a few bytes and recomputes the checksum. */
   private static byte[] damaged(byte[] payload, Random random) {
     byte[] value = Arrays.copyOf(payload, payload.length - 10);
     for (int i = 1 + random.nextInt(3); i > 0 && value.length > 0; i--) {
@@ -255,13 +255,13 @@ class DumpPayloadTest {
         }
       }
     }
-    return OlderForms.payload(value);
+    return LegacyPayloads.payload(value);
   }
 
   @Example
-  void olderFormsAreRead() {
+  void legacyEncodingsAreRead() {
     List<String> contents = new ArrayList<>();
-    for (byte[] payload : OlderForms.payloads()) {
+    for (byte[] payload : LegacyPayloads.payloads()) {
       contents.add(restored(payload).type() + " " + content(restored(payload)));
     }
     assertThat(contents)
@@ -285,16 +285,16 @@ class DumpPayloadTest {
   }
 
   @Example
-  void aCompressedBombIsRefusedBeforeItIsExpanded() {
+  void compressionBombIsRejectedBeforeExpansion() {
     ByteSink sink = new ByteSink(64);
     sink.u8(RdbType.STRING).u8(0xc3).u8(3).u8(0x80).u32(Integer.MAX_VALUE).u8(0).u8('a').u8(0);
-    assertThatThrownBy(() -> restored(OlderForms.payload(sink.toByteArray())))
+    assertThatThrownBy(() -> restored(LegacyPayloads.payload(sink.toByteArray())))
         .isInstanceOf(CorruptException.class)
         .hasMessageContaining("compressed");
   }
 
   @Example
-  void emptyCollectionsDoublesAndModulesAreRefused() {
+  void emptyCollectionsDuplicatesAndModulesAreRejected() {
     for (String value :
         List.of(
             "\u0001\u0000",
@@ -311,7 +311,7 @@ class DumpPayloadTest {
             "\u0008\u0000",
             "\u00ff",
             "")) {
-      assertThatThrownBy(() -> restored(OlderForms.payload(Ascii.bytes(value))))
+      assertThatThrownBy(() -> restored(LegacyPayloads.payload(Ascii.bytes(value))))
           .as(value)
           .isInstanceOf(CorruptException.class);
     }

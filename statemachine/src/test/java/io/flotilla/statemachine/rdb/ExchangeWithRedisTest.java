@@ -14,7 +14,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Payloads go to a real Redis and come back from it, and mean the same on both sides. */
+/** Tests that payloads round-trip through a real Redis with the same contents. */
 class ExchangeWithRedisTest {
   private static final int VALUES = 400;
 
@@ -27,20 +27,20 @@ class ExchangeWithRedisTest {
     int exchanged = 0;
     try (RealRedis redis = RealRedis.start();
         RespConnection client = redis.connect()) {
-      client.ask("CONFIG", "SET", "sanitize-dump-payload", "yes");
+      client.call("CONFIG", "SET", "sanitize-dump-payload", "yes");
       for (int i = 0; i < VALUES; i++) {
         Value value = DumpPayloadTest.any(random);
-        if (value instanceof HashValue hash && hash.deadlines() > 0) {
-          continue; // of Redis 7.4
+        if (value instanceof HashValue hash && hash.expiringFields() > 0) {
+          continue; // requires Redis 7.4
         }
         byte[] ours = DumpPayload.of(value);
         byte[] key = Ascii.bytes("key:" + i);
         Reply stored =
-            client.ask(new byte[][] {Ascii.bytes("RESTORE"), key, Ascii.bytes("0"), ours});
+            client.call(new byte[][] {Ascii.bytes("RESTORE"), key, Ascii.bytes("0"), ours});
         assertThat(stored).as("value %s, seed %s", i, seed).isEqualTo(Reply.OK);
-        Reply dumped = client.ask(new byte[][] {Ascii.bytes("DUMP"), key});
+        Reply dumped = client.call(new byte[][] {Ascii.bytes("DUMP"), key});
         byte[] theirs = ((Reply.Bulk) dumped).bytes();
-        assertThat(DumpPayload.isWhole(theirs)).isTrue();
+        assertThat(DumpPayload.hasValidFooter(theirs)).isTrue();
         Value back = DumpPayloadTest.restored(theirs);
         assertThat(DumpPayloadTest.content(back))
             .as("value %s, seed %s", i, seed)

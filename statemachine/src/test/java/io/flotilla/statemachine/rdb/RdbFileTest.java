@@ -27,30 +27,30 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Files that a real Redis has written, and one put together here, of every part that there is. */
+/** Reads files written by a real Redis, and a handcrafted file with every record type. */
 class RdbFileTest {
-  /** Writes down what it hears. */
-  private static class Heard implements RdbFile.Listener {
+  /** Records all listener callbacks. */
+  private static class RecordingListener implements RdbFile.Listener {
     final Map<String, String> about = new HashMap<>();
     final Map<String, List<String>> contents = new HashMap<>();
-    final Map<String, Long> deadlines = new HashMap<>();
+    final Map<String, Long> expirations = new HashMap<>();
     final List<String> others = new ArrayList<>();
 
     @Override
-    public void about(String name, byte[] value) {
+    public void aux(String name, byte[] value) {
       about.put(name, Ascii.text(value));
     }
 
     @Override
-    public void sizes(long keys, long withDeadline) {
-      others.add("sizes " + keys + " " + withDeadline);
+    public void sizes(long keys, long expires) {
+      others.add("sizes " + keys + " " + expires);
     }
 
     @Override
-    public void key(long database, byte[] key, Value value, long deadlineMillis) {
+    public void key(long database, byte[] key, Value value, long expiresAtMillis) {
       assertThat(contents.put(database + ":" + Ascii.text(key), DumpPayloadTest.content(value)))
           .isNull();
-      deadlines.put(Ascii.text(key), deadlineMillis);
+      expirations.put(Ascii.text(key), expiresAtMillis);
     }
 
     @Override
@@ -59,8 +59,8 @@ class RdbFileTest {
     }
 
     @Override
-    public void skipped(long database, byte[] key, String why) {
-      others.add("skipped " + database + ":" + Ascii.text(key) + " " + why);
+    public void skipped(long database, byte[] key, String reason) {
+      others.add("skipped " + database + ":" + Ascii.text(key) + " " + reason);
     }
 
     @Override
@@ -69,29 +69,29 @@ class RdbFileTest {
     }
   }
 
-  private static Heard read(byte[] file) throws IOException {
-    Heard heard = new Heard();
+  private static RecordingListener read(byte[] file) throws IOException {
+    RecordingListener recorded = new RecordingListener();
     new RdbFile(new ByteArrayInputStream(file), DumpPayloadTest.HASH, DumpPayloadTest.LIMITS)
-        .read(heard);
-    return heard;
+        .read(recorded);
+    return recorded;
   }
 
   @Test
   @Tag("slow")
-  void whatARealRedisSavesIsRead() throws IOException {
+  void readsFileSavedByRealRedis() throws IOException {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
     long seed = TestSeed.get();
-    System.out.println("What a real Redis saves: seed " + seed + " (-Dtests.seed)");
+    System.out.println("Real Redis RDB test: seed " + seed + " (-Dtests.seed)");
     Random random = new Random(seed);
     for (String policy : List.of("noeviction", "allkeys-lru", "allkeys-lfu")) {
       Map<String, List<String>> expected = new HashMap<>();
       try (RealRedis redis = RealRedis.start();
           RespConnection client = redis.connect()) {
-        client.ask("CONFIG", "SET", "maxmemory-policy", policy);
+        client.call("CONFIG", "SET", "maxmemory-policy", policy);
         for (int i = 0; i < 150; i++) {
           Value value = DumpPayloadTest.any(random);
-          if (value instanceof HashValue hash && hash.deadlines() > 0) {
-            continue; // of Redis 7.4
+          if (value instanceof HashValue hash && hash.expiringFields() > 0) {
+            continue; // requires Redis 7.4
           }
           byte[] key = Ascii.bytes("key:" + i);
           String ttl = i % 3 == 0 ? "" + (4_000_000_000_000L + i) : "0";
@@ -102,39 +102,39 @@ class RdbFileTest {
             DumpPayload.of(value),
             Ascii.bytes("ABSTTL")
           };
-          assertThat(client.ask(restore)).as("seed %s", seed).isEqualTo(Reply.OK);
+          assertThat(client.call(restore)).as("seed %s", seed).isEqualTo(Reply.OK);
           expected.put("0:key:" + i, DumpPayloadTest.content(value));
         }
-        client.ask("XADD", "stream", "1-1", "f", "v");
-        client.ask("XGROUP", "CREATE", "stream", "group", "0");
-        client.ask("XREADGROUP", "GROUP", "group", "me", "STREAMS", "stream", ">");
+        client.call("XADD", "stream", "1-1", "f", "v");
+        client.call("XGROUP", "CREATE", "stream", "group", "0");
+        client.call("XREADGROUP", "GROUP", "group", "me", "STREAMS", "stream", ">");
         String library =
             "#!lua name=lib\nredis.register_function('f', function(keys, args) return 1 end)";
-        client.ask("FUNCTION", "LOAD", library);
-        assertThat(client.ask("SAVE")).isEqualTo(Reply.OK);
-        Reply.Array directory = (Reply.Array) client.ask("CONFIG", "GET", "dir");
+        client.call("FUNCTION", "LOAD", library);
+        assertThat(client.call("SAVE")).isEqualTo(Reply.OK);
+        Reply.Array directory = (Reply.Array) client.call("CONFIG", "GET", "dir");
         String path = Ascii.text(((Reply.Bulk) directory.elements().get(1)).bytes());
-        Heard heard = read(Files.readAllBytes(Path.of(path, "dump.rdb")));
-        assertThat(heard.contents.remove("0:stream"))
+        RecordingListener recorded = read(Files.readAllBytes(Path.of(path, "dump.rdb")));
+        assertThat(recorded.contents.remove("0:stream"))
             .contains("1-1 0-0 1", "entry 1-1 f v", "group group 1-1 1")
             .anyMatch(each -> each.startsWith("pending of group me: 1-1 "));
-        assertThat(heard.contents).as("seed %s", seed).isEqualTo(expected);
-        assertThat(heard.about).containsEntry("redis-ver", redis.version());
-        assertThat(heard.others)
+        assertThat(recorded.contents).as("seed %s", seed).isEqualTo(expected);
+        assertThat(recorded.about).containsEntry("redis-ver", redis.version());
+        assertThat(recorded.others)
             .contains("functions " + library)
             .anyMatch(each -> each.startsWith("sizes " + (expected.size() + 1) + " "));
         expected
             .keySet()
             .forEach(name -> {
               int number = Integer.parseInt(name.substring("0:key:".length()));
-              assertThat(heard.deadlines.get("key:" + number))
+              assertThat(recorded.expirations.get("key:" + number))
                   .isEqualTo(number % 3 == 0 ? 4_000_000_000_000L + number : -1);
             });
       }
     }
   }
 
-  /** A file with every part, and its checksum. */
+  /** Builds a file from the given records and appends its checksum. */
   private static byte[] file(String version, String... parts) {
     String header = version.startsWith("VALKEY") ? version : "REDIS" + version;
     byte[] bytes = Ascii.bytes(header + String.join("", parts));
@@ -148,7 +148,7 @@ class RdbFileTest {
   private static final String[] PARTS = {
     "\u00fa\u0009redis-ver\u00057.9.9",
     "\u00f5\u0003lib",
-    // a module's: id of the name below, when = an unsigned 2; signed, double, float, string, end
+    // module aux data: ID of the name below, when = unsigned 2; signed, double, float, string, end
     "\u00f7\u0081"
         + "\u0000\u0010\u0083\u0010Q\u0087 \u0001"
         + "\u0002\u0002"
@@ -164,13 +164,14 @@ class RdbFileTest {
   };
 
   @Test
-  void everyPartIsRead() throws IOException {
-    Heard heard = read(file("0011", PARTS));
-    assertThat(heard.about).containsExactlyEntriesOf(Map.of("redis-ver", "7.9.9"));
-    assertThat(heard.contents)
+  void readsEveryRecordType() throws IOException {
+    RecordingListener recorded = read(file("0011", PARTS));
+    assertThat(recorded.about).containsExactlyEntriesOf(Map.of("redis-ver", "7.9.9"));
+    assertThat(recorded.contents)
         .isEqualTo(Map.of("3:a", List.of("v"), "3:b", List.of("w"), "3:c", List.of("x")));
-    assertThat(heard.deadlines).isEqualTo(Map.of("a", 0x0101010101010101L, "b", 2000L, "c", -1L));
-    assertThat(heard.others)
+    assertThat(recorded.expirations)
+        .isEqualTo(Map.of("a", 0x0101010101010101L, "b", 2000L, "c", -1L));
+    assertThat(recorded.others)
         .containsExactly(
             "functions lib",
             "skipped of ABCDEFGHI",
@@ -179,14 +180,16 @@ class RdbFileTest {
   }
 
   @Test
-  void damageAndOtherVersionsAreRefused() throws IOException {
+  void rejectsCorruptionAndInvalidVersions() throws IOException {
     byte[] whole = file("0011", PARTS);
     for (int i = 0; i < whole.length; i++) {
       byte[] damaged = whole.clone();
       damaged[i] ^= 0x10;
-      byte[] cut = Arrays.copyOf(whole, i);
+      byte[] truncated = Arrays.copyOf(whole, i);
       assertThatThrownBy(() -> read(damaged)).as("byte " + i).isInstanceOf(CorruptException.class);
-      assertThatThrownBy(() -> read(cut)).as("cut at " + i).isInstanceOf(CorruptException.class);
+      assertThatThrownBy(() -> read(truncated))
+          .as("truncated at " + i)
+          .isInstanceOf(CorruptException.class);
     }
     for (String version : List.of("0000", "0080", "abcd", "VALKEY011", "VALKEY08x")) {
       assertThatThrownBy(() -> read(file(version, PARTS))).isInstanceOf(CorruptException.class);
@@ -199,39 +202,38 @@ class RdbFileTest {
   }
 
   @Test
-  void aReaderGoesOnBehindAnyKeyAndTheChecksumStillCoversTheWholeFile() throws IOException {
+  void resumesAfterAnyKeyAndVerifiesWholeFileChecksum() throws IOException {
     byte[] whole = file("0011", PARTS);
-    List<RdbFile.Place> places = new ArrayList<>();
+    List<RdbFile.Position> positions = new ArrayList<>();
     RdbFile reader =
         new RdbFile(new ByteArrayInputStream(whole), DumpPayloadTest.HASH, DumpPayloadTest.LIMITS);
     reader.read(
-        new Heard() {
+        new RecordingListener() {
           @Override
-          public void key(long database, byte[] key, Value value, long deadlineMillis) {
-            places.add(reader.place());
+          public void key(long database, byte[] key, Value value, long expiresAtMillis) {
+            positions.add(reader.position());
           }
         });
-    assertThat(places).hasSize(3).extracting(RdbFile.Place::database).containsOnly(3L);
-    for (int i = 0; i < places.size(); i++) {
-      RdbFile.Place from = places.get(i);
+    assertThat(positions).hasSize(3).extracting(RdbFile.Position::database).containsOnly(3L);
+    for (int i = 0; i < positions.size(); i++) {
+      RdbFile.Position from = positions.get(i);
       byte[] rest = Arrays.copyOfRange(whole, (int) from.offset(), whole.length);
-      Heard heard = new Heard();
-      rest(rest, from).read(heard);
-      assertThat(heard.contents).hasSize(2 - i);
+      RecordingListener recorded = new RecordingListener();
+      rest(rest, from).read(recorded);
+      assertThat(recorded.contents).hasSize(2 - i);
       rest[rest.length - 1] ^= 1;
-      assertThatThrownBy(() -> rest(rest, from).read(new Heard()))
-          .hasMessage(
-              "the checksum of the RDB file does not match its bytes (at byte %d)", whole.length);
+      assertThatThrownBy(() -> rest(rest, from).read(new RecordingListener()))
+          .hasMessage("RDB file checksum mismatch (at byte %d)", whole.length);
     }
   }
 
-  private static RdbFile rest(byte[] rest, RdbFile.Place from) {
+  private static RdbFile rest(byte[] rest, RdbFile.Position from) {
     return new RdbFile(
         new ByteArrayInputStream(rest), from, DumpPayloadTest.HASH, DumpPayloadTest.LIMITS);
   }
 
   @Test
-  void aFileThatWasCutOffIsToldAsSuchWithThePlace() {
+  void reportsTruncationWithOffset() {
     byte[] whole = file("0011", PARTS);
     assertThatThrownBy(() -> read(Arrays.copyOf(whole, 60)))
         .isInstanceOf(CorruptException.class)
@@ -240,9 +242,9 @@ class RdbFileTest {
     assertThatThrownBy(() -> read(new byte[0])).hasMessage("the file is empty (at byte 0)");
   }
 
-  /** redis-cli --rdb - leaves its end mark there, editors a newline. Redis reads neither. */
+  /** redis-cli --rdb - leaves its end marker there, and editors a newline. Redis ignores both. */
   @Test
-  void whatStandsBehindTheEndIsNotRead() throws IOException {
+  void ignoresTrailingBytes() throws IOException {
     byte[] whole = file("0011", PARTS);
     for (int more : new int[] {1, 40}) {
       assertThat(read(Arrays.copyOf(whole, whole.length + more)).contents).hasSize(3);
@@ -253,21 +255,21 @@ class RdbFileTest {
 
   private static final String KEY = "\u0000\u0001a\u0001v";
 
-  /** What Redis 8.6 and later and Valkey 9 write differs from before in its header. */
+  /** Redis 8.6 and later and Valkey 9 write new version numbers in the header. */
   @Test
-  void theVersionInTheHeaderRefusesNothing() throws IOException {
+  void acceptsNewerHeaderVersions() throws IOException {
     for (String version : List.of("0013", "0017", "VALKEY080", "VALKEY082")) {
       assertThat(read(file(version, KEY)).contents).as(version).containsOnlyKeys("0:a");
     }
   }
 
   @Test
-  void hashesWithDeadlinesAreReadAsEachVersionWritesThem() throws IOException {
+  void readsFieldTtlsInEveryFormat() throws IOException {
     String time = "\u0001\u0000\u0000\u0000\u0001\u0000\u0000\u0000";
-    String valkeys =
+    String valkeyHash =
         "\u0016\u0001h\u0002\u0001f\u0001v" + time + "\u0001g\u0001w" + "\u00ff".repeat(8);
     List<String> expected = List.of("f v 4294967297", "g w -1");
-    assertThat(read(file("VALKEY080", valkeys)).contents).isEqualTo(Map.of("0:h", expected));
+    assertThat(read(file("VALKEY080", valkeyHash)).contents).isEqualTo(Map.of("0:h", expected));
     String early =
         "\u0016\u0001h\u0002\u0081" + reversed(time) + "\u0001f\u0001v\u0000\u0001g\u0001w";
     assertThat(read(file("0012", early)).contents).isEqualTo(Map.of("0:h", expected));
@@ -281,34 +283,34 @@ class RdbFileTest {
     return new StringBuilder(text).reverse().toString();
   }
 
-  /** Since Redis 8.6 every stream is of a kind of its own, whether it uses what is new or not. */
+  /** Since Redis 8.6, every stream uses a new type, even without the new features. */
   @Test
-  void streamsOfTheNewestVersionsAreRead() throws IOException {
+  void readsNewestStreamTypes() throws IOException {
     // no entry, last 5-0, first 0-0, deleted 5-0, 3 added; a group g at 5-0 that has read 3
     String stream =
         "\u0000\u0000\u0005\u0000\u0000\u0000\u0005\u0000\u0003\u0001\u0001g\u0005\u0000\u0003";
     String id = "\u0000".repeat(7) + "\u0004" + "\u0000".repeat(8);
-    // one pending entry that was delivered at 1, twice; a consumer c who has none
+    // one pending entry, delivered twice, last at time 1; a consumer c with none
     String pending = "\u0001" + id + "\u0001" + "\u0000".repeat(7) + "\u0002";
     String consumer = "\u0001\u0001c" + "\u0000".repeat(16) + "\u0000";
     String producers = "\n\n\u0001\u0001p\u0001\u0001i\u0004\u0000\u0001\u0000";
-    Heard heard =
+    RecordingListener recorded =
         read(
             file(
                 "0014",
                 "\u001a\u0001s" + stream + "\u0000" + consumer + producers,
                 "\u001b\u0001t" + stream + pending + consumer + "\u0001" + id + producers,
                 KEY));
-    assertThat(heard.contents).containsOnlyKeys("0:s", "0:t", "0:a");
-    assertThat(heard.contents.get("0:s")).contains("5-0 5-0 3", "group g 5-0 3");
-    assertThat(heard.contents.get("0:t"))
-        .as("an entry that its consumer released waits on, with the first consumer there is")
+    assertThat(recorded.contents).containsOnlyKeys("0:s", "0:t", "0:a");
+    assertThat(recorded.contents.get("0:s")).contains("5-0 5-0 3", "group g 5-0 3");
+    assertThat(recorded.contents.get("0:t"))
+        .as("an entry released by its consumer stays pending with the first consumer")
         .contains("pending of g c: 4-0 1 2");
   }
 
-  /** Redis 8.10 writes the fields that many hashes have in common once. */
+  /** Redis 8.10 writes the field names shared by many hashes only once. */
   @Test
-  void hashesThatShareTheirFieldsAreHashes() throws IOException {
+  void readsTemplatedHashes() throws IOException {
     String template = "\u00f2\u0005\u0002\u0001f\u0001g";
     String packed = "\u0005\u0001\u0081v\u0002\u0081w\u0002";
     String blob =
@@ -319,20 +321,20 @@ class RdbFileTest {
     assertThat(read(file("0016", template, small, large)).contents)
         .isEqualTo(Map.of("0:s", expected, "0:l", expected));
     assertThatThrownBy(() -> read(file("0016", large)))
-        .hasMessageStartingWith("a hash whose fields stand farther ahead");
+        .hasMessageStartingWith("hash uses a field template that precedes the resume position");
   }
 
   @Test
-  void whatThereIsNotHereIsSteppedOver() throws IOException {
+  void skipsUnsupportedRecords() throws IOException {
     String array =
         "\u001c\u0001r\u0003\u0001\u0007"
             + "\u0000\u0000\u0001x"
             + ("\u0001\u0001" + "n".repeat(8))
             + ("\u0002\u0002" + "d".repeat(8));
     String metadata = "\u00f3\u0001kmet\u0002\u0005\u0000";
-    Heard heard = read(file("0014", array, metadata + KEY));
-    assertThat(heard.contents).containsOnlyKeys("0:a");
-    assertThat(heard.others).containsExactly("skipped 0:r an array, which Redis 8.8 introduced");
+    RecordingListener recorded = read(file("0014", array, metadata + KEY));
+    assertThat(recorded.contents).containsOnlyKeys("0:a");
+    assertThat(recorded.others).containsExactly("skipped 0:r an array, which Redis 8.8 introduced");
     String slots = "\u00f3\u0003job\u0002\u0001\u0002\u0005\u0007";
     assertThat(read(file("VALKEY080", slots, KEY)).contents).containsOnlyKeys("0:a");
     String function = "\u00f6\u0003lib\u0003LUA\u0001\u0004text\u0004code";
@@ -341,43 +343,42 @@ class RdbFileTest {
   }
 
   @Test
-  void aKindThatIsNotKnownIsToldWithItsKey() {
+  void reportsUnknownTypeWithKey() {
     assertThatThrownBy(() -> read(file("0017", "$\u0003key")))
-        .hasMessageStartingWith(
-            "the key \"key\" has a value of the kind 36, which there is not here");
+        .hasMessageStartingWith("key \"key\" has value type 36, which Flotilla does not support");
     assertThatThrownBy(() -> read(file("0011", "kxx")))
-        .hasMessageStartingWith("a part of the kind 107, which neither Redis nor Valkey has");
+        .hasMessageStartingWith("unknown opcode 107, which neither Redis nor Valkey uses");
   }
 
-  // ---------------------------------------------------------------- odd values
+  // ---------------------------------------------------------------- invalid values
 
-  /** Old versions of Redis have left such values behind, and it loads them. */
+  /** Old Redis versions could write such values, and Redis loads them. */
   @Test
-  void oneOddValueCostsNoOther() throws IOException {
-    Heard heard =
+  void invalidValueSkipsOnlyItsKey() throws IOException {
+    RecordingListener recorded =
         read(
             file(
                 "0009",
-                "\u0001\u0001e\u0000", // a list of nothing
-                "\u0002\u0001d\u0002\u0001m\u0001m", // a set with a member twice
+                "\u0001\u0001e\u0000", // an empty list
+                "\u0002\u0001d\u0002\u0001m\u0001m", // a set with a duplicate member
                 "\u0004\u0001h\u0002\u0001f\u0001v\u0001f\u0001w",
-                "\u0003\u0001z\u0002\u0001m\u00fd\u0001n\u00011", // a score that is none
-                "\u0010\u0001p\u0003...", // a listpack that is none
+                "\u0003\u0001z\u0002\u0001m\u00fd\u0001n\u00011", // a NaN score
+                "\u0010\u0001p\u0003...", // an invalid listpack
                 "\u0000\u0001l\u00c3\u0003\u0080\bX;\u0001...", // 140 000 001 bytes
                 KEY));
-    assertThat(heard.contents).containsOnlyKeys("0:a");
-    assertThat(heard.others)
+    assertThat(recorded.contents).containsOnlyKeys("0:a");
+    assertThat(recorded.others)
         .containsExactly(
-            "skipped 0:d a member comes twice",
-            "skipped 0:h a member comes twice",
-            "skipped 0:z a score that is no number",
-            "skipped 0:p a listpack without a header",
-            "skipped 0:l a string of 140000001 bytes; the most is 134217728");
+            "skipped 0:d duplicate member",
+            "skipped 0:h duplicate member",
+            "skipped 0:z score is not a number",
+            "skipped 0:p listpack has no header",
+            "skipped 0:l string of 140000001 bytes exceeds the limit of 134217728");
   }
 
-  /** A stream that says 2 entries and has 1, as versions before 7.2 could leave it behind. */
+  /** A stream that declares 2 entries but has 1, as versions before 7.2 could write. */
   @Test
-  void aStreamHasTheEntriesThatItHas() throws IOException {
+  void streamEntriesOverrideWrongCount() throws IOException {
     byte[] file =
         Base64.getDecoder()
             .decode(
@@ -387,9 +388,9 @@ class RdbFileTest {
     assertThat(read(file).contents.get("0:st")).contains("entry 5-0 f v");
   }
 
-  /** The strings of one value may be more together than any of them may be. */
+  /** The strings of one value may together exceed the limit for a single string. */
   @Test
-  void aLargeValueOfManyCompressedStringsIsNotDamaged() {
+  void acceptsLargeValueOfManyCompressedStrings() {
     int repeats = 270_000;
     ByteSink sink = new ByteSink(3 * repeats + 20);
     for (int strings = 0; strings < 2; strings++) {

@@ -18,30 +18,32 @@ import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** A file that is made in parts is one file, and a large value needs no room of its own size. */
+/**
+ * Tests that the output of several key writers forms one file, and that large values are streamed.
+ */
 class RdbFileWriterTest {
-  /** What a reader finds: a key's payload and deadline. */
-  private static final class Found implements RdbFile.Listener {
+  /** Records each key's value and expiration time. */
+  private static final class RecordingListener implements RdbFile.Listener {
     final Map<String, String> about = new HashMap<>();
     final Map<String, Value> values = new HashMap<>();
-    final Map<String, Long> deadlines = new HashMap<>();
+    final Map<String, Long> expirations = new HashMap<>();
     long keys;
 
     @Override
-    public void about(String name, byte[] value) {
+    public void aux(String name, byte[] value) {
       about.put(name, Ascii.text(value));
     }
 
     @Override
-    public void sizes(long announced, long withDeadline) {
+    public void sizes(long announced, long expires) {
       keys = announced;
     }
 
     @Override
-    public void key(long database, byte[] key, Value value, long deadlineMillis) {
+    public void key(long database, byte[] key, Value value, long expiresAtMillis) {
       assertThat(database).isZero();
       values.put(Ascii.text(key), value);
-      deadlines.put(Ascii.text(key), deadlineMillis);
+      expirations.put(Ascii.text(key), expiresAtMillis);
     }
 
     @Override
@@ -50,8 +52,8 @@ class RdbFileWriterTest {
     }
 
     @Override
-    public void skipped(long database, byte[] key, String why) {
-      throw new AssertionError(why);
+    public void skipped(long database, byte[] key, String reason) {
+      throw new AssertionError(reason);
     }
 
     @Override
@@ -60,8 +62,8 @@ class RdbFileWriterTest {
     }
   }
 
-  private static Found read(byte[] file) throws IOException {
-    Found found = new Found();
+  private static RecordingListener read(byte[] file) throws IOException {
+    RecordingListener found = new RecordingListener();
     new RdbFile(new ByteArrayInputStream(file), DumpPayloadTest.HASH, DumpPayloadTest.LIMITS)
         .read(found);
     return found;
@@ -76,14 +78,14 @@ class RdbFileWriterTest {
   }
 
   @Test
-  void whatSeveralHaveWrittenIsOneFile() throws IOException {
+  void outputOfSeveralWritersFormsOneFile() throws IOException {
     long seed = TestSeed.get();
     Random random = new Random(seed);
     Map<String, Value> values = new HashMap<>();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     RdbFileWriter file = new RdbFileWriter(bytes::write);
-    file.begin(RdbFileWriter.VERSION_WITH_FIELD_DEADLINES);
-    file.about("somebody's", Ascii.bytes("note"));
+    file.begin(RdbFileWriter.VERSION_WITH_FIELD_TTLS);
+    file.aux("somebody's", Ascii.bytes("note"));
     file.sizes(300, 100);
     for (int part = 0; part < 3; part++) {
       RdbKeyWriter keys = new RdbKeyWriter(file::keys);
@@ -95,11 +97,11 @@ class RdbFileWriterTest {
       }
       keys.flush();
     }
-    file.about("behind", Ascii.bytes("the keys"));
+    file.aux("behind", Ascii.bytes("the keys"));
     file.end();
 
     assertThat(file.bytes()).isEqualTo(bytes.size());
-    Found found = read(bytes.toByteArray());
+    RecordingListener found = read(bytes.toByteArray());
     assertThat(found.keys).isEqualTo(300);
     assertThat(found.about).isEqualTo(Map.of("somebody's", "note", "behind", "the keys"));
     assertThat(found.values.keySet()).isEqualTo(values.keySet());
@@ -107,30 +109,30 @@ class RdbFileWriterTest {
         assertThat(DumpPayloadTest.content(requireNonNull(found.values.get(key))))
             .as("key %s, -Dtests.seed=%s", key, seed)
             .isEqualTo(DumpPayloadTest.content(value)));
-    assertThat(found.deadlines)
+    assertThat(found.expirations)
         .containsEntry("1:3", 4_000_000_000_003L)
         .containsEntry("1:4", Expirable.NEVER);
   }
 
   @Test
-  void aLargeValueGoesInRunsAndIsWhatDumpHas() {
+  void largeValueIsStreamedAndMatchesDump() {
     for (Value value : new Value[] {longList(200_000), StringValue.of(new byte[3_000_000])}) {
       ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-      int[] runs = {0};
+      int[] chunks = {0};
       RdbKeyWriter keys =
           new RdbKeyWriter((b, from, length) -> {
             bytes.write(b, from, length);
-            runs[0]++;
+            chunks[0]++;
           });
       keys.key(Ascii.bytes("k"), value, Expirable.NEVER);
       keys.flush();
       byte[] payload = DumpPayload.of(value);
       byte[] written = bytes.toByteArray();
-      assertThat(written[0]).as("the kind").isEqualTo(payload[0]);
-      assertThat(Arrays.copyOfRange(written, 3, written.length)) // behind the kind and the name
+      assertThat(written[0]).as("the type byte").isEqualTo(payload[0]);
+      assertThat(Arrays.copyOfRange(written, 3, written.length)) // after the type and the key name
           .isEqualTo(Arrays.copyOfRange(payload, 1, payload.length - 10));
       if (value instanceof ListValue) {
-        assertThat(runs[0]).isGreaterThan(written.length / (4 * RdbWriter.SPILL_BYTES));
+        assertThat(chunks[0]).isGreaterThan(written.length / (4 * RdbWriter.SPILL_BYTES));
       }
     }
   }

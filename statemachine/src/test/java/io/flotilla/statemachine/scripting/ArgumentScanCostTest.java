@@ -31,10 +31,10 @@ final class ArgumentScanCostTest {
     String script =
         "local n = 100000 local s = %s for i = 1, 200 do %s end return 1".formatted(argument, call);
 
-    assertThat(Scripts.run(LuaEngine.OF_REDIS, script, new Budget(STEPS, BYTES)))
+    assertThat(Scripts.run(LuaEngine.REDIS, script, new Budget(STEPS, BYTES)))
         .as("level 2 replay")
         .isEqualTo("1");
-    assertThat(Scripts.run(LuaEngine.OF_REDIS, script, Budget.metered(STEPS, BYTES)))
+    assertThat(Scripts.run(LuaEngine.REDIS, script, Budget.metered(STEPS, BYTES)))
         .startsWith("overrun");
   }
 }

@@ -11,15 +11,15 @@ import java.util.spi.ToolProvider;
 import org.junit.jupiter.api.Test;
 
 /**
- * HotSpot leaves methods with more than 8,000 bytes of bytecode to its interpreter, and inlines
- * less into long ones: a loop that grew beyond that would be many times slower, and no other test
- * would tell.
+ * Limits the size of the dispatch loop. HotSpot does not JIT-compile methods with more than 8,000
+ * bytes of bytecode and inlines less into long ones. A larger loop would be many times slower, and
+ * no other test would notice.
  */
 final class LoopSizeTest {
-  private static final int MOST_BYTES = 4000;
+  private static final int MAX_BYTES = 4000;
 
   @Test
-  void theLoopIsCompiledByHotSpot() {
+  void dispatchLoopFitsJitLimit() {
     StringWriter code = new StringWriter();
     int result =
         ToolProvider.findFirst("javap")
@@ -39,11 +39,11 @@ final class LoopSizeTest {
             .filter(method -> method.contains(" void run("))
             .toList();
     assertThat(methods).hasSize(1);
-    Matcher places = Pattern.compile("(?m)^ +(\\d+): [a-z]").matcher(methods.getFirst());
+    Matcher offsets = Pattern.compile("(?m)^ +(\\d+): [a-z]").matcher(methods.getFirst());
     int last = 0;
-    while (places.find()) {
-      last = Math.max(last, Integer.parseInt(places.group(1)));
+    while (offsets.find()) {
+      last = Math.max(last, Integer.parseInt(offsets.group(1)));
     }
-    assertThat(last).isBetween(500, MOST_BYTES);
+    assertThat(last).isBetween(500, MAX_BYTES);
   }
 }

@@ -6,7 +6,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * The language by small scripts: each shows one thing that the compiler or the loop must get right.
+ * Tests the language with small scripts, each covering one feature of the compiler or interpreter.
  */
 final class LuaEngineTest {
   @ParameterizedTest
@@ -36,7 +36,7 @@ final class LuaEngineTest {
         "return loadstring('return 5')() | 5",
         "return tostring(1e15), 2^53, 100 * 1.1, 1 / 3, -1 / 0 | 1e+15, 9.007199254741e+15, 110, 0.33333333333333, -inf",
       })
-  void answers(String script, String results) {
+  void scriptReturnsExpectedValues(String script, String results) {
     assertThat(Scripts.run(script)).isEqualTo(results);
   }
 
@@ -57,7 +57,7 @@ final class LuaEngineTest {
         "return math.floor({}) | user_script:1: bad argument #1 to 'floor' (number expected, got table)",
         "local function f() return 1 + f() end f() | user_script:1: stack overflow",
       })
-  void failsInLuasWords(String script, String words) {
-    assertThat(Scripts.run(script)).isEqualTo("error: " + words);
+  void scriptFailsWithLuaErrorMessage(String script, String message) {
+    assertThat(Scripts.run(script)).isEqualTo("error: " + message);
   }
 }

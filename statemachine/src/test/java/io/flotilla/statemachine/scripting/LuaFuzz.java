@@ -9,28 +9,28 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The same random programs for our engine and for the Lua of a real Redis; what differs is told
- * with the seed that repeats it.
+ * Runs the same random programs on our engine and on a real Redis, and reports each difference with
+ * the seed that reproduces it.
  *
- * <p>{@code bin/fuzz --lua [--programs N] [--seed N]}. Known to differ, and left out of the
- * comparison: what {@link #comparable} takes away.
+ * <p>{@code bin/fuzz --lua [--programs N] [--seed N]}. {@link #normalize} removes known differences
+ * before the comparison.
  */
 public final class LuaFuzz {
-  private static final int MOST_DIFFERENCES = 10;
+  private static final int MAX_DIFFERENCES = 10;
   private static final long STEPS = 300_000;
   private static final long BYTES = 16 << 20;
 
   private LuaFuzz() {}
 
-  /** Runs from the command line; the exit code is 1 if something differs. */
+  /** Command-line entry point; exits with 1 if there is a difference. */
   public static void main(String[] arguments) {
     int programs = 10_000;
     long seed = System.nanoTime();
     for (int i = 0; i < arguments.length; i++) {
-      boolean valued = i + 1 < arguments.length;
-      if (arguments[i].equals("--programs") && valued) {
+      boolean hasValue = i + 1 < arguments.length;
+      if (arguments[i].equals("--programs") && hasValue) {
         programs = Integer.parseInt(arguments[++i]);
-      } else if (arguments[i].equals("--seed") && valued) {
+      } else if (arguments[i].equals("--seed") && hasValue) {
         seed = Long.parseLong(arguments[++i]);
       } else if (!arguments[i].equals("--lua")) {
         System.err.println("fuzz: usage: bin/fuzz --lua [--programs N] [--seed N]");
@@ -48,7 +48,7 @@ public final class LuaFuzz {
     System.exit(differences.isEmpty() ? 0 : 1);
   }
 
-  /** Programs of these seeds, one each, that do not answer as on a real Redis. */
+  /** Runs one program per seed and returns those whose result differs from a real Redis. */
   static List<String> differences(long firstSeed, int programs) {
     List<String> differences = new ArrayList<>();
     try (RealRedis redis = RealRedis.start();
@@ -57,17 +57,17 @@ public final class LuaFuzz {
         String program = new RandomPrograms(seed).next();
         String ours = Scripts.run(program, new Budget(STEPS, BYTES));
         if (ours.startsWith("overrun")) {
-          continue; // a real Redis might never answer
+          continue; // a real Redis might never reply
         }
-        String theirs = meant(connection.ask("EVAL", program, "0"));
-        if (!comparable(ours).equals(comparable(theirs))) {
+        String theirs = resultText(connection.call("EVAL", program, "0"));
+        if (!normalize(ours).equals(normalize(theirs))) {
           differences.add(
               "seed "
                   + seed
                   + "\n"
                   + program
-                  + firstDifference(comparable(ours), comparable(theirs)));
-          if (differences.size() == MOST_DIFFERENCES) {
+                  + firstDifference(normalize(ours), normalize(theirs)));
+          if (differences.size() == MAX_DIFFERENCES) {
             break;
           }
         }
@@ -77,34 +77,36 @@ public final class LuaFuzz {
   }
 
   /**
-   * Without what no two machines have in common: the sign of what is no number, and addresses; and
-   * without the name of a culprit, which Redis may also give to {@code (a and b) or c}.
+   * Removes platform-dependent output (the sign of NaN, addresses) and the variable names in error
+   * messages, which Redis may also report for {@code (a and b) or c}.
    */
-  private static String comparable(String answer) {
-    return answer
+  private static String normalize(String result) {
+    return result
         .replace("-nan", "nan")
         .replaceAll(": 0x[0-9a-f]{12}", ": 0x…")
         .replaceAll("(local|global|upvalue|field) '[^']*' \\(a (\\w+) value\\)", "a $2 value");
   }
 
   private static String firstDifference(String ours, String theirs) {
-    String[] one = ours.split("\n", -1);
-    String[] other = theirs.split("\n", -1);
+    String[] ourLines = ours.split("\n", -1);
+    String[] theirLines = theirs.split("\n", -1);
     int i = 0;
-    while (i < one.length && i < other.length && one[i].equals(other[i])) {
+    while (i < ourLines.length && i < theirLines.length && ourLines[i].equals(theirLines[i])) {
       i++;
     }
     return "line "
         + (i + 1)
-        + " of the answer\n  ours:   "
-        + (i < one.length ? one[i] : "")
+        + " of the result\n  ours:   "
+        + (i < ourLines.length ? ourLines[i] : "")
         + "\n  theirs: "
-        + (i < other.length ? other[i] : "")
+        + (i < theirLines.length ? theirLines[i] : "")
         + "\n";
   }
 
-  /** Redis puts a code in front of an error, and where the script stood behind it. */
-  private static String meant(Reply reply) {
+  /**
+   * Strips the error code that Redis prepends to an error and the script location that it appends.
+   */
+  private static String resultText(Reply reply) {
     return switch (reply) {
       case Reply.Bulk bulk -> Ascii.text(bulk.bytes());
       case Reply.Error error ->

@@ -3,12 +3,12 @@ package io.flotilla.statemachine.scripting;
 import java.util.Random;
 
 /**
- * Draws Lua programs from a seed. Each ends, and tells all that it has computed as one string: the
- * values of its variables, tables in the order of {@code pairs} with their length, and the words of
- * each error on the way.
+ * Generates Lua programs from a seed. Each program terminates and returns everything it computed as
+ * one string: its variables, its tables in {@code pairs} order with their lengths, and every error
+ * message.
  */
 final class RandomPrograms {
-  private static final String BEGIN =
+  private static final String PROLOGUE =
       """
       local out = {}
       local function show(v, d)
@@ -26,7 +26,7 @@ final class RandomPrograms {
       local t, u = {}, {3, 1, 2, x = 1}
       """;
 
-  private static final String END =
+  private static final String EPILOGUE =
       """
       out[#out + 1] = show({a, b, c, d}, 0) .. show(t, 0) .. show(u, 0)
       return table.concat(out, '\\n')
@@ -63,7 +63,7 @@ final class RandomPrograms {
     "{a = 1, b = 2}",
     "{1, nil, 3}"
   };
-  private static final String[] PIECES = {
+  private static final String[] PATTERN_ITEMS = {
     "a", "b", "l", "o", ".", "%a", "%w", "%d", "%s", "[a-f]", "[^o]", "(", ")", "()", "*", "+", "-",
     "?", "%1", "^", "$", "%f[%w]", "%b()", "%.", " "
   };
@@ -77,30 +77,30 @@ final class RandomPrograms {
     random = new Random(seed);
   }
 
-  private String one(String... choices) {
+  private String oneOf(String... choices) {
     return choices[random.nextInt(choices.length)];
   }
 
   private String variable() {
-    return one(VARIABLES);
+    return oneOf(VARIABLES);
   }
 
   String next() {
-    StringBuilder program = new StringBuilder(BEGIN);
+    StringBuilder program = new StringBuilder(PROLOGUE);
     int count = 3 + random.nextInt(12);
     for (int i = 0; i < count; i++) {
       program.append("try(function() ").append(statement(0)).append(" end)\n");
     }
-    return program.append(END).toString();
+    return program.append(EPILOGUE).toString();
   }
 
   private String statement(int depth) {
     return switch (random.nextInt(depth > 2 ? 10 : 18)) {
       case 0, 1 -> variable() + " = " + expression(0);
-      case 2, 3 -> one("t", "u") + "[" + key() + "] = " + expression(1);
-      case 4 -> "table.insert(" + one("t", "u") + ", " + expression(1) + ")";
+      case 2, 3 -> oneOf("t", "u") + "[" + key() + "] = " + expression(1);
+      case 4 -> "table.insert(" + oneOf("t", "u") + ", " + expression(1) + ")";
       case 5 -> "return " + call();
-      case 6 -> "return table.remove(" + one("t", "u", "t, 1", "u, 2") + ")";
+      case 6 -> "return table.remove(" + oneOf("t", "u", "t, 1", "u, 2") + ")";
       case 7 -> variable() + ", " + variable() + " = " + expression(1) + ", " + expression(1);
       case 8 -> "return " + expression(0) + ", " + expression(1);
       case 9 -> "local t = {" + items() + "} u = t return t";
@@ -109,19 +109,19 @@ final class RandomPrograms {
               + number()
               + ", "
               + number()
-              + one("", ", 2", ", -1", ", 0.5")
+              + oneOf("", ", 2", ", -1", ", 0.5")
               + " do if #t > 40 then break end "
-              + one("t", "u")
+              + oneOf("t", "u")
               + "[i"
-              + one("", " * 2", " + 1", " % 5", " .. ''")
+              + oneOf("", " * 2", " + 1", " % 5", " .. ''")
               + "] = i "
               + statement(depth + 1)
               + " end";
       case 12 ->
           "for k, v in pairs("
-              + one("t", "u")
+              + oneOf("t", "u")
               + ") do "
-              + one("t[k] = nil", "a = k", "b = v", statement(depth + 1))
+              + oneOf("t[k] = nil", "a = k", "b = v", statement(depth + 1))
               + " end";
       case 13 ->
           "if "
@@ -149,8 +149,8 @@ final class RandomPrograms {
               + ")";
       default ->
           "table.sort("
-              + one("t", "u")
-              + one(
+              + oneOf("t", "u")
+              + oneOf(
                   "",
                   ", function(x, y) return x > y end",
                   ", function(x, y) return tostring(x) < tostring(y) end")
@@ -166,8 +166,8 @@ final class RandomPrograms {
     return switch (random.nextInt(6)) {
       case 0 -> "'" + (char) ('a' + random.nextInt(20)) + "'";
       case 1 -> "'k" + random.nextInt(30) + "'";
-      // no tables: where such a key lies depends on its address
-      case 2 -> one("true", "false", "0.5", "1e15", "-3", "2^40", "-0.1", "#t", "#u + 1");
+      // no table keys: their position depends on their address
+      case 2 -> oneOf("true", "false", "0.5", "1e15", "-3", "2^40", "-0.1", "#t", "#u + 1");
       default -> String.valueOf(random.nextInt(20) - 1);
     };
   }
@@ -185,20 +185,20 @@ final class RandomPrograms {
           });
       items.append(", ");
     }
-    return items.append(one("", "unpack(u)", "1")).toString();
+    return items.append(oneOf("", "unpack(u)", "1")).toString();
   }
 
   private String expression(int depth) {
     return switch (random.nextInt(depth > 2 ? 4 : 12)) {
-      case 0, 1 -> one(CONSTANTS);
+      case 0, 1 -> oneOf(CONSTANTS);
       case 2, 3 -> variable();
-      case 4 -> one("t", "u") + "[" + key() + "]";
-      case 5 -> one("not ", "-", "#") + "(" + expression(depth + 1) + ")";
+      case 4 -> oneOf("t", "u") + "[" + key() + "]";
+      case 5 -> oneOf("not ", "-", "#") + "(" + expression(depth + 1) + ")";
       case 6 -> call();
-      // other powers differ in the last digit, and what is computed with them in more
-      case 7 -> "(" + expression(depth + 1) + ") ^ " + one("2", "3", "0.5", "-1", "0");
+      // other exponents differ in the last digit, and the error propagates
+      case 7 -> "(" + expression(depth + 1) + ") ^ " + oneOf("2", "3", "0.5", "-1", "0");
       default ->
-          "(" + expression(depth + 1) + " " + one(OPERATORS) + " " + expression(depth + 1) + ")";
+          "(" + expression(depth + 1) + " " + oneOf(OPERATORS) + " " + expression(depth + 1) + ")";
     };
   }
 
@@ -206,16 +206,16 @@ final class RandomPrograms {
     StringBuilder pattern = new StringBuilder("'");
     int count = 1 + random.nextInt(5);
     for (int i = 0; i < count; i++) {
-      pattern.append(one(PIECES));
+      pattern.append(oneOf(PATTERN_ITEMS));
     }
     return pattern.append("'").toString();
   }
 
   private String call() {
-    String text = one(SUBJECTS);
+    String text = oneOf(SUBJECTS);
     return switch (random.nextInt(14)) {
       case 0 ->
-          "string.find(" + text + ", " + pattern() + one("", ", 3", ", -2", ", 1, true") + ")";
+          "string.find(" + text + ", " + pattern() + oneOf("", ", 3", ", -2", ", 1, true") + ")";
       case 1 -> "string.match(" + text + ", " + pattern() + ")";
       case 2, 3 ->
           "string.gsub("
@@ -223,12 +223,12 @@ final class RandomPrograms {
               + ", "
               + pattern()
               + ", "
-              + one("'<%0>'", "'%1%%'", "{a = 1, b = false}", "function(x) return x end", "''")
-              + one("", ", 1")
+              + oneOf("'<%0>'", "'%1%%'", "{a = 1, b = false}", "function(x) return x end", "''")
+              + oneOf("", ", 1")
               + ")";
       case 4 ->
           "string.format('"
-              + one(
+              + oneOf(
                   "%d",
                   "%5.2f", "%g", "%-8s|", "%x", "%q", "%e", "%05d", "%+.3g", "%.3s", "%i%%", "%c",
                   "%10.4f", "%G", "%#x", "%o")
@@ -237,21 +237,21 @@ final class RandomPrograms {
               + ")";
       case 5 -> "string.sub(" + text + ", " + number() + ", " + number() + ")";
       case 6 -> "string.rep(" + text + ", " + random.nextInt(4) + ")";
-      case 7 -> "tostring(" + one("a", "b", "c", "1 / 3", "-0.1", "1e100", "2^53") + ")";
-      case 8 -> "tonumber(" + expression(2) + one("", ", 16", ", 2", ", 10") + ")";
+      case 7 -> "tostring(" + oneOf("a", "b", "c", "1 / 3", "-0.1", "1e100", "2^53") + ")";
+      case 8 -> "tonumber(" + expression(2) + oneOf("", ", 16", ", 2", ", 10") + ")";
       case 9 ->
           "math."
-              + one("floor", "ceil", "abs", "sqrt", "modf", "frexp")
+              + oneOf("floor", "ceil", "abs", "sqrt", "modf", "frexp")
               + "("
               + expression(2)
               + ")";
       case 10 ->
-          "math." + one("max", "min", "fmod") + "(" + expression(2) + ", " + expression(2) + ")";
-      case 11 -> "table.concat(" + one("t", "u") + ", " + one("','", "''", "1") + ")";
+          "math." + oneOf("max", "min", "fmod") + "(" + expression(2) + ", " + expression(2) + ")";
+      case 11 -> "table.concat(" + oneOf("t", "u") + ", " + oneOf("','", "''", "1") + ")";
       case 12 ->
-          one("unpack", "next", "type", "#", "table.maxn", "table.getn")
+          oneOf("unpack", "next", "type", "#", "table.maxn", "table.getn")
               + "("
-              + one("t", "u")
+              + oneOf("t", "u")
               + ")";
       default -> "select(" + number() + ", " + expression(2) + ", " + expression(2) + ")";
     };

@@ -7,13 +7,13 @@ import io.flotilla.statemachine.transcripts.RealRedis;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Some thousand random programs, the same each time, beside the Lua of a real Redis. */
+/** Compares a fixed set of several thousand random programs with the Lua engine of a real Redis. */
 @Tag("slow")
 final class SameAsRedisTest {
   private static final int PROGRAMS = 5000;
 
   @Test
-  void randomProgramsAnswerAlike() {
+  void randomProgramsMatchRedis() {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
 
     assertThat(LuaFuzz.differences(1, PROGRAMS)).isEmpty();

@@ -14,13 +14,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Why: replicas run the same scripts while their JVMs have compiled other methods and collected at
- * other moments.
+ * Checks that script results do not depend on JIT compilation or GC timing, which differ between
+ * replicas.
  */
 @Tag("soak")
 final class SameOnEveryJvmTest {
   private static final long SEED = 20;
-  private static final String HERE = ScriptLog.replay(SEED);
+  private static final String IN_PROCESS_RESULT = ScriptLog.replay(SEED);
 
   @ParameterizedTest
   @ValueSource(
@@ -31,11 +31,12 @@ final class SameOnEveryJvmTest {
         "-XX:+UseZGC",
         "-XX:+UseShenandoahGC"
       })
-  void aLogOfScriptsLeavesTheSameDigests(String options, @TempDir Path directory) throws Exception {
-    List<String> line = new ArrayList<>();
-    line.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    line.addAll(List.of(options.split(" ", -1)));
-    line.addAll(
+  void scriptLogReplayProducesSameDigests(String options, @TempDir Path directory)
+      throws Exception {
+    List<String> command = new ArrayList<>();
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(List.of(options.split(" ", -1)));
+    command.addAll(
         List.of(
             "-Xmx512m",
             "-cp",
@@ -44,16 +45,19 @@ final class SameOnEveryJvmTest {
             Long.toString(SEED)));
     Path output = directory.resolve("output");
     Process jvm =
-        new ProcessBuilder(line).redirectErrorStream(true).redirectOutput(output.toFile()).start();
+        new ProcessBuilder(command)
+            .redirectErrorStream(true)
+            .redirectOutput(output.toFile())
+            .start();
     try {
-      assertThat(jvm.waitFor(5, TimeUnit.MINUTES)).as("the replay ends").isTrue();
+      assertThat(jvm.waitFor(5, TimeUnit.MINUTES)).as("the replay finishes").isTrue();
     } finally {
       jvm.destroyForcibly();
     }
-    String said = Files.readString(output);
-    assumeFalse(said.contains("GC not supported"), "this JDK was built without that collector");
+    String printed = Files.readString(output);
+    assumeFalse(printed.contains("GC not supported"), "this JDK was built without that collector");
 
-    assertThat(HERE).as("each script has left its key").startsWith("8 keys");
-    assertThat(said).as("seed %d", SEED).contains(HERE);
+    assertThat(IN_PROCESS_RESULT).as("each script wrote its key").startsWith("8 keys");
+    assertThat(printed).as("seed %d", SEED).contains(IN_PROCESS_RESULT);
   }
 }

@@ -1,18 +1,18 @@
 package io.flotilla.statemachine.scripting;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.CheckResult;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Sha1;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.transcripts.Notation;
@@ -21,16 +21,17 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * A log full of scripts, made from a seed and applied to a machine; also as a program of its own.
+ * Generates a log of scripts from a seed and applies it to a state machine. Also runs as a
+ * standalone program.
  */
 final class ScriptLog {
   private static final int PROGRAMS = 100;
 
   /**
-   * Each leaves in a key what a compiler or a collector could change: where it ended, an order,
-   * last digits.
+   * Each script stores something that the JIT or GC could affect: where it stopped, an iteration
+   * order, or low-order digits.
    */
-  private static final List<String> DELICATE =
+  private static final List<String> JVM_SENSITIVE_SCRIPTS =
       List.of(
           "local s = ('x'):rep(2000) while true do redis.call('INCR', 'steps') pcall(string.rep, s, 500) end",
           "local t = {} while true do t[#t + 1] = ('x'):rep(1000):rep(500) redis.call('INCR', 'bytes') end",
@@ -43,54 +44,55 @@ final class ScriptLog {
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('run', function(keys, args) return redis.call('RPUSH', 'results', tostring(select(2, pcall(loadstring(args[1]))))) end)";
 
-  private final List<Check> checks = new ArrayList<>();
+  private final List<CheckResult> checks = new ArrayList<>();
   private final ShardMachine machine =
-      new ShardMachine(new CommandTable(Families.ALL), 1, checks::add);
+      new ShardMachine(new CommandTable(CommandGroups.ALL), 1, checks::add);
   private final StringBuilder replies = new StringBuilder();
   private long index;
 
   private ScriptLog() {}
 
-  /** Prints {@link #replay} of the seed that is given. */
+  /** Prints the result of {@link #replay} for the given seed. */
   public static void main(String[] arguments) {
     System.out.println(replay(Long.parseLong(arguments[0])));
   }
 
-  /** The number of keys, and digests of the state and of all replies. */
+  /** Returns the number of keys and digests of the state and of all replies. */
   static String replay(long seed) {
     ScriptLog log = new ScriptLog();
-    log.apply(new Entry.Genesis(1, new SipHash(1, 2)));
-    log.apply(new Entry.Own(1, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
-    log.apply(new Entry.Raise(1, 2));
-    log.apply(new Entry.Libraries(1, 1, List.of(ByteString.copyFromUtf8(LIBRARY))));
+    log.apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
+    log.apply(new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+    log.apply(new LogEntry.Raise(1, 2));
+    log.apply(new LogEntry.Libraries(1, 1, List.of(ByteString.copyFromUtf8(LIBRARY))));
     RandomPrograms programs = new RandomPrograms(seed);
     for (int i = 0; i < PROGRAMS; i++) {
       String program = programs.next();
       if (!Scripts.run(program, new Budget(50_000, 1 << 20))
-          .startsWith("overrun")) { // a whole budget takes the JVM's interpreter too long
+          .startsWith("overrun")) { // exhausting a full budget takes too long with -Xint
         log.run("FCALL", "run", "0", program);
       }
     }
-    DELICATE.forEach(script -> log.run("EVAL", script, "0"));
+    JVM_SENSITIVE_SCRIPTS.forEach(script -> log.run("EVAL", script, "0"));
     return log.digests();
   }
 
-  private Reply[] apply(Entry entry) {
+  private Reply[] apply(LogEntry entry) {
     return machine.apply(1, ++index, entry);
   }
 
-  private void run(String... words) {
-    Item item = new Item.Single(Arrays.stream(words).map(Ascii::bytes).toArray(byte[][]::new));
+  private void run(String... args) {
+    BatchItem item =
+        new BatchItem.Single(Arrays.stream(args).map(Ascii::bytes).toArray(byte[][]::new));
     BatchId id = new BatchId(new NodeId("ab".repeat(20)), 1, index);
-    replies.append(Notation.inline(apply(new Entry.Batch(id, index, List.of(item)))[0]));
+    replies.append(Notation.inline(apply(new LogEntry.Batch(id, index, List.of(item)))[0]));
   }
 
   private String digests() {
-    apply(new Entry.Check(1, 1));
+    apply(new LogEntry.Check(1, 1));
     while (machine.hasWork()) {
       machine.step(Integer.MAX_VALUE);
     }
-    Check check = checks.getFirst();
+    CheckResult check = checks.getFirst();
     return check.keys()
         + " keys "
         + check.digest()

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.scripting;
 
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.command.Dice;
+import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
@@ -14,9 +14,9 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Runs scripts by the engine alone, for tests: there are no commands. */
+/** Test helper that runs scripts on the engine alone, without Redis commands. */
 public final class Scripts {
-  /** Enough for any test that is no runaway. */
+  /** Enough for any test that is not a runaway script. */
   public static final long STEPS = 100_000_000;
 
   private static final long BYTES = 64L << 20;
@@ -24,46 +24,46 @@ public final class Scripts {
 
   private Scripts() {}
 
-  /** What a script returns, as text with commas; or its error. */
+  /** Returns the script's results as comma-separated text, or its error. */
   public static String run(String script) {
     return run(script, new Budget(STEPS, BYTES));
   }
 
-  /** The same within a budget. */
+  /** Like {@link #run(String)}, with the given budget. */
   public static String run(String script, Budget budget) {
     return run(ENGINE, script, budget);
   }
 
-  /** The same on an engine with other libraries. */
+  /** Like {@link #run(String, Budget)}, on the given engine. */
   static String run(LuaEngine engine, String script, Budget budget) {
     try {
       return text(results(engine, script, budget));
     } catch (LuaError error) {
       return "error: " + error.getMessage();
     } catch (Overrun overrun) {
-      return "overrun: " + overrun.words();
+      return "overrun: " + overrun.message();
     }
   }
 
-  /** What a script returns within a budget. */
+  /** Runs a script with the given budget and returns its results. */
   public static @Nullable Object[] results(String script, Budget budget) {
     return results(ENGINE, script, budget);
   }
 
   private static @Nullable Object[] results(LuaEngine engine, String script, Budget budget) {
-    Interpreter call = engine.start(budget, new NoCommands());
-    return call.run(call.load(engine.compile("user_script", Ascii.bytes(script))));
+    Interpreter interpreter = engine.start(budget, new NoCommands());
+    return interpreter.run(interpreter.load(engine.compile("user_script", Ascii.bytes(script))));
   }
 
   private static String text(@Nullable Object[] results) {
     return Arrays.stream(results)
-        .map(result -> Values.show(result).toString())
+        .map(result -> Values.tostring(result).toString())
         .collect(Collectors.joining(", "));
   }
 
-  /** A host with the same chance each time. */
+  /** A host without commands and with a fixed PRNG seed. */
   private static final class NoCommands implements Host {
-    private final Dice dice = new Dice(1);
+    private final DeterministicRandom random = new DeterministicRandom(1);
 
     @Override
     public Reply call(byte[][] arguments) {
@@ -71,8 +71,8 @@ public final class Scripts {
     }
 
     @Override
-    public Dice dice() {
-      return dice;
+    public DeterministicRandom random() {
+      return random;
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Tests of the Lua engine: by itself, and beside a real Redis. */
+/** Tests of the Lua engine, standalone and against a real Redis. */
 @NullMarked
 package io.flotilla.statemachine.scripting;
 

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.BatchItem;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -16,9 +16,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Batch items that block on, expire and recreate a few keys of one slot, mixed with commands of all
- * families from a {@link RandomHistory}. In the lines, k stands for a random key, and scripts use
- * tabs for spaces.
+ * Generates batch items that block on, expire and recreate a few keys of one slot, mixed with
+ * commands of all groups from a {@link RandomHistory}. In the templates, k is a random key, and
+ * scripts use tabs for spaces.
  */
 final class BlockingWorkload {
   private static final int KEYS = 4;
@@ -67,23 +67,30 @@ final class BlockingWorkload {
     this.random = random;
   }
 
-  /** The items of a batch as the leader has them: commands and transactions, among reads. */
-  List<Item> items() {
-    List<Item> items = new ArrayList<>();
+  /**
+   * Returns the items of a batch as the leader sees them: commands and transactions mixed with
+   * reads.
+   */
+  List<BatchItem> items() {
+    List<BatchItem> items = new ArrayList<>();
     for (int i = random.nextInt(4); i >= 0; i--) {
       if (random.nextBoolean()) {
         items.add(read());
       }
       items.add(
           random.nextInt(6) == 0
-              ? new Item.Transaction(List.of(), Stream.generate(this::logged).limit(3).toList())
-              : new Item.Single(logged()));
+              ? new BatchItem.Transaction(
+                  List.of(), Stream.generate(this::logged).limit(3).toList())
+              : new BatchItem.Single(logged()));
     }
     return items;
   }
 
-  /** What an application sends after keys expired: a read, then a transaction that refills them. */
-  List<Item> refill() {
+  /**
+   * Returns what an application sends after keys expired: a read, then a transaction that refills
+   * them.
+   */
+  List<BatchItem> refill() {
     List<String> lines =
         random.nextBoolean()
             ? List.of("XGROUP CREATE k g0 $ MKSTREAM", "XADD k * f v")
@@ -94,17 +101,17 @@ final class BlockingWorkload {
     for (int key : keys) {
       lines.forEach(line -> commands.add(argv(line, () -> key)));
     }
-    return List.of(read(), new Item.Transaction(List.of(), commands));
+    return List.of(read(), new BatchItem.Transaction(List.of(), commands));
   }
 
   /** A read that only the leader runs. */
-  Item.LocalRead read() {
+  BatchItem.LocalRead read() {
     byte[][] argv = history.line();
     Command command = requireNonNull(table.find(argv));
     if (!(command.body() instanceof Command.Body.Read) || !command.acceptsCount(argv.length)) {
       argv = oneOf(READS);
     }
-    return new Item.LocalRead(requireNonNull(table.find(argv)), argv);
+    return new BatchItem.LocalRead(requireNonNull(table.find(argv)), argv);
   }
 
   private byte[][] logged() {
@@ -117,7 +124,7 @@ final class BlockingWorkload {
 
   private static byte[][] argv(String line, IntSupplier key) {
     return Arrays.stream(line.split(" ", -1))
-        .map(word -> word.equals("k") ? "{k}" + key.getAsInt() : word)
+        .map(token -> token.equals("k") ? "{k}" + key.getAsInt() : token)
         .map(Ascii::bytes)
         .toArray(byte[][]::new);
   }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * Workers that wait at one list of a {@link ModelShard}, held against two plain queues: each
- * element goes to the oldest worker, once.
+ * Workers blocked on one list of a {@link ModelShard}, checked against two plain queues: each
+ * element goes to the oldest worker, exactly once.
  */
 final class ModelQueue {
   private static final NodeId NODE = new NodeId("cc".repeat(20));
@@ -31,38 +31,38 @@ final class ModelQueue {
     this.shard = shard;
   }
 
-  /** How many workers got an element after waiting. */
+  /** The number of workers that got an element after blocking. */
   long served() {
     return served;
   }
 
-  void step(Random random, long stamp) {
+  void step(Random random, long timestamp) {
     switch (random.nextInt(6)) {
-      case 0 -> withdraw(random, stamp);
-      case 1, 2 -> push(stamp);
-      default -> pop(stamp);
+      case 0 -> withdraw(random, timestamp);
+      case 1, 2 -> push(timestamp);
+      default -> pop(timestamp);
     }
   }
 
-  /** The new leader has applied the first entry of its term. */
+  /** Called after the new leader has applied the first entry of its term. */
   void elected() {
-    workers.forEach(worker -> assertThat(shard.fateOf(worker)).isEqualTo("dropped"));
+    workers.forEach(worker -> assertThat(shard.outcomeOf(worker)).isEqualTo("dropped"));
     workers.clear();
   }
 
-  private void push(long stamp) {
+  private void push(long timestamp) {
     String element = "job" + number;
-    commit(stamp, "RPUSH", "queue", element);
+    commit(timestamp, "RPUSH", "queue", element);
     if (workers.isEmpty()) {
       elements.add(element);
     } else {
-      assertThat(shard.fateOf(workers.removeFirst())).isEqualTo(popped(element));
+      assertThat(shard.outcomeOf(workers.removeFirst())).isEqualTo(popped(element));
       served++;
     }
   }
 
-  private void pop(long stamp) {
-    long index = commit(stamp, "BLPOP", "queue", "0");
+  private void pop(long timestamp) {
+    long index = commit(timestamp, "BLPOP", "queue", "0");
     if (elements.isEmpty()) {
       workers.add(new Waiter.Name(index, 0));
     } else {
@@ -70,12 +70,12 @@ final class ModelQueue {
     }
   }
 
-  private void withdraw(Random random, long stamp) {
+  private void withdraw(Random random, long timestamp) {
     if (!workers.isEmpty()) {
       Waiter.Name worker = workers.remove(random.nextInt(workers.size()));
-      shard.commit(new Entry.Withdraw(stamp, worker));
+      shard.commit(new LogEntry.Withdraw(timestamp, worker));
       shard.leader().catchUp();
-      assertThat(shard.fateOf(worker)).isEqualTo("withdrawn");
+      assertThat(shard.outcomeOf(worker)).isEqualTo("withdrawn");
     }
   }
 
@@ -83,10 +83,11 @@ final class ModelQueue {
     return "[\"queue\" \"" + element + "\"]";
   }
 
-  private long commit(long stamp, String... words) {
-    Item item = new Item.Single(Arrays.stream(words).map(Ascii::bytes).toArray(byte[][]::new));
+  private long commit(long timestamp, String... args) {
+    BatchItem item =
+        new BatchItem.Single(Arrays.stream(args).map(Ascii::bytes).toArray(byte[][]::new));
     long index =
-        shard.commit(new Entry.Batch(new BatchId(NODE, 1, ++number), stamp, List.of(item)));
+        shard.commit(new LogEntry.Batch(new BatchId(NODE, 1, ++number), timestamp, List.of(item)));
     shard.leader().catchUp();
     return index;
   }

@@ -2,13 +2,13 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.CheckResult;
 import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.log.Entry;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -22,23 +22,23 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard of several replicas over a model of Raft: one committed log, replicas that apply it at
- * their own pace, crash, restart from their last durable snapshot, are given a snapshot instead of
- * the log, and leaders with clocks that disagree.
+ * A replicated shard on a model of Raft with one committed log. Replicas apply it at their own
+ * pace, crash, restart from their last durable snapshot, and install snapshots; leaders have skewed
+ * clocks.
  *
- * <p>What it holds at every step: whoever applies entry <i>i</i> gives the same replies to it;
- * whoever reports CHECK <i>c</i> reports the same digest; a waiter ends alike on all; machine time
- * never runs back.
+ * <p>Checked at every step: all replicas give the same replies to entry <i>i</i> and the same
+ * digest for CHECK <i>c</i>; a waiter has the same outcome on all of them; the replicated clock
+ * never goes backward.
  */
 final class ModelShard {
-  /** A committed entry; empty bytes are Raft's own. */
-  @SuppressWarnings("ArrayRecordComponent") // compared by nobody
+  /** A committed entry. Empty bytes represent an internal Raft entry. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Committed(long term, byte[] bytes) {}
 
   private final CommandTable table;
   private final List<Committed> log = new ArrayList<>();
   private final Map<Long, List<String>> repliesByIndex = new HashMap<>();
-  private final Map<Waiter.Name, String> fates = new HashMap<>();
+  private final Map<Waiter.Name, String> outcomes = new HashMap<>();
   private final Map<Long, String> digests = new HashMap<>();
   private final List<Replica> replicas = new ArrayList<>();
   private long term;
@@ -52,7 +52,7 @@ final class ModelShard {
     elect(0);
   }
 
-  /** One replica: what it has in memory, and what is durable. */
+  /** One replica, with its in-memory and durable state. */
   final class Replica {
     private ShardMachine machine = newMachine();
     private @Nullable ByteArrayOutputStream writing;
@@ -60,7 +60,7 @@ final class ModelShard {
     private byte @Nullable [] durable;
     private long durableIndex = -1;
 
-    /** This node's wall clock is off by so much. */
+    /** The offset of this node's wall clock. */
     long skewMillis;
 
     ShardMachine machine() {
@@ -73,9 +73,9 @@ final class ModelShard {
         return false;
       }
       Committed committed = log.get((int) index);
-      long before = machine.machineTimeMillis();
+      long before = machine.replicatedTimeMillis();
       if (committed.bytes.length == 0) {
-        machine.pass(committed.term, index);
+        machine.skip(committed.term, index);
       } else {
         List<String> replies =
             Shown.replies(
@@ -87,7 +87,7 @@ final class ModelShard {
         }
       }
       machine.effects().release();
-      assertThat(machine.machineTimeMillis()).isGreaterThanOrEqualTo(before);
+      assertThat(machine.replicatedTimeMillis()).isGreaterThanOrEqualTo(before);
       return true;
     }
 
@@ -121,7 +121,7 @@ final class ModelShard {
       }
     }
 
-    /** Loses what was in memory, a snapshot in the making included. */
+    /** Loses all in-memory state, including an unfinished snapshot. */
     void crash() {
       machine = newMachine();
       writing = null;
@@ -130,7 +130,7 @@ final class ModelShard {
       }
     }
 
-    /** Gets another replica's snapshot, as a follower does that lags behind the purged log. */
+    /** Installs another replica's snapshot, like a follower that lags behind the purged log. */
     void install(Replica from) {
       if (from.durable != null && from.durableIndex > machine.appliedIndex()) {
         restore(from.durable);
@@ -150,11 +150,11 @@ final class ModelShard {
 
     private ShardMachine newMachine() {
       ShardMachine fresh = new ShardMachine(table, 42, this::checked);
-      fresh.effects().tell(ModelShard.this::ended);
+      fresh.effects().setListener(ModelShard.this::ended);
       return fresh;
     }
 
-    private void checked(Check check) {
+    private void checked(CheckResult check) {
       String known = digests.putIfAbsent(check.checkId(), check.digest());
       if (known != null) {
         assertThat(check.digest())
@@ -184,42 +184,42 @@ final class ModelShard {
     return digests.size();
   }
 
-  /** Elects a replica: a new term, with an entry of Raft's own. */
+  /** Elects a replica, starting a new term with an internal Raft entry. */
   void elect(int number) {
     leader = number;
     term++;
     log.add(new Committed(term, new byte[0]));
   }
 
-  /** Commits an entry in the current term; its index. */
-  long commit(Entry entry) {
+  /** Commits an entry in the current term and returns its index. */
+  long commit(LogEntry entry) {
     log.add(new Committed(term, EntryCodec.encode(entry)));
     return log.size() - 1L;
   }
 
-  /** The replies that whoever applied this entry first gave. */
+  /** The replies from the first replica that applied this entry. */
   List<String> repliesTo(long index) {
-    return Objects.requireNonNull(repliesByIndex.get(index), "nobody has applied it");
+    return Objects.requireNonNull(repliesByIndex.get(index), "no replica has applied it");
   }
 
   private void ended(Effect effect) {
     switch (effect) {
       case Effect.Served served -> ended(served.waiter(), Shown.reply(served.reply()));
       case Effect.Withdrawn withdrawn -> ended(withdrawn.waiter(), "withdrawn");
-      case Effect.SentAway away -> throw new AssertionError("no slot moves here");
+      case Effect.Redirected redirected -> throw new AssertionError("no slot moves here");
       case Effect.Deferred deferred -> throw new AssertionError("there is no budget here");
       case Effect.Dropped dropped -> ended(dropped.waiter(), "dropped");
     }
   }
 
-  private void ended(Waiter.Name waiter, String fate) {
-    assertThat(fate)
-        .as("the end of %s", waiter)
-        .isEqualTo(fates.computeIfAbsent(waiter, any -> fate));
+  private void ended(Waiter.Name waiter, String outcome) {
+    assertThat(outcome)
+        .as("the outcome of %s", waiter)
+        .isEqualTo(outcomes.computeIfAbsent(waiter, any -> outcome));
   }
 
-  /** A waiter's reply, "withdrawn" or "dropped"; null while it waits. */
-  @Nullable String fateOf(Waiter.Name waiter) {
-    return fates.get(waiter);
+  /** A waiter's reply, "withdrawn" or "dropped"; null while it is blocked. */
+  @Nullable String outcomeOf(Waiter.Name waiter) {
+    return outcomes.get(waiter);
   }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
-import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.CheckResult;
 import io.flotilla.statemachine.apply.Effects;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.apply.SlotExport;
@@ -12,12 +12,12 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
 import java.io.ByteArrayInputStream;
@@ -36,22 +36,27 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a slot that moves must answer as one that never did, whatever becomes of the steps.
+ * A migrated slot must give the same replies as one that never moved, regardless of how the steps
+ * are delivered.
  *
- * <p>A slot goes forth and back between two shards under random commands of all families, beside a
- * third shard that keeps it. Each step is said twice, again much later, and copies ahead of their
- * turn; shards go on from their snapshots in between. {@code -Dmoves.seeds=10000} for more seeds.
+ * <p>A slot moves back and forth between two shards under random commands of all groups, and is
+ * compared with a third shard that keeps it. Each step is applied twice, and again much later; copy
+ * steps also arrive out of order; shards restore from their snapshots in between. Use {@code
+ * -Dmoves.seeds=10000} for more seeds.
  */
 final class MoveSimulationTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final int SLOT = HashSlot.of(Ascii.bytes("k"));
   private static final SlotSet SLOTS = SlotSet.of(IntStream.of(SLOT));
 
-  /** A set of integers, and a hash with room for deadlines, weighed otherwise than their copies. */
-  private static final long[] ONCE_FAILED = {1994, 3156};
+  /**
+   * Seeds for which an integer set, and a hash with space for field TTLs, had a different size than
+   * their copies.
+   */
+  private static final long[] REGRESSION_SEEDS = {1994, 3156};
 
-  /** What names no key, or tells of memory as it happens to lie. */
-  private static final Set<String> LEFT_OUT =
+  /** Commands that name no key, or whose reply depends on the memory layout. */
+  private static final Set<String> EXCLUDED =
       TABLE.all().stream()
           .filter(command ->
               command.keySpecs().isEmpty()
@@ -61,12 +66,12 @@ final class MoveSimulationTest {
           .collect(Collectors.toSet());
 
   @Test
-  void aSlotThatMovesAnswersAsOneThatStays() {
+  void migratedSlotRepliesLikeUnmigratedSlot() {
     int seeds = Integer.getInteger("moves.seeds", 300);
     long first = TestSeed.get();
     long commits = 0;
     for (long seed :
-        LongStream.concat(LongStream.of(ONCE_FAILED), LongStream.range(first, first + seeds))
+        LongStream.concat(LongStream.of(REGRESSION_SEEDS), LongStream.range(first, first + seeds))
             .toArray()) {
       try {
         commits += new Run(seed).run();
@@ -81,48 +86,48 @@ final class MoveSimulationTest {
     private final Random random;
     private final RandomHistory history;
     private final boolean large;
-    private final ShardMachine staying = machine();
+    private final ShardMachine reference = machine();
     private final ShardMachine[] shards = {machine(), machine()};
-    private final List<Runnable> echoes = new ArrayList<>();
+    private final List<Runnable> duplicates = new ArrayList<>();
     private int owner;
     private long index;
     private long epoch = 1;
 
     Run(long seed) {
       random = new Random(seed);
-      history = new RandomHistory(TABLE, random, LEFT_OUT);
+      history = new RandomHistory(TABLE, random, EXCLUDED);
       large = seed % 50 == 1;
     }
 
-    /** All have one seed and count their entries together, so that their dice fall alike. */
+    /** All state machines share one seed and one log index counter, so that their PRNGs match. */
     private static ShardMachine machine() {
       return new ShardMachine(TABLE, 42, check -> {});
     }
 
     long run() throws IOException {
-      for (Entry entry : history.beginning()) {
-        if (entry instanceof Entry.Own) {
-          staying.apply(1, ++index, entry);
-          say(0, entry);
+      for (LogEntry entry : history.initialEntries()) {
+        if (entry instanceof LogEntry.Own) {
+          reference.apply(1, ++index, entry);
+          deliver(0, entry);
         } else {
-          everywhere(entry);
+          applyEverywhere(entry);
         }
       }
       for (ShardMachine shard : shards) {
         shard
             .effects()
-            .tell(effect -> {
-              if (effect instanceof Effects.Effect.SentAway away) {
-                staying.apply(1, ++index, new Entry.Withdraw(0, away.waiter().name()));
+            .setListener(effect -> {
+              if (effect instanceof Effects.Effect.Redirected redirected) {
+                reference.apply(1, ++index, new LogEntry.Withdraw(0, redirected.waiter().name()));
               }
             });
       }
       if (large) {
-        history.largeKeys().forEach(this::everywhere);
+        history.largeKeys().forEach(this::applyEverywhere);
       }
       for (long number = 1; number <= 4; number++) {
         for (int i = large ? 0 : random.nextInt(8); i > 0; i--) {
-          meanwhile();
+          applyRandomEntries();
         }
         migrate(number);
         compare();
@@ -135,12 +140,12 @@ final class MoveSimulationTest {
       boolean commit;
       try {
         commit = copy(number, source) && random.nextInt(5) > 0;
-      } catch (SlotExport.Broken e) {
+      } catch (SlotExport.ExportFailedException e) {
         commit = false;
       }
       shards[source].moves().endExport();
-      Entry finish =
-          new Entry.Move(
+      LogEntry finish =
+          new LogEntry.Move(
               0,
               MoveStep.newBuilder()
                   .setNumber(number)
@@ -151,101 +156,102 @@ final class MoveSimulationTest {
       ByteArrayOutputStream across = new ByteArrayOutputStream();
       byte[] before = snapshot(shards[owner]);
       shards[owner].beginSnapshot(across::writeBytes);
-      say(owner, finish);
-      say(1 - owner, finish);
-      meanwhile();
-      finishCuts(shards[owner]);
+      deliver(owner, finish);
+      deliver(1 - owner, finish);
+      applyRandomEntries();
+      finishScans(shards[owner]);
       assertThat(digest(across.toByteArray()))
-          .as("a snapshot across the cut-over")
+          .as("a snapshot across the cutover")
           .isEqualTo(digest(before));
     }
 
-    /** Whether the copy is sealed. */
+    /** Returns whether the copy was sealed. */
     private boolean copy(long number, int source) throws IOException {
       int destination = 1 - source;
-      Entry freeze =
-          new Entry.Move(
+      LogEntry freeze =
+          new LogEntry.Move(
               0,
               MoveStep.newBuilder()
                   .setNumber(number)
                   .setFreeze(MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SLOTS)))
                   .build());
       SlotExport export = shards[source].moves().beginExport(number, SLOTS);
-      say(destination, new Entry.Move(0, export.opening()));
+      deliver(destination, new LogEntry.Move(0, export.openStep()));
       for (int live = random.nextInt(8);
-          !shards[destination].moves().standing(number).getSealed();
+          !shards[destination].moves().status(number).getSealed();
           live--) {
         if (live >= -1) {
-          meanwhile();
+          applyRandomEntries();
         }
         if (live == 0) {
-          say(source, freeze);
+          deliver(source, freeze);
         }
         if (live >= -1 && random.nextInt(40) == 0) {
-          echoes.add(() -> shards[source].apply(1, ++index, freeze)); // it was on its way
+          duplicates.add(() -> shards[source].apply(1, ++index, freeze)); // it was in flight
           return false;
         }
-        Entry first = new Entry.Move(0, export.next(1 + random.nextInt(large ? 400_000 : 2000)));
-        Entry second = new Entry.Move(0, export.next(1 + random.nextInt(2000)));
-        say(destination, second);
-        say(destination, first);
+        LogEntry first =
+            new LogEntry.Move(0, export.next(1 + random.nextInt(large ? 400_000 : 2000)));
+        LogEntry second = new LogEntry.Move(0, export.next(1 + random.nextInt(2000)));
+        deliver(destination, second);
+        deliver(destination, first);
         maybeRestore(destination);
-        say(destination, second);
+        deliver(destination, second);
         assertThat(shards[destination].keys()).as("keys that have not arrived").isZero();
       }
-      assertThat(shards[destination].moves().standing(number))
+      assertThat(shards[destination].moves().status(number))
           .extracting(MoveStanding::getKeys, MoveStanding::getBytes)
           .containsExactly(
-              shards[source].moves().standing(number).getKeys(),
+              shards[source].moves().status(number).getKeys(),
               shards[source].moves().bytesOf(SLOTS));
       return true;
     }
 
-    private void say(int shard, Entry entry) {
-      Entry logged = EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
-      Runnable saying = () -> shards[shard].apply(1, ++index, logged);
-      saying.run();
-      saying.run();
-      echoes.add(saying);
+    private void deliver(int shard, LogEntry entry) {
+      LogEntry logged = EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
+      Runnable delivery = () -> shards[shard].apply(1, ++index, logged);
+      delivery.run();
+      delivery.run();
+      duplicates.add(delivery);
       shards[shard].effects().release();
     }
 
-    private void meanwhile() {
+    private void applyRandomEntries() {
       for (int i = random.nextInt(4); i > 0; i--) {
-        echoes.get(random.nextInt(echoes.size())).run();
-        Entry entry = history.next();
-        everywhere(
-            entry instanceof Entry.Batch batch
-                ? new Entry.Batch(
+        duplicates.get(random.nextInt(duplicates.size())).run();
+        LogEntry entry = history.next();
+        applyEverywhere(
+            entry instanceof LogEntry.Batch batch
+                ? new LogEntry.Batch(
                     batch.id(),
-                    batch.stampMillis(),
+                    batch.timestampMillis(),
                     batch.items().stream().map(Run::unwatched).toList())
                 : entry);
       }
     }
 
-    /** Versions are a shard's own. */
-    private static Item unwatched(Item item) {
-      return item instanceof Item.Transaction all
-          ? new Item.Transaction(List.of(), all.commands())
+    /** Key versions are local to a shard. */
+    private static BatchItem unwatched(BatchItem item) {
+      return item instanceof BatchItem.Transaction all
+          ? new BatchItem.Transaction(List.of(), all.commands())
           : item;
     }
 
-    /** Both shards get each entry, as from routers that know nothing. */
-    private void everywhere(Entry entry) {
+    /** Applies each entry to both shards, as if sent by routers with no slot map. */
+    private void applyEverywhere(LogEntry entry) {
       assertThat(shards[1 - owner].owns(SLOT)).isFalse();
-      Entry ours =
-          entry instanceof Entry.Batch batch
-              ? new Entry.Batch(
+      LogEntry ours =
+          entry instanceof LogEntry.Batch batch
+              ? new LogEntry.Batch(
                   batch.id(),
-                  batch.stampMillis(),
+                  batch.timestampMillis(),
                   batch.items().stream().filter(Run::isOfSlot).toList())
               : entry;
-      boolean served = shards[owner].owns(SLOT) || !(entry instanceof Entry.Batch);
+      boolean served = shards[owner].owns(SLOT) || !(entry instanceof LogEntry.Batch);
       shards[1 - owner].apply(1, ++index, ours);
       Reply[] replies = shards[owner].apply(1, index, ours);
       Reply[] expected =
-          staying.apply(1, index, served ? ours : new Entry.Advance(entry.stampMillis()));
+          reference.apply(1, index, served ? ours : new LogEntry.Advance(entry.timestampMillis()));
       if (served) {
         assertThat(Shown.replies(replies)).isEqualTo(Shown.replies(expected));
       } else {
@@ -253,36 +259,38 @@ final class MoveSimulationTest {
       }
     }
 
-    private static boolean isOfSlot(Item item) {
+    private static boolean isOfSlot(BatchItem item) {
       List<byte[][]> lines =
-          item instanceof Item.Single single
+          item instanceof BatchItem.Single single
               ? List.<byte[][]>of(single.argv())
-              : ((Item.Transaction) item).commands();
+              : ((BatchItem.Transaction) item).commands();
       return lines.stream()
           .allMatch(argv -> {
-            int[] places = Objects.requireNonNull(TABLE.find(argv)).keyPlaces(argv);
-            return places != null
-                && places.length > 0
-                && Arrays.stream(places).allMatch(place -> HashSlot.of(argv[place]) == SLOT);
+            int[] keyIndexes = Objects.requireNonNull(TABLE.find(argv)).keyIndexes(argv);
+            return keyIndexes != null
+                && keyIndexes.length > 0
+                && Arrays.stream(keyIndexes)
+                    .allMatch(keyIndex -> HashSlot.of(argv[keyIndex]) == SLOT);
           });
     }
 
     private void compare() {
-      List<Item> looks = new ArrayList<>();
+      List<BatchItem> probes = new ArrayList<>();
       for (int key = 0; key < 12; key++) {
-        for (String look : List.of("DUMP ", "PEXPIRETIME ", "OBJECT ENCODING ")) {
-          looks.add(
-              new Item.Single(
-                  Arrays.stream((look + "{k}" + key).split(" "))
+        for (String probe : List.of("DUMP ", "PEXPIRETIME ", "OBJECT ENCODING ")) {
+          probes.add(
+              new BatchItem.Single(
+                  Arrays.stream((probe + "{k}" + key).split(" "))
                       .map(Ascii::bytes)
                       .toArray(byte[][]::new)));
         }
       }
       assertThat(shards[owner].owns(SLOT)).isTrue();
-      everywhere(new Entry.Batch(new BatchId(new NodeId("aa".repeat(20)), 1, 1), 0, looks));
-      assertThat(shards[owner].bytes()).isEqualTo(staying.bytes());
-      assertThat(shards[owner].keysWithDeadline()).isEqualTo(staying.keysWithDeadline());
-      assertThat(shards[owner].firstDeadlineMillis()).isEqualTo(staying.firstDeadlineMillis());
+      applyEverywhere(
+          new LogEntry.Batch(new BatchId(new NodeId("aa".repeat(20)), 1, 1), 0, probes));
+      assertThat(shards[owner].bytes()).isEqualTo(reference.bytes());
+      assertThat(shards[owner].keysWithTtl()).isEqualTo(reference.keysWithTtl());
+      assertThat(shards[owner].firstExpiresAtMillis()).isEqualTo(reference.firstExpiresAtMillis());
       assertThat(shards[1 - owner].moves().bytesOf(SLOTS)).isZero();
     }
 
@@ -295,20 +303,20 @@ final class MoveSimulationTest {
     private static byte[] snapshot(ShardMachine machine) {
       ByteArrayOutputStream bytes = new ByteArrayOutputStream();
       machine.beginSnapshot(bytes::writeBytes);
-      finishCuts(machine);
+      finishScans(machine);
       return bytes.toByteArray();
     }
 
     private static String digest(byte[] snapshot) throws IOException {
-      List<Check> found = new ArrayList<>();
+      List<CheckResult> found = new ArrayList<>();
       ShardMachine machine = new ShardMachine(TABLE, 42, found::add);
       machine.restore(new ByteArrayInputStream(snapshot));
-      machine.apply(1, machine.appliedIndex() + 1, new Entry.Check(0, 1));
-      finishCuts(machine);
+      machine.apply(1, machine.appliedIndex() + 1, new LogEntry.Check(0, 1));
+      finishScans(machine);
       return found.getFirst().digest();
     }
 
-    private static void finishCuts(ShardMachine machine) {
+    private static void finishScans(ShardMachine machine) {
       while (machine.hasWork()) {
         machine.step(1 << 20);
       }

@@ -12,11 +12,11 @@ import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -26,12 +26,12 @@ import java.util.Random;
 import java.util.Set;
 
 /**
- * A log of random entries over every command in the table, so that a command that lands tomorrow is
- * in the properties of today.
+ * Generates random log entries using every command in the table, so that new commands are
+ * automatically covered by the property tests.
  *
- * <p>Arguments are drawn by the command's own reference line: its option words, few keys (so that
- * commands meet), small numbers, floats, odd strings. Most lines make sense often enough; the rest
- * are errors, which must be as deterministic as successes.
+ * <p>Arguments are generated from the command's syntax line: its option keywords, a few keys (so
+ * that commands interact), small numbers, floats and unusual strings. Most commands are valid often
+ * enough; the rest produce errors, which must be as deterministic as successes.
  */
 final class RandomHistory {
   private static final NodeId NODE = new NodeId("aa".repeat(20));
@@ -66,8 +66,8 @@ final class RandomHistory {
   };
 
   /**
-   * Lines of streams that chance alone would hardly hit: k a key, g a group, c a consumer, i an id,
-   * j an id that XADD may be given, n a number.
+   * Templates for stream commands that random generation would rarely produce: k is a key, g a
+   * group, c a consumer, i an id, j an id for XADD, n a number.
    */
   private static final String[] STREAM_LINES = {
     "XADD k j f v",
@@ -108,37 +108,37 @@ final class RandomHistory {
 
   private final Random random;
   private final List<Command> commands = new ArrayList<>();
-  private long stamp = 1_000_000;
+  private long timestamp = 1_000_000;
   private long number;
 
   RandomHistory(CommandTable table, Random random) {
     this(table, random, Set.of());
   }
 
-  /** Without the commands of these names: those that reach beyond the history's own keys. */
-  RandomHistory(CommandTable table, Random random, Set<String> without) {
+  /** Excludes the named commands, which would affect keys outside this history. */
+  RandomHistory(CommandTable table, Random random, Set<String> excluded) {
     this.random = random;
     for (Command command : table.all()) {
       boolean runs =
           command.body() instanceof Command.Body.Write
               || command.body() instanceof Command.Body.Read;
-      if (runs && !without.contains(command.fullName())) {
+      if (runs && !excluded.contains(command.fullName())) {
         commands.add(command);
       }
     }
   }
 
-  /** What a shard's log begins with. */
-  List<Entry> beginning() {
+  /** The initial entries of a shard's log. */
+  List<LogEntry> initialEntries() {
     return List.of(
-        new Entry.Genesis(stamp, new SipHash(3, 4)),
-        new Entry.Own(stamp, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))),
-        new Entry.Raise(stamp, FeatureLevel.NEWEST));
+        new LogEntry.Genesis(timestamp, new SipHash(3, 4)),
+        new LogEntry.Own(timestamp, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))),
+        new LogEntry.Raise(timestamp, FeatureLevel.NEWEST));
   }
 
   /** Entries that give most keys values of 100 KB and more, of every type. */
-  List<Entry> largeKeys() {
-    List<Entry> entries = new ArrayList<>();
+  List<LogEntry> largeKeys() {
+    List<LogEntry> entries = new ArrayList<>();
     for (int key = 10; key < 12; key++) {
       largeStream(Ascii.bytes("{k}" + key), entries);
     }
@@ -169,50 +169,50 @@ final class RandomHistory {
   }
 
   /** A stream of thousands of entries, most of them pending in a group. */
-  private void largeStream(byte[] key, List<Entry> entries) {
-    List<Item> items = new ArrayList<>();
+  private void largeStream(byte[] key, List<LogEntry> entries) {
+    List<BatchItem> items = new ArrayList<>();
     for (int i = 1000 + random.nextInt(2000); i > 0; i--) {
       boolean giant = random.nextInt(1000) == 0;
       String value = (giant ? "g".repeat(random.nextInt(300_000)) : "element:") + i;
-      items.add(words(key, "XADD", "k", "*", "field", value));
+      items.add(tokens(key, "XADD", "k", "*", "field", value));
     }
-    items.add(words(key, "XGROUP", "CREATE", "k", "g0", "0"));
+    items.add(tokens(key, "XGROUP", "CREATE", "k", "g0", "0"));
     for (int i = 0; i < 4; i++) {
       items.add(
-          words(
+          tokens(
               key, "XREADGROUP", "GROUP", "g0", "c" + i % 3, "COUNT", "600", "STREAMS", "k", ">"));
     }
-    Entry entry = new Entry.Batch(new BatchId(NODE, 1, number++), stamp, items);
+    LogEntry entry = new LogEntry.Batch(new BatchId(NODE, 1, number++), timestamp, items);
     entries.add(EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry))));
   }
 
-  private static Item words(byte[] key, String... words) {
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < words.length; i++) {
-      argv[i] = words[i].equals("k") ? key : Ascii.bytes(words[i]);
+  private static BatchItem tokens(byte[] key, String... tokens) {
+    byte[][] argv = new byte[tokens.length][];
+    for (int i = 0; i < tokens.length; i++) {
+      argv[i] = tokens[i].equals("k") ? key : Ascii.bytes(tokens[i]);
     }
-    return new Item.Single(argv);
+    return new BatchItem.Single(argv);
   }
 
-  private Entry single(List<byte[]> argv) {
-    Entry entry =
-        new Entry.Batch(
+  private LogEntry single(List<byte[]> argv) {
+    LogEntry entry =
+        new LogEntry.Batch(
             new BatchId(NODE, 1, number++),
-            stamp,
-            List.of(new Item.Single(argv.toArray(byte[][]::new))));
+            timestamp,
+            List.of(new BatchItem.Single(argv.toArray(byte[][]::new))));
     return EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
   }
 
   /** The next entry, as a replica reads it from its log. */
-  Entry next() {
-    stamp += random.nextInt(4) == 0 ? random.nextInt(60) : 0;
-    Entry entry =
+  LogEntry next() {
+    timestamp += random.nextInt(4) == 0 ? random.nextInt(60) : 0;
+    LogEntry entry =
         switch (random.nextInt(30)) {
-          case 0 -> new Entry.Advance(stamp + random.nextInt(50));
-          case 1 -> new Entry.Sweep(stamp, List.of(key(), key(), key()));
+          case 0 -> new LogEntry.Advance(timestamp + random.nextInt(50));
+          case 1 -> new LogEntry.Sweep(timestamp, List.of(key(), key(), key()));
           case 2 ->
-              new Entry.Settle(
-                  stamp,
+              new LogEntry.Settle(
+                  timestamp,
                   random.nextInt(200),
                   Map.of(
                       "hash-max-listpack-entries",
@@ -226,68 +226,68 @@ final class RandomHistory {
     return EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
   }
 
-  private Entry.Batch batch() {
-    List<Item> items = new ArrayList<>();
+  private LogEntry.Batch batch() {
+    List<BatchItem> items = new ArrayList<>();
     int size = 1 + random.nextInt(12);
     for (int i = 0; i < size; i++) {
       if (random.nextInt(10) == 0) {
-        List<Item.Watched> watched = new ArrayList<>();
+        List<BatchItem.Watched> watched = new ArrayList<>();
         for (int w = random.nextInt(3); w > 0; w--) {
-          watched.add(new Item.Watched(key(), random.nextInt(300)));
+          watched.add(new BatchItem.Watched(key(), random.nextInt(300)));
         }
         List<byte[][]> queue = new ArrayList<>();
         for (int c = random.nextInt(5); c >= 0; c--) {
           queue.add(line());
         }
-        items.add(new Item.Transaction(watched, queue));
+        items.add(new BatchItem.Transaction(watched, queue));
       } else {
-        items.add(new Item.Single(line()));
+        items.add(new BatchItem.Single(line()));
       }
     }
-    return new Entry.Batch(new BatchId(NODE, 1, ++number), stamp, items);
+    return new LogEntry.Batch(new BatchId(NODE, 1, ++number), timestamp, items);
   }
 
-  /** A command line with arguments that fit its reference more or less. */
+  /** Returns a command with arguments that roughly match its syntax. */
   byte[][] line() {
     if (random.nextInt(5) == 0) {
       return streamLine();
     }
     Command command = commands.get(random.nextInt(commands.size()));
-    String[] words = command.reference().replaceAll("[\\[\\]<>|.]", " ").trim().split(" +", -1);
+    String[] tokens = command.reference().replaceAll("[\\[\\]<>|.]", " ").trim().split(" +", -1);
     String[] name = command.fullName().split("\\|", -1);
     List<byte[]> argv = new ArrayList<>();
     for (String part : name) {
       argv.add(Ascii.bytes(part));
     }
-    int least = Math.abs(command.arity());
-    int count = command.arity() > 0 ? least : least + random.nextInt(5);
+    int minCount = Math.abs(command.arity());
+    int count = command.arity() > 0 ? minCount : minCount + random.nextInt(5);
     List<String> options = new ArrayList<>();
-    for (int i = name.length; i < words.length; i++) {
-      if (words[i].equals(words[i].toUpperCase(java.util.Locale.ROOT))
-          && words[i].matches("[A-Z]+")) {
-        options.add(words[i]);
+    for (int i = name.length; i < tokens.length; i++) {
+      if (tokens[i].equals(tokens[i].toUpperCase(java.util.Locale.ROOT))
+          && tokens[i].matches("[A-Z]+")) {
+        options.add(tokens[i]);
       }
     }
     for (int i = name.length; argv.size() < count; i++) {
-      String word = i < words.length ? words[i] : "value";
+      String token = i < tokens.length ? tokens[i] : "value";
       boolean isKey =
-          (word.contains("key") && !word.equals("numkeys"))
-              || word.equals("source")
-              || word.equals("destination");
+          (token.contains("key") && !token.equals("numkeys"))
+              || token.equals("source")
+              || token.equals("destination");
       if (isKey) {
         argv.add(key());
-      } else if (word.equals("numkeys") || word.equals("numfields")) {
+      } else if (token.equals("numkeys") || token.equals("numfields")) {
         argv.add(Ascii.bytes("" + (1 + random.nextInt(2))));
-      } else if (word.equals("ttl")) {
+      } else if (token.equals("ttl")) {
         argv.add(Ascii.bytes(random.nextInt(3) == 0 ? "" + random.nextInt(200) : "0"));
-      } else if (word.equals("serialized-value")) {
+      } else if (token.equals("serialized-value")) {
         argv.add(payload());
-      } else if (word.equals("FIELDS")) {
-        argv.add(Ascii.bytes(word));
+      } else if (token.equals("FIELDS")) {
+        argv.add(Ascii.bytes(token));
       } else if (!options.isEmpty() && random.nextInt(3) == 0) {
         argv.add(Ascii.bytes(options.get(random.nextInt(options.size()))));
-      } else if (word.contains("time") && random.nextInt(2) == 0) {
-        argv.add(Ascii.bytes("" + (stamp + random.nextInt(200) - 50)));
+      } else if (token.contains("time") && random.nextInt(2) == 0) {
+        argv.add(Ascii.bytes("" + (timestamp + random.nextInt(200) - 50)));
       } else {
         argv.add(Ascii.bytes(VALUES[random.nextInt(VALUES.length)]));
       }
@@ -296,24 +296,24 @@ final class RandomHistory {
   }
 
   private byte[][] streamLine() {
-    String[] words = STREAM_LINES[random.nextInt(STREAM_LINES.length)].split(" ", -1);
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < words.length; i++) {
+    String[] tokens = STREAM_LINES[random.nextInt(STREAM_LINES.length)].split(" ", -1);
+    byte[][] argv = new byte[tokens.length][];
+    for (int i = 0; i < tokens.length; i++) {
       argv[i] =
-          switch (i == 0 ? "" : words[i]) {
+          switch (i == 0 ? "" : tokens[i]) {
             case "k" -> Ascii.bytes("{k}" + random.nextInt(4));
             case "g" -> Ascii.bytes("g" + random.nextInt(2));
             case "c" -> Ascii.bytes("c" + random.nextInt(3));
             case "n" -> Ascii.bytes("" + random.nextInt(12));
             case "i" -> Ascii.bytes(random.nextInt(60) + "-" + random.nextInt(3));
             case "j" -> Ascii.bytes(random.nextInt(60) + (random.nextInt(4) == 0 ? "-*" : "-1"));
-            default -> Ascii.bytes(words[i]);
+            default -> Ascii.bytes(tokens[i]);
           };
     }
     return argv;
   }
 
-  /** What DUMP would answer of some small value. */
+  /** Returns the DUMP payload of a small random value. */
   private byte[] payload() {
     SipHash hash = new SipHash(3, 4);
     byte[] element = Ascii.bytes(VALUES[random.nextInt(VALUES.length)]);
@@ -329,7 +329,7 @@ final class RandomHistory {
           case 2 -> {
             HashValue fields = HashValue.empty(hash);
             fields.set(element, element, EncodingLimits.DEFAULT);
-            fields.deadline(element, stamp + random.nextInt(200));
+            fields.expireAt(element, timestamp + random.nextInt(200));
             yield fields;
           }
           default -> {

@@ -2,12 +2,12 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.CheckResult;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -20,26 +20,26 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
 /**
- * The law of the state machine, in its two forms: a replica that was restored from a snapshot goes
- * on exactly like one that replayed the log; and a log replayed twice gives the same replies and
- * the same state. Over random histories of every command that there is.
+ * Tests determinism over random histories of all commands: a replica restored from a snapshot
+ * behaves exactly like one that replayed the log, and a log replayed twice gives the same replies
+ * and state.
  */
 class ReplayEqualsRestoreTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final long GROUP = 42;
 
-  /** A machine with the last digest that it reported. */
+  /** A state machine with the last digest that it reported. */
   private static final class Replica {
-    final AtomicReference<Check> last = new AtomicReference<>();
+    final AtomicReference<CheckResult> last = new AtomicReference<>();
     final ShardMachine machine = new ShardMachine(TABLE, GROUP, last::set);
     long index;
 
-    List<String> apply(Entry entry) {
+    List<String> apply(LogEntry entry) {
       return Shown.replies(machine.apply(1, index++, entry));
     }
 
     String digest() {
-      apply(new Entry.Check(0, index));
+      apply(new LogEntry.Check(0, index));
       while (machine.step(1000)) {
         assertThat(machine.hasWork()).isTrue();
       }
@@ -48,11 +48,11 @@ class ReplayEqualsRestoreTest {
   }
 
   @Property(tries = 200)
-  void restoredReplicaGoesOnLikeOneThatReplayed(@ForAll long seed) throws IOException {
+  void restoredReplicaMatchesReplayedReplica(@ForAll long seed) throws IOException {
     Random random = new Random(seed);
     RandomHistory history = new RandomHistory(TABLE, random);
     Replica replayed = new Replica();
-    List<Entry> log = new ArrayList<>(history.beginning());
+    List<LogEntry> log = new ArrayList<>(history.initialEntries());
     for (int i = random.nextInt(150); i > 0; i--) {
       log.add(history.next());
     }
@@ -60,13 +60,14 @@ class ReplayEqualsRestoreTest {
 
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     replayed.machine.beginSnapshot(snapshot::writeBytes);
-    final long cut = replayed.index;
-    List<Entry> rest = new ArrayList<>();
+    final long indexAfterSnapshot = replayed.index;
+    List<LogEntry> rest = new ArrayList<>();
     List<List<String>> replies = new ArrayList<>();
     for (int i = 0; i < 60; i++) {
-      Entry entry = history.next();
+      LogEntry entry = history.next();
       rest.add(entry);
-      replies.add(replayed.apply(entry)); // the snapshot is cut while the shard goes on
+      replies.add(
+          replayed.apply(entry)); // the snapshot is written while the shard keeps applying entries
       if (random.nextInt(3) == 0) {
         replayed.machine.step(1 + random.nextInt(5));
       }
@@ -77,8 +78,8 @@ class ReplayEqualsRestoreTest {
 
     Replica restored = new Replica();
     restored.machine.restore(new ByteArrayInputStream(snapshot.toByteArray()));
-    assertThat(restored.machine.appliedIndex()).isEqualTo(cut - 1);
-    restored.index = cut;
+    assertThat(restored.machine.appliedIndex()).isEqualTo(indexAfterSnapshot - 1);
+    restored.index = indexAfterSnapshot;
     for (int i = 0; i < rest.size(); i++) {
       assertThat(restored.apply(rest.get(i)))
           .as("replies of entry %s, %s", i, rest.get(i))
@@ -94,15 +95,15 @@ class ReplayEqualsRestoreTest {
   }
 
   /**
-   * Large keys go over many chunks, and are written between them; the cut is exact all the same,
-   * the digest does not depend on how the walk was cut, and no chunk is large.
+   * Large keys span many chunks and are written to between them. The snapshot is still exact, the
+   * digest does not depend on the step sizes, and no chunk is large.
    */
   @Property(tries = 60)
-  void largeKeysAreCutExactlyWhileTheyAreWritten(@ForAll long seed) throws IOException {
+  void largeKeysAreSnapshottedExactlyDuringWrites(@ForAll long seed) throws IOException {
     Random random = new Random(seed);
     RandomHistory history =
         new RandomHistory(TABLE, random, Set.of("flushall", "flushdb", "sort", "lcs"));
-    List<Entry> log = new ArrayList<>(history.beginning());
+    List<LogEntry> log = new ArrayList<>(history.initialEntries());
     log.addAll(history.largeKeys());
     Replica walked = new Replica();
     Replica whole = new Replica();
@@ -110,10 +111,10 @@ class ReplayEqualsRestoreTest {
     log.forEach(whole::apply);
     assertThat(walked.digest()).isEqualTo(whole.digest());
 
-    List<byte[]> pieces = new ArrayList<>();
-    walked.machine.beginSnapshot(pieces::add);
+    List<byte[]> chunks = new ArrayList<>();
+    walked.machine.beginSnapshot(chunks::add);
     long checked = walked.index;
-    walked.apply(new Entry.Check(0, checked));
+    walked.apply(new LogEntry.Check(0, checked));
     whole.digest();
     for (int i = 0; walked.machine.hasWork(); i++) {
       if (i < 200) {
@@ -123,10 +124,10 @@ class ReplayEqualsRestoreTest {
     }
     assertThat(walked.last.get().index()).isEqualTo(checked);
     assertThat(walked.last.get().digest()).isEqualTo(whole.last.get().digest());
-    assertThat(pieces).as("seed %s", seed).allMatch(piece -> piece.length < 600_000);
+    assertThat(chunks).as("seed %s", seed).allMatch(chunk -> chunk.length < 600_000);
 
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
-    pieces.forEach(snapshot::writeBytes);
+    chunks.forEach(snapshot::writeBytes);
     Replica restored = new Replica();
     restored.machine.restore(new ByteArrayInputStream(snapshot.toByteArray()));
     restored.index = checked;
@@ -134,13 +135,13 @@ class ReplayEqualsRestoreTest {
     assertThat(restored.machine.bytes()).isEqualTo(whole.machine.bytes());
   }
 
-  /** A damaged snapshot is refused, and no part of it or of the old state remains. */
+  /** A corrupt snapshot is rejected, and no part of it or of the old state remains. */
   @Property(tries = 150)
-  void damagedSnapshotIsRefusedAndLeavesAnEmptyMachine(@ForAll long seed) throws IOException {
+  void corruptSnapshotIsRejectedAndLeavesEmptyState(@ForAll long seed) throws IOException {
     Random random = new Random(seed);
     RandomHistory history = new RandomHistory(TABLE, random);
     Replica replica = new Replica();
-    history.beginning().forEach(replica::apply);
+    history.initialEntries().forEach(replica::apply);
     for (int i = 0; i < 60; i++) {
       replica.apply(history.next());
     }
@@ -157,19 +158,19 @@ class ReplayEqualsRestoreTest {
       damaged = bytes.clone();
       damaged[random.nextInt(bytes.length)] ^= (byte) (1 << random.nextInt(8));
     }
-    Replica meddled = new Replica();
-    List<Entry> log = new ArrayList<>(history.beginning());
+    Replica target = new Replica();
+    List<LogEntry> log = new ArrayList<>(history.initialEntries());
     log.add(history.next());
-    log.forEach(meddled::apply);
-    boolean refused = false;
+    log.forEach(target::apply);
+    boolean rejected = false;
     try {
-      meddled.machine.restore(new ByteArrayInputStream(damaged));
+      target.machine.restore(new ByteArrayInputStream(damaged));
     } catch (CorruptException expected) {
-      refused = true;
+      rejected = true;
     }
-    assertThat(refused).as("a damaged snapshot of %s bytes is refused", bytes.length).isTrue();
-    assertThat(meddled.machine.hasBegun()).isFalse();
-    assertThat(meddled.machine.keys()).isZero();
-    assertThat(meddled.machine.owned()).isEmpty();
+    assertThat(rejected).as("a corrupt snapshot of %s bytes is rejected", bytes.length).isTrue();
+    assertThat(target.machine.isInitialized()).isFalse();
+    assertThat(target.machine.keys()).isZero();
+    assertThat(target.machine.owned()).isEmpty();
   }
 }

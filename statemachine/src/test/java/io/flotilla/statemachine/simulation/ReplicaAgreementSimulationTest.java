@@ -13,13 +13,13 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.simulation.ReplicaTrio.Outcome;
 import io.flotilla.testing.TestSeed;
@@ -35,19 +35,19 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Why: state that is in neither the log nor a snapshot makes replicas diverge, and shows only when
- * they reach the same index by different routes.
+ * State that is in neither the log nor a snapshot makes replicas diverge, and shows only when they
+ * reach the same index by different routes.
  *
  * <p>A slot moves between two shards, each a {@link ReplicaTrio}, under blocked clients, expiry,
  * eviction and scripts. {@code -Dagreement.seeds=1000} runs more seeds.
  */
 final class ReplicaAgreementSimulationTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final BatchId BATCH = new BatchId(new NodeId("aa".repeat(20)), 1, 1);
   private static final SlotSet SLOTS = SlotSet.of(IntStream.of(HashSlot.of(Ascii.bytes("k"))));
   private static final int MOVES = 4;
 
-  /** What the runs must have exercised. */
+  /** Events that the runs must have exercised. */
   private enum Event {
     CLIENT_SERVED,
     CLIENT_TIMED_OUT,
@@ -106,17 +106,17 @@ final class ReplicaAgreementSimulationTest {
     void run(int firstLevel, int lastLevel) throws IOException {
       Map<String, String> cache = Map.of("maxmemory", "1", "maxmemory-policy", "allkeys-lru");
       for (ReplicaTrio shard : List.of(owner, other)) {
-        commit(shard, new Entry.Genesis(0, new SipHash(3, 4)));
-        commit(shard, new Entry.Raise(0, firstLevel));
-        commit(shard, new Entry.Settle(0, Integer.MAX_VALUE, cache));
+        commit(shard, new LogEntry.Genesis(0, new SipHash(3, 4)));
+        commit(shard, new LogEntry.Raise(0, firstLevel));
+        commit(shard, new LogEntry.Settle(0, Integer.MAX_VALUE, cache));
       }
-      commit(owner, new Entry.Own(0, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+      commit(owner, new LogEntry.Own(0, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
       for (int move = 1; move <= MOVES; move++) {
         steps(random.nextInt(120));
         if (move == MOVES / 2) {
           sweep();
-          commit(owner, new Entry.Raise(nowMillis, lastLevel));
-          commit(other, new Entry.Raise(nowMillis, lastLevel));
+          commit(owner, new LogEntry.Raise(nowMillis, lastLevel));
+          commit(other, new LogEntry.Raise(nowMillis, lastLevel));
         }
         moveSlot(move);
       }
@@ -129,9 +129,9 @@ final class ReplicaAgreementSimulationTest {
     }
 
     private void step() throws IOException {
-      Entry anyEntry = history.next();
-      nowMillis = Math.max(nowMillis, anyEntry.stampMillis());
-      Item.LocalRead read = workload.read();
+      LogEntry anyEntry = history.next();
+      nowMillis = Math.max(nowMillis, anyEntry.timestampMillis());
+      BatchItem.LocalRead read = workload.read();
       owner.leader().read(read.command(), read.argv(), nowMillis, random.nextLong());
       switch (random.nextInt(40)) {
         case 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 -> sweep();
@@ -140,30 +140,32 @@ final class ReplicaAgreementSimulationTest {
         case 14, 15 -> commit(owner, anyEntry);
         case 16 -> {
           owner.newTerm();
-          commit(owner, new Entry.Advance(nowMillis));
+          commit(owner, new LogEntry.Advance(nowMillis));
         }
         default -> batch();
       }
     }
 
     private void batch() throws IOException {
-      List<Item> items = justExpired && random.nextBoolean() ? workload.refill() : workload.items();
+      List<BatchItem> items =
+          justExpired && random.nextBoolean() ? workload.refill() : workload.items();
       note(
-          Event.READ_RIGHT_AFTER_EXPIRY, justExpired && items.getFirst() instanceof Item.LocalRead);
+          Event.READ_RIGHT_AFTER_EXPIRY,
+          justExpired && items.getFirst() instanceof BatchItem.LocalRead);
       justExpired = false;
       long index = owner.leader().appliedIndex() + 1;
       List<Reply> replies =
-          commit(owner, new Entry.Batch(BATCH, nowMillis, items, budget())).replies();
-      for (int place = 0; place < replies.size(); place++) {
-        note(Event.SCRIPT_RAN, Shown.reply(replies.get(place)).equals("\"script\""));
-        note(Event.COMMAND_DEFERRED, replies.get(place) instanceof Reply.Deferred);
-        if (replies.get(place) instanceof Reply.Waits) {
-          blocked.add(new Waiter.Name(index, place));
+          commit(owner, new LogEntry.Batch(BATCH, nowMillis, items, budget())).replies();
+      for (int position = 0; position < replies.size(); position++) {
+        note(Event.SCRIPT_RAN, Shown.reply(replies.get(position)).equals("\"script\""));
+        note(Event.COMMAND_DEFERRED, replies.get(position) instanceof Reply.Deferred);
+        if (replies.get(position) instanceof Reply.Waits) {
+          blocked.add(new Waiter.Name(index, position));
         }
       }
     }
 
-    /** Now and then so small that ordinary commands meet its limits. */
+    /** Returns a budget that is occasionally small enough for ordinary commands to exceed. */
     private EntryBudget budget() {
       return budgets.nextInt(4) > 0
           ? EntryBudget.UNLIMITED
@@ -178,7 +180,7 @@ final class ReplicaAgreementSimulationTest {
       ShardMachine leader = owner.leader();
       boolean wasReady = leader.hasReadyKeys();
       nowMillis += random.nextInt(20);
-      Outcome outcome = owner.commit(new Entry.Sweep(nowMillis, leader.due(nowMillis, 3)));
+      Outcome outcome = owner.commit(new LogEntry.Sweep(nowMillis, leader.due(nowMillis, 3)));
       justExpired |= !outcome.effects().isEmpty() || (leader.hasReadyKeys() && !wasReady);
       note(Event.KEY_EXPIRED_UNDER_CLIENT, justExpired);
       boolean restarted = maybeRestart(owner);
@@ -189,17 +191,18 @@ final class ReplicaAgreementSimulationTest {
       ShardMachine leader = owner.leader();
       long before = leader.evictedKeys();
       boolean wasReady = leader.hasReadyKeys();
-      List<Item.Watched> victims = leader.victims(random.nextInt(2000), nowMillis);
-      Outcome outcome = commit(owner, new Entry.Evict(nowMillis, victims));
+      List<BatchItem.Watched> victims = leader.evictionCandidates(random.nextInt(2000), nowMillis);
+      Outcome outcome = commit(owner, new LogEntry.Evict(nowMillis, victims));
       note(
           Event.KEY_EVICTED_UNDER_CLIENT,
           !wasReady && leader.evictedKeys() > before && !outcome.effects().isEmpty());
     }
 
     private void timeOut() throws IOException {
-      blocked.removeIf(name -> !owner.leader().isWaiting(name));
+      blocked.removeIf(name -> !owner.leader().isBlocked(name));
       if (!blocked.isEmpty()) {
-        commit(owner, new Entry.Withdraw(nowMillis, blocked.get(random.nextInt(blocked.size()))));
+        commit(
+            owner, new LogEntry.Withdraw(nowMillis, blocked.get(random.nextInt(blocked.size()))));
       }
     }
 
@@ -208,7 +211,7 @@ final class ReplicaAgreementSimulationTest {
       try {
         copySlot(number);
         committed = random.nextInt(3) > 0;
-      } catch (SlotExport.Broken flushedMeanwhile) {
+      } catch (SlotExport.ExportFailedException flushedMeanwhile) {
         committed = false;
       }
       owner.leader().moves().endExport();
@@ -217,8 +220,8 @@ final class ReplicaAgreementSimulationTest {
               .setNumber(number)
               .setFinish(MoveStep.Finish.newBuilder().setEpoch(committed ? number + 1 : 0))
               .build();
-      commit(owner, new Entry.Move(nowMillis, finish));
-      commit(other, new Entry.Move(nowMillis, finish));
+      commit(owner, new LogEntry.Move(nowMillis, finish));
+      commit(other, new LogEntry.Move(nowMillis, finish));
       seen.add(committed ? Event.MOVE_COMMITTED : Event.MOVE_ABORTED);
       if (committed) {
         ReplicaTrio source = owner;
@@ -229,23 +232,23 @@ final class ReplicaAgreementSimulationTest {
 
     private void copySlot(int number) throws IOException {
       SlotExport export = owner.leader().moves().beginExport(number, SLOTS);
-      commit(other, new Entry.Move(nowMillis, export.opening()));
+      commit(other, new LogEntry.Move(nowMillis, export.openStep()));
       for (int untilFreeze = random.nextInt(6);
-          !other.leader().moves().standing(number).getSealed();
+          !other.leader().moves().status(number).getSealed();
           untilFreeze--) {
         if (untilFreeze == 0) {
           MoveStep.Builder freeze =
               MoveStep.newBuilder()
                   .setNumber(number)
                   .setFreeze(MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SLOTS)));
-          commit(owner, new Entry.Move(nowMillis, freeze.build()));
+          commit(owner, new LogEntry.Move(nowMillis, freeze.build()));
         }
         steps(random.nextInt(4));
-        commit(other, new Entry.Move(nowMillis, export.next(1 + random.nextInt(2000))));
+        commit(other, new LogEntry.Move(nowMillis, export.next(1 + random.nextInt(2000))));
       }
     }
 
-    private Outcome commit(ReplicaTrio shard, Entry entry) throws IOException {
+    private Outcome commit(ReplicaTrio shard, LogEntry entry) throws IOException {
       Outcome outcome = shard.commit(entry);
       for (Effect effect : outcome.effects()) {
         seen.add(
@@ -254,7 +257,7 @@ final class ReplicaAgreementSimulationTest {
               case Effect.Withdrawn withdrawn -> Event.CLIENT_TIMED_OUT;
               case Effect.Dropped dropped -> Event.CLIENT_DROPPED_BY_NEW_TERM;
               case Effect.Deferred deferred -> Event.CLIENT_DEFERRED;
-              case Effect.SentAway away -> Event.CLIENT_REDIRECTED_BY_MOVE;
+              case Effect.Redirected redirected -> Event.CLIENT_REDIRECTED_BY_MOVE;
             });
       }
       maybeRestart(shard);

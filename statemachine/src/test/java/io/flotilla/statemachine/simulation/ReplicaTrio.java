@@ -2,14 +2,14 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Check;
+import io.flotilla.statemachine.apply.CheckResult;
 import io.flotilla.statemachine.apply.Effects.Effect;
 import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
-import io.flotilla.statemachine.log.Item;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -22,8 +22,8 @@ import java.util.stream.IntStream;
 /**
  * Three replicas of a shard that reach each state by different routes: a leader whose batches also
  * hold reads, a follower that only replays the log, and one that restarts from snapshots. Their
- * replies, effects and digests are compared after every entry. A twin of the follower builds no
- * replies, and must still defer, refuse and serve the same commands.
+ * replies, effects and digests are compared after every entry. A second follower builds no replies,
+ * and must still defer, reject and serve the same commands.
  */
 final class ReplicaTrio {
   private final CommandTable table;
@@ -36,7 +36,7 @@ final class ReplicaTrio {
   private long term = 1;
   private long index;
 
-  /** What an entry gave clients: the replies to its logged items, and its effects. */
+  /** The client-visible results of an entry: the replies to its logged items, and its effects. */
   record Outcome(List<Reply> replies, List<Effect> effects) {
     private List<String> shown() {
       List<String> shown = new ArrayList<>(replies.stream().map(Shown::reply).toList());
@@ -44,7 +44,7 @@ final class ReplicaTrio {
         shown.add(
             switch (effect) {
               case Effect.Served served -> served.waiter() + " " + Shown.reply(served.reply());
-              case Effect.SentAway away -> away.waiter().name() + " redirected";
+              case Effect.Redirected redirected -> redirected.waiter().name() + " redirected";
               case Effect.Deferred deferred -> deferred.waiter().name() + " deferred";
               default -> effect.toString();
             });
@@ -52,7 +52,7 @@ final class ReplicaTrio {
       return shown;
     }
 
-    /** The same without the content of successful replies. */
+    /** The outcome without the content of successful replies. */
     private List<String> decisions() {
       return new Outcome(
               replies.stream().map(Outcome::decision).toList(),
@@ -76,7 +76,7 @@ final class ReplicaTrio {
   }
 
   private record Logged(long term, long index, ByteBuffer bytes) {
-    Entry entry() {
+    LogEntry entry() {
       return EntryCodec.decode(bytes.duplicate());
     }
   }
@@ -91,13 +91,13 @@ final class ReplicaTrio {
     snapshot = restarting.snapshot();
   }
 
-  /** The leader's machine, for reads and for what a leader decides. */
+  /** The leader's state machine, for reads and leader decisions. */
   ShardMachine leader() {
     return leader.machine;
   }
 
-  /** Applies an entry everywhere, as the leader has it in memory, and compares the replicas. */
-  Outcome commit(Entry entry) {
+  /** Applies the leader's in-memory entry to all replicas and compares them. */
+  Outcome commit(LogEntry entry) {
     Outcome outcome = applyEverywhere(entry);
     for (Replica each : List.of(leader, follower, withoutReplies, restarting)) {
       if (each.machine.featureLevel() >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
@@ -105,7 +105,7 @@ final class ReplicaTrio {
       }
       assertThat(each.machine.bytes()).as("bytes after %s", entry).isEqualTo(leader().bytes());
     }
-    applyEverywhere(new Entry.Check(0, index));
+    applyEverywhere(new LogEntry.Check(0, index));
     String digest = follower.digest();
     assertThat(leader.digest()).as("the leader's digest after %s", entry).isEqualTo(digest);
     assertThat(withoutReplies.digest())
@@ -117,7 +117,7 @@ final class ReplicaTrio {
     return outcome;
   }
 
-  private Outcome applyEverywhere(Entry entry) {
+  private Outcome applyEverywhere(LogEntry entry) {
     Logged logged = new Logged(term, ++index, ByteBuffer.wrap(EntryCodec.encode(entry)));
     sinceSnapshot.add(logged);
     Outcome expected = follower.apply(term, index, logged.entry());
@@ -146,7 +146,7 @@ final class ReplicaTrio {
     }
   }
 
-  /** The third replica starts again from its last snapshot and replays the log after it. */
+  /** Restarts the third replica from its last snapshot and replays the log after it. */
   void restart() throws IOException {
     restarting = new Replica(table);
     restarting.machine.restore(new ByteArrayInputStream(snapshot));
@@ -154,23 +154,23 @@ final class ReplicaTrio {
   }
 
   private static final class Replica {
-    private final List<Check> checks = new ArrayList<>();
+    private final List<CheckResult> checks = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
     final ShardMachine machine;
 
     Replica(CommandTable table) {
       machine = new ShardMachine(table, 42, checks::add);
-      machine.effects().tell(effects::add);
+      machine.effects().setListener(effects::add);
     }
 
-    Outcome apply(long term, long index, Entry entry) {
+    Outcome apply(long term, long index, LogEntry entry) {
       effects.clear();
       Reply[] replies = machine.apply(term, index, entry);
       machine.effects().release();
       List<Reply> logged =
-          entry instanceof Entry.Batch batch
+          entry instanceof LogEntry.Batch batch
               ? IntStream.range(0, replies.length)
-                  .filter(i -> !(batch.items().get(i) instanceof Item.LocalRead))
+                  .filter(i -> !(batch.items().get(i) instanceof BatchItem.LocalRead))
                   .mapToObj(i -> replies[i])
                   .toList()
               : List.of();
@@ -180,7 +180,7 @@ final class ReplicaTrio {
     /** The digest of the CHECK entry that was applied last. */
     String digest() {
       finishWork();
-      Check check = checks.removeLast();
+      CheckResult check = checks.removeLast();
       assertThat(check.index()).isEqualTo(machine.appliedIndex());
       return check.digest();
     }

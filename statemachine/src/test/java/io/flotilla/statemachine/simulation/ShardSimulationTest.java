@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
 import java.util.HashMap;
@@ -21,23 +21,22 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Thousands of histories of one shard: random commands, crashes, restarts, snapshots, installs,
- * elections and clocks that disagree, each from a seed that is printed when it fails. {@link
- * ModelShard} holds replicas against each other; this holds them against a dumb model of keys with
- * deadlines: what a read answers is what the log says, and a key that was seen as expired never
- * comes back.
+ * Runs thousands of histories of one shard, with random commands, crashes, restarts, snapshots,
+ * installs, elections and clock skew. A failure prints its seed. {@link ModelShard} compares the
+ * replicas with each other; this test compares them with a reference model of keys with TTLs: reads
+ * reflect the log, and a key that was seen as expired never reappears.
  *
  * <p>It runs {@code -Dsimulation.seeds} consecutive seeds, starting at {@code -Dtests.seed}.
  */
 class ShardSimulationTest {
-  private static final CommandTable TABLE = new CommandTable(Families.ALL);
+  private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final Command GET = Objects.requireNonNull(TABLE.find(Ascii.bytes("get")));
   private static final NodeId NODE = new NodeId("bb".repeat(20));
   private static final int SEEDS = 1000;
   private static final int STEPS = 160;
 
   @Test
-  void replicasAgreeAndReadsTellTheTruthInEveryHistory() {
+  void replicasAgreeAndReadsMatchModelInEveryHistory() {
     long first = TestSeed.get();
     long seeds = Long.getLong("simulation.seeds", SEEDS);
     long checks = 0;
@@ -64,18 +63,18 @@ class ShardSimulationTest {
     }
   }
 
-  /** What the dumb model knows of a key. */
-  private record Known(String value, long deadline) {}
+  /** A key in the reference model. */
+  private record ModelEntry(String value, long expiresAt) {}
 
   private static final class History {
     final Random random;
     final ModelShard shard;
     final ModelQueue queue;
     final RandomHistory others;
-    final Map<String, Known> model = new HashMap<>();
-    final Map<String, Known> gone = new HashMap<>();
+    final Map<String, ModelEntry> model = new HashMap<>();
+    final Map<String, ModelEntry> gone = new HashMap<>();
     long wall = 10_000_000;
-    long lastStamp;
+    long lastTimestamp;
     long number;
     long reads;
     long seenExpired;
@@ -85,7 +84,7 @@ class ShardSimulationTest {
       shard = new ModelShard(TABLE, 3);
       queue = new ModelQueue(shard);
       others = new RandomHistory(TABLE, random, Set.of("flushall", "flushdb"));
-      others.beginning().forEach(shard::commit);
+      others.initialEntries().forEach(shard::commit);
       for (int i = 0; i < shard.size(); i++) {
         shard.replica(i).skewMillis = random.nextInt(400) - 200L;
       }
@@ -101,16 +100,16 @@ class ShardSimulationTest {
           case 2 -> any.beginSnapshot();
           case 3 -> any.finishSnapshot();
           case 4 -> any.install(shard.replica(random.nextInt(shard.size())));
-          case 5 -> shard.commit(new Entry.Check(stamp(), ++number));
+          case 5 -> shard.commit(new LogEntry.Check(timestamp(), ++number));
           case 6, 7 -> shard.commit(others.next());
           case 8, 9, 10 -> write();
           case 11, 12 -> read();
           case 13 -> any.step(1 + random.nextInt(10));
-          case 14, 15, 16 -> queue.step(random, stamp());
+          case 14, 15, 16 -> queue.step(random, timestamp());
           default -> any.maybeApply();
         }
       }
-      long last = shard.commit(new Entry.Check(stamp(), ++number));
+      long last = shard.commit(new LogEntry.Check(timestamp(), ++number));
       for (int i = 0; i < shard.size(); i++) {
         shard.replica(i).catchUp();
         while (shard.replica(i).machine().step(100)) {
@@ -120,33 +119,35 @@ class ShardSimulationTest {
     }
 
     /**
-     * A new leader's time starts at its machine time or its own clock, whichever is later
-     * (ARCHITECTURE §2).
+     * A new leader's time starts at the replicated clock or its own clock, whichever is later
+     * (docs/architecture.md#determinism).
      */
     private void elect() {
       shard.elect(random.nextInt(shard.size()));
       shard.leader().catchUp();
       queue.elected();
-      lastStamp = shard.leader().machine().machineTimeMillis();
+      lastTimestamp = shard.leader().machine().replicatedTimeMillis();
     }
 
-    private long stamp() {
-      lastStamp = Math.max(lastStamp, wall + shard.leader().skewMillis);
-      return lastStamp;
+    private long timestamp() {
+      lastTimestamp = Math.max(lastTimestamp, wall + shard.leader().skewMillis);
+      return lastTimestamp;
     }
 
     private void write() {
       String key = "{t}" + random.nextInt(4);
       String value = "v" + ++number;
-      long stamp = stamp();
-      long life = 1L + random.nextInt(120);
+      long timestamp = timestamp();
+      long ttlMillis = 1L + random.nextInt(120);
       boolean expires = random.nextBoolean();
-      byte[][] argv = expires ? argv("SET", key, value, "PX", "" + life) : argv("SET", key, value);
+      byte[][] argv =
+          expires ? argv("SET", key, value, "PX", "" + ttlMillis) : argv("SET", key, value);
       shard.commit(
-          new Entry.Batch(new BatchId(NODE, 2, number), stamp, List.of(new Item.Single(argv))));
+          new LogEntry.Batch(
+              new BatchId(NODE, 2, number), timestamp, List.of(new BatchItem.Single(argv))));
       shard.leader().catchUp();
-      long machineTime = shard.leader().machine().machineTimeMillis();
-      model.put(key, new Known(value, expires ? machineTime + life : Long.MAX_VALUE));
+      long replicatedTime = shard.leader().machine().replicatedTimeMillis();
+      model.put(key, new ModelEntry(value, expires ? replicatedTime + ttlMillis : Long.MAX_VALUE));
       gone.remove(key);
     }
 
@@ -155,29 +156,29 @@ class ShardSimulationTest {
       String key = "{t}" + random.nextInt(4);
       ModelShard.Replica leader = shard.leader();
       leader.catchUp();
-      long now = Math.max(stamp(), leader.machine().machineTimeMillis());
+      long now = Math.max(timestamp(), leader.machine().replicatedTimeMillis());
       Reply reply = leader.machine().read(GET, argv("GET", key), now, 1);
       if (reply == null) {
-        shard.commit(new Entry.Advance(now));
+        shard.commit(new LogEntry.Advance(now));
         leader.catchUp();
         reply = leader.machine().read(GET, argv("GET", key), now, 1);
-        assertThat(reply).as("after a time entry to its now, a read answers").isNotNull();
+        assertThat(reply).as("a read succeeds once the clock has advanced to its time").isNotNull();
       }
       reads++;
-      Known known = model.get(key);
-      boolean there = known != null && known.deadline > now && !gone.containsKey(key);
+      ModelEntry known = model.get(key);
+      boolean exists = known != null && known.expiresAt > now && !gone.containsKey(key);
       assertThat(Shown.reply(Objects.requireNonNull(reply)))
           .as("GET %s at %s, model %s", key, now, known)
-          .isEqualTo(there ? "\"" + Objects.requireNonNull(known).value + "\"" : "Nil[]");
-      if (known != null && !there && gone.put(key, known) == null) {
+          .isEqualTo(exists ? "\"" + Objects.requireNonNull(known).value + "\"" : "Nil[]");
+      if (known != null && !exists && gone.put(key, known) == null) {
         seenExpired++;
       }
     }
 
-    private static byte[][] argv(String... words) {
-      byte[][] argv = new byte[words.length][];
+    private static byte[][] argv(String... args) {
+      byte[][] argv = new byte[args.length][];
       for (int i = 0; i < argv.length; i++) {
-        argv[i] = Ascii.bytes(words[i]);
+        argv[i] = Ascii.bytes(args[i]);
       }
       return argv;
     }

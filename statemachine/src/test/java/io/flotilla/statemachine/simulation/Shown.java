@@ -5,7 +5,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Replies as text that can be compared: every kind and every byte of it. */
+/** Formats replies as text for comparison, preserving every type and byte. */
 final class Shown {
   private Shown() {}
 

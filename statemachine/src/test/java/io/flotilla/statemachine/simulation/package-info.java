@@ -1,6 +1,6 @@
 /**
- * The shard's machine over a model of a replicated log, under a seeded scheduler: thousands of
- * histories without a thread.
+ * Deterministic simulation of the shard state machine on a model of a replicated log: thousands of
+ * seeded histories without threads.
  */
 @NullMarked
 package io.flotilla.statemachine.simulation;

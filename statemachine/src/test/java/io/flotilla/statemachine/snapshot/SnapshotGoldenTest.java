@@ -15,7 +15,7 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.keyspace.Keyspace;
-import io.flotilla.statemachine.keyspace.Walk;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -36,25 +36,23 @@ import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: what stands in a snapshot must stay readable by every later release, byte for byte.
+ * Snapshots must stay readable by every later release, byte for byte.
  *
- * <p>The golden file holds a key of each tag, and a whole snapshot with keys, a large key in pieces
- * and the end, compressed since it is long. To add a tag, append to {@link #values}, and write a
- * new file under the next level's name with {@code -Dgolden.write=true}; a line that exists is
- * never changed.
+ * <p>The golden file holds a key for each tag, and a whole snapshot (compressed, since it is long)
+ * with keys, a fragmented large key and the end record. To add a tag, append to {@link #values},
+ * and write a new file under the next level's name with {@code -Dgolden.write=true}. Never change
+ * an existing line.
  */
 final class SnapshotGoldenTest {
   private static final String FILE = "/golden/snapshot/level-2.hex";
 
-  /** Those of earlier levels. */
+  /** The golden files of earlier levels. */
   private static final List<String> OLDER = List.of("/golden/snapshot/level-1.hex");
 
   private static final SipHash HASH = new SipHash(5, 6);
   private static final EncodingLimits LIMITS = EncodingLimits.DEFAULT;
 
-  /**
-   * The highest tag that has been given out, but for that of streams ({@link StreamGoldenTest}).
-   */
+  /** The highest assigned tag, except for that of streams ({@link StreamGoldenTest}). */
   private static final int TAGS = 13;
 
   private static Map<String, Value> values() {
@@ -95,8 +93,8 @@ final class SnapshotGoldenTest {
       for (String text : List.of("b", "a", "", "17")) {
         hash.restore(Ascii.bytes(text), Ascii.bytes("v" + text));
       }
-      hash.deadline(Ascii.bytes("a"), 1_700_000_000_456L);
-      hash.deadline(Ascii.bytes("17"), 1_700_000_000_123L);
+      hash.expireAt(Ascii.bytes("a"), 1_700_000_000_456L);
+      hash.expireAt(Ascii.bytes("17"), 1_700_000_000_123L);
       values.put("hash-with-deadlines" + (large ? "-large" : "-small"), hash);
     }
     return values;
@@ -115,8 +113,8 @@ final class SnapshotGoldenTest {
     for (Map.Entry<String, Value> entry : values().entrySet()) {
       keyspace.beginWrite(1_000, ++index);
       byte[] key = Ascii.bytes("{g}" + entry.getKey());
-      long deadline = index % 2 == 0 ? -1 : 5_000 + index;
-      keyspace.put(key, entry.getValue(), deadline, EventClass.GENERIC, "put");
+      long expiresAt = index % 2 == 0 ? -1 : 5_000 + index;
+      keyspace.put(key, entry.getValue(), expiresAt, EventClass.GENERIC, "put");
     }
     HashValue hash = HashValue.empty(HASH);
     for (int i = 0; i < 9_000; i++) {
@@ -136,20 +134,20 @@ final class SnapshotGoldenTest {
   private static byte[] snapshot(Keyspace keyspace) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     ChunkWriter writer = new ChunkWriter(bytes::writeBytes);
-    Walk walk = Objects.requireNonNull(keyspace.beginWalk(writer));
-    writer.head(Ascii.bytes("head"));
+    KeyspaceWalk walk = Objects.requireNonNull(keyspace.beginWalk(writer));
+    writer.header(Ascii.bytes("head"));
     int steps = 0;
     while (walk.step(1)) {
       steps++;
     }
-    assertThat(steps).as("steps of a walk that never does more than it must").isGreaterThan(5);
+    assertThat(steps).as("steps of a walk with the smallest budget").isGreaterThan(5);
     writer.end();
     return bytes.toByteArray();
   }
 
   private static String digest(Keyspace keyspace, int budget) {
     Digest digest = new Digest();
-    Walk walk = Objects.requireNonNull(keyspace.beginWalk(digest));
+    KeyspaceWalk walk = Objects.requireNonNull(keyspace.beginWalk(digest));
     int steps = 1;
     while (walk.step(budget)) {
       steps++;
@@ -168,7 +166,7 @@ final class SnapshotGoldenTest {
   }
 
   @Test
-  void everyTagHasItsLine() {
+  void everyTagHasGoldenLine() {
     TreeSet<Integer> tags = new TreeSet<>();
     values()
         .values()
@@ -181,7 +179,7 @@ final class SnapshotGoldenTest {
   }
 
   @Test
-  void keysAndSnapshotHaveTheBytesThatTheyAlwaysHad() throws IOException {
+  void keysAndSnapshotMatchGoldenBytes() throws IOException {
     List<String> lines = lines();
     byte[] snapshot = snapshot(keyspace());
     if (Boolean.getBoolean("golden.write")) {
@@ -197,39 +195,41 @@ final class SnapshotGoldenTest {
   }
 
   @Test
-  void goldenKeysAreStillRead() {
+  void goldenKeysAreStillReadable() {
     Map<String, Value> values = values();
     for (String line : golden().subList(0, values.size())) {
-      String[] words = line.split(" ", 2);
-      ByteSource source = new ByteSource(HexFormat.of().parseHex(words[1]));
+      String[] columns = line.split(" ", 2);
+      ByteSource source = new ByteSource(HexFormat.of().parseHex(columns[1]));
       Keyspace keyspace = new Keyspace(HASH);
       KeyCodec.decodeInto(keyspace, source);
       source.end();
       keyspace.beginRead(0, 0);
-      Value read = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(words[0])));
+      Value read = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(columns[0])));
       assertThat(read.encoding())
-          .isEqualTo(Objects.requireNonNull(values.get(words[0])).encoding());
-      assertThat(encoded(words[0], read)).isEqualTo(HexFormat.of().parseHex(words[1]));
+          .isEqualTo(Objects.requireNonNull(values.get(columns[0])).encoding());
+      assertThat(encoded(columns[0], read)).isEqualTo(HexFormat.of().parseHex(columns[1]));
     }
   }
 
-  /** A value may be written otherwise than by an earlier release, and must mean the same. */
+  /**
+   * An earlier release may have encoded a value differently, but it must decode to the same value.
+   */
   @Test
-  void keysOfEarlierLevelsAreStillRead() {
+  void keysOfEarlierLevelsAreStillReadable() {
     Map<String, Value> values = values();
     for (String file : OLDER) {
       int read = 0;
       for (String line : lines(file)) {
-        String[] words = line.split(" ", 2);
-        Value value = values.get(words[0]);
+        String[] columns = line.split(" ", 2);
+        Value value = values.get(columns[0]);
         if (value != null) {
-          ByteSource source = new ByteSource(HexFormat.of().parseHex(words[1]));
+          ByteSource source = new ByteSource(HexFormat.of().parseHex(columns[1]));
           Keyspace keyspace = new Keyspace(HASH);
           KeyCodec.decodeInto(keyspace, source);
           source.end();
           keyspace.beginRead(0, 0);
-          Value there = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(words[0])));
-          assertThat(encoded(words[0], there)).as(line).isEqualTo(encoded(words[0], value));
+          Value restored = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(columns[0])));
+          assertThat(encoded(columns[0], restored)).as(line).isEqualTo(encoded(columns[0], value));
           read++;
         }
       }
@@ -238,12 +238,12 @@ final class SnapshotGoldenTest {
   }
 
   @Test
-  void snapshotsOfEarlierLevelsAreStillRead() throws IOException {
+  void snapshotsOfEarlierLevelsAreStillReadable() throws IOException {
     for (String file : OLDER) {
       List<String> lines = lines(file);
       Keyspace[] read = new Keyspace[1];
       new ChunkReader(new ByteArrayInputStream(unzipped(lines.getLast())))
-          .read(head -> {
+          .read(header -> {
             Keyspace keyspace = new Keyspace(HASH);
             keyspace.beginWrite(0, 0);
             read[0] = keyspace;
@@ -255,11 +255,11 @@ final class SnapshotGoldenTest {
   }
 
   @Test
-  void theGoldenSnapshotIsStillRead() throws IOException {
+  void goldenSnapshotIsStillReadable() throws IOException {
     Keyspace[] read = new Keyspace[1];
     new ChunkReader(new ByteArrayInputStream(goldenSnapshot()))
-        .read(head -> {
-          assertThat(Ascii.text(head)).isEqualTo("head");
+        .read(header -> {
+          assertThat(Ascii.text(header)).isEqualTo("head");
           Keyspace keyspace = new Keyspace(HASH);
           keyspace.beginWrite(0, 0);
           read[0] = keyspace;
@@ -269,28 +269,28 @@ final class SnapshotGoldenTest {
         .isEqualTo(golden().get(golden().size() - 2));
   }
 
-  /** Replicas walk in steps of any size, and their digests must agree with each other's. */
+  /** Replicas walk in steps of any size, and their digests must agree. */
   @Test
-  void theDigestDoesNotDependOnTheSteps() {
+  void digestDoesNotDependOnStepSize() {
     String whole = digest(keyspace(), Integer.MAX_VALUE);
     assertThat(digest(keyspace(), 1)).isEqualTo(whole);
     assertThat(digest(keyspace(), 10_000)).isEqualTo(whole);
   }
 
-  /** A key's digest is that of its bytes in one go: pieces are nobody's business. */
+  /** A key's digest is that of its unfragmented bytes, so fragmentation must be transparent. */
   @Test
-  void piecesOfAKeyAreItsBytes() {
+  void fragmentsConcatenateToKeyEncoding() {
     keyspaceKeys()
         .forEach((name, value) -> {
           ByteSink whole = new ByteSink(1000);
           KeyCodec.encode(Ascii.bytes(name), value, 7, 8, whole);
-          KeyInPieces pieces = new KeyInPieces(Ascii.bytes(name), value, 7, 8);
+          ChunkedKeyEncoder encoder = new ChunkedKeyEncoder(Ascii.bytes(name), value, 7, 8);
           ByteArrayOutputStream all = new ByteArrayOutputStream();
-          while (!pieces.isDone()) {
-            ByteSink piece = new ByteSink(1000);
-            pieces.next(piece);
-            assertThat(piece.size()).isBetween(1, 2 * KeyInPieces.PIECE_BYTES);
-            all.write(piece.array(), 0, piece.size());
+          while (!encoder.isDone()) {
+            ByteSink fragment = new ByteSink(1000);
+            encoder.next(fragment);
+            assertThat(fragment.size()).isBetween(1, 2 * ChunkedKeyEncoder.FRAGMENT_BYTES);
+            all.write(fragment.array(), 0, fragment.size());
           }
           assertThat(all.toByteArray()).as(name).isEqualTo(whole.toByteArray());
         });

@@ -13,7 +13,7 @@ import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.keyspace.Keyspace;
-import io.flotilla.statemachine.keyspace.Walk;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -31,9 +31,9 @@ import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a stream's blocks go into snapshots as they lie in memory, so their form is a promise to
- * every later release. {@code -Dgolden.write=true} writes a new file; a line that exists is never
- * changed.
+ * A stream's blocks are written to snapshots in their in-memory format, so every later release must
+ * be able to read that format. {@code -Dgolden.write=true} writes a new file. Never change an
+ * existing line.
  */
 final class StreamGoldenTest {
   private static final String FILE = "/golden/snapshot/level-2-streams.hex";
@@ -71,14 +71,14 @@ final class StreamGoldenTest {
     StreamConsumer gone = group.addConsumer(Ascii.bytes("gone"), 1);
     StreamConsumer bob = group.addConsumer(Ascii.bytes("bob"), 1_700_000_000_500L);
     StreamConsumer alice = group.addConsumer(Ascii.bytes("alice"), 1_700_000_000_600L);
-    alice.active(1_700_000_000_700L);
+    alice.markActive(1_700_000_000_700L);
     group.remove(gone);
     for (int i = 1; i <= 80; i++) {
       StreamId id = new StreamId(1_700_000_000_000L + i, 0);
-      grouped.readBy(group, id);
-      group.pend(id, 1_700_000_001_000L + i, i % 3, i % 4 == 0 ? bob : alice);
+      grouped.recordDelivery(group, id);
+      group.putPending(id, 1_700_000_001_000L + i, i % 3, i % 4 == 0 ? bob : alice);
     }
-    group.settle(new StreamId(1_700_000_000_003L, 0));
+    group.removePending(new StreamId(1_700_000_000_003L, 0));
     values.put("grouped", grouped);
     return values;
   }
@@ -99,7 +99,7 @@ final class StreamGoldenTest {
   }
 
   @Test
-  void keysHaveTheBytesThatTheyAlwaysHad() throws IOException {
+  void keysMatchGoldenBytes() throws IOException {
     List<String> lines = new ArrayList<>();
     values()
         .forEach((name, value) ->
@@ -111,21 +111,24 @@ final class StreamGoldenTest {
   }
 
   @Test
-  void goldenKeysAreStillRead() {
+  void goldenKeysAreStillReadable() {
     List<String> golden = golden();
     assertThat(golden).hasSizeGreaterThan(2);
     for (String line : golden) {
-      String[] words = line.split(" ", 2);
-      byte[] bytes = HexFormat.of().parseHex(words[1]);
-      StreamValue read = decoded(words[0], bytes);
-      assertThat(encoded(words[0], read)).isEqualTo(bytes);
-      assertThat(read.size()).isEqualTo(Objects.requireNonNull(values().get(words[0])).size());
+      String[] columns = line.split(" ", 2);
+      byte[] bytes = HexFormat.of().parseHex(columns[1]);
+      StreamValue read = decoded(columns[0], bytes);
+      assertThat(encoded(columns[0], read)).isEqualTo(bytes);
+      assertThat(read.size()).isEqualTo(Objects.requireNonNull(values().get(columns[0])).size());
     }
   }
 
-  /** Blocks, consumers and pending entries beyond a piece: cut anywhere, put together again. */
+  /**
+   * Blocks, consumers and pending entries larger than a fragment are split at arbitrary offsets and
+   * reassembled.
+   */
   @Test
-  void aLargeStreamGoesInPieces() throws IOException {
+  void largeStreamIsEncodedInFragments() throws IOException {
     StreamValue stream = StreamValue.empty();
     byte[] name = Ascii.bytes("g".repeat(100_000));
     StreamGroup group = stream.addGroup(name, StreamId.MIN, 0);
@@ -134,17 +137,18 @@ final class StreamGoldenTest {
       StreamId id = new StreamId(i, 0);
       String value = i % 9_000 == 0 ? "giant".repeat(50_000) : "value:" + i;
       stream.add(id, fields("field", value), LIMITS);
-      stream.readBy(group, id);
-      group.pend(id, 9, 1, consumer);
+      stream.recordDelivery(group, id);
+      group.putPending(id, 9, 1, consumer);
     }
     byte[] whole = encoded("large", stream);
-    KeyInPieces pieces = new KeyInPieces(Ascii.bytes("large"), stream, 1_700_000_000_123L, 42);
+    ChunkedKeyEncoder encoder =
+        new ChunkedKeyEncoder(Ascii.bytes("large"), stream, 1_700_000_000_123L, 42);
     ByteArrayOutputStream all = new ByteArrayOutputStream();
-    while (!pieces.isDone()) {
-      ByteSink piece = new ByteSink(1000);
-      pieces.next(piece);
-      assertThat(piece.size()).isBetween(1, 2 * KeyInPieces.PIECE_BYTES);
-      all.write(piece.array(), 0, piece.size());
+    while (!encoder.isDone()) {
+      ByteSink fragment = new ByteSink(1000);
+      encoder.next(fragment);
+      assertThat(fragment.size()).isBetween(1, 2 * ChunkedKeyEncoder.FRAGMENT_BYTES);
+      all.write(fragment.array(), 0, fragment.size());
     }
     assertThat(all.toByteArray()).isEqualTo(whole);
     assertThat(encoded("large", decoded("large", whole))).isEqualTo(whole);
@@ -154,8 +158,8 @@ final class StreamGoldenTest {
     keyspace.put(Ascii.bytes("large"), stream, EventClass.GENERIC, "put");
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     ChunkWriter writer = new ChunkWriter(snapshot::writeBytes);
-    Walk walk = Objects.requireNonNull(keyspace.beginWalk(writer));
-    writer.head(Ascii.bytes("head"));
+    KeyspaceWalk walk = Objects.requireNonNull(keyspace.beginWalk(writer));
+    writer.header(Ascii.bytes("head"));
     int steps = 0;
     while (walk.step(1)) {
       steps++;
@@ -164,7 +168,7 @@ final class StreamGoldenTest {
     assertThat(steps).isGreaterThan(10);
     Keyspace[] read = new Keyspace[1];
     new ChunkReader(new ByteArrayInputStream(snapshot.toByteArray()))
-        .read(head -> {
+        .read(header -> {
           read[0] = new Keyspace(HASH);
           read[0].beginWrite(0, 0);
           return read[0];
@@ -174,7 +178,7 @@ final class StreamGoldenTest {
 
   private static String digest(Keyspace keyspace) {
     Digest digest = new Digest();
-    Walk walk = Objects.requireNonNull(keyspace.beginWalk(digest));
+    KeyspaceWalk walk = Objects.requireNonNull(keyspace.beginWalk(digest));
     int steps = 1;
     while (walk.step(1_000)) {
       steps++;

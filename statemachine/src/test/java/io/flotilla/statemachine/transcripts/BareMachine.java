@@ -7,13 +7,13 @@ import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.command.Errors;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.log.BatchId;
-import io.flotilla.statemachine.log.Entry;
-import io.flotilla.statemachine.log.Item;
-import io.flotilla.statemachine.metadata.NodeId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -29,12 +29,12 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's machine that owns every slot, without log, network or clock: each write is an entry of
- * its own, a read is asked as the leader asks it, and is seen to change nothing.
+ * Shard state machine that owns every slot and has no log, network or real clock. Each write is its
+ * own log entry. Reads run as they do on the leader and are checked for side effects.
  */
 public final class BareMachine implements Subject {
-  /** Where time begins: 14 November 2023. */
-  private static final long BEGINNING_MILLIS = 1_700_000_000_000L;
+  /** The initial time: November 14, 2023. */
+  private static final long START_MILLIS = 1_700_000_000_000L;
 
   private static final NodeId NODE = new NodeId("ab".repeat(20));
   private static final long GROUP_SEED = 7;
@@ -42,28 +42,28 @@ public final class BareMachine implements Subject {
   private final CommandTable table;
   private final List<String> events = new ArrayList<>();
   private ShardMachine machine;
-  private long nowMillis = BEGINNING_MILLIS;
+  private long nowMillis = START_MILLIS;
   private long index;
   private boolean listening;
-  private boolean watchingReads = true;
+  private boolean verifyingReads = true;
   private Map<String, String> settings = Map.of();
 
-  /** A machine that knows these commands. */
+  /** Creates a state machine with these commands. */
   public BareMachine(CommandTable table) {
     this.table = table;
-    machine = begun();
+    machine = newInitializedMachine();
   }
 
-  private ShardMachine begun() {
+  private ShardMachine newInitializedMachine() {
     ShardMachine fresh = empty();
-    fresh.apply(1, 0, new Entry.Raise(nowMillis, FeatureLevel.NEWEST));
-    fresh.apply(1, ++index, new Entry.Genesis(nowMillis, new SipHash(1, 2)));
+    fresh.apply(1, 0, new LogEntry.Raise(nowMillis, FeatureLevel.NEWEST));
+    fresh.apply(1, ++index, new LogEntry.Genesis(nowMillis, new SipHash(1, 2)));
     fresh.apply(
         1,
         ++index,
-        new Entry.Own(nowMillis, List.of(new Entry.SlotRange(0, HashSlot.COUNT - 1, 1))));
+        new LogEntry.Own(nowMillis, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
     if (!settings.isEmpty()) {
-      fresh.apply(1, ++index, new Entry.Settle(nowMillis, 1, settings));
+      fresh.apply(1, ++index, new LogEntry.Settle(nowMillis, 1, settings));
     }
     return fresh;
   }
@@ -78,23 +78,23 @@ public final class BareMachine implements Subject {
     return fresh;
   }
 
-  /** The settings that every machine from the next {@link #fresh} on is given, by their names. */
+  /** Sets the settings, by name, that apply from the next {@link #reset} on. */
   public void settings(Map<String, String> values) {
     settings = new TreeMap<>(values);
   }
 
-  /** Applies an entry that no client asks for, made under the clock's time. */
-  public void control(LongFunction<Entry> maker) {
-    machine.apply(1, ++index, maker.apply(nowMillis));
+  /** Applies a control entry, created with the current clock time. */
+  public void control(LongFunction<LogEntry> factory) {
+    machine.apply(1, ++index, factory.apply(nowMillis));
   }
 
-  /** Sets the clock; machine time does not go back with it. */
+  /** Sets the local clock. The replicated clock never moves backward. */
   public void clock(long millis) {
     nowMillis = millis;
   }
 
-  /** Goes on with a machine that was restored from this one's snapshot. */
-  public void reborn() {
+  /** Replaces the state machine with one restored from its snapshot. */
+  public void restoreFromSnapshot() {
     ShardMachine restored = empty();
     try {
       restored.restore(new ByteArrayInputStream(state()));
@@ -104,14 +104,14 @@ public final class BareMachine implements Subject {
     machine = restored;
   }
 
-  /** The machine, for looking at. */
+  /** The underlying state machine, for inspection. */
   public ShardMachine machine() {
     return machine;
   }
 
   @Override
-  public void fresh() {
-    machine = begun();
+  public void reset() {
+    machine = newInitializedMachine();
   }
 
   @Override
@@ -127,13 +127,13 @@ public final class BareMachine implements Subject {
 
   @Override
   public List<String> events() {
-    List<String> heard = List.copyOf(events);
+    List<String> recorded = List.copyOf(events);
     events.clear();
-    return heard;
+    return recorded;
   }
 
   @Override
-  public Reply answer(byte[][] argv) {
+  public Reply execute(byte[][] argv) {
     Command command = table.find(argv);
     if (command == null) {
       return Reply.error("ERR unknown command '" + Ascii.text(argv[0]) + "'");
@@ -144,64 +144,67 @@ public final class BareMachine implements Subject {
               .formatted(Ascii.text(argv[1]), Ascii.text(argv[0]).toUpperCase(Locale.ROOT)));
     }
     if (!command.acceptsCount(argv.length)) {
-      return Errors.wrongArity(command.fullName());
+      return RedisErrors.wrongArity(command.fullName());
     }
     if (command.body() instanceof Body.Read) {
       return read(command, argv);
     }
-    return apply(new Item.Single(argv));
+    return apply(new BatchItem.Single(argv));
   }
 
-  /** Answers a command whose events nobody hears. */
+  /** Executes a command without recording its keyspace notifications. */
   public Reply quietly(byte[][] argv) {
-    boolean listened = listening;
+    boolean wasListening = listening;
     listening = false;
-    Reply reply = answer(argv);
-    listening = listened;
+    Reply reply = execute(argv);
+    listening = wasListening;
     return reply;
   }
 
   /** Runs commands as one EXEC that watches nothing. */
   public Reply transaction(List<byte[][]> commands) {
-    return apply(new Item.Transaction(List.of(), commands));
+    return apply(new BatchItem.Transaction(List.of(), commands));
   }
 
-  private Reply apply(Item item) {
+  private Reply apply(BatchItem item) {
     index++;
-    Entry entry = new Entry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(item));
+    LogEntry entry = new LogEntry.Batch(new BatchId(NODE, 1, index), nowMillis, List.of(item));
     Reply reply = machine.apply(1, index, entry)[0];
 
     return reply;
   }
 
-  /** Whether each read is followed by a look at the whole state; at first it is. */
-  public void watchReads(boolean on) {
-    watchingReads = on;
+  /** Sets whether each read is checked for changes to the state. On by default. */
+  public void verifyReads(boolean on) {
+    verifyingReads = on;
   }
 
   private Reply read(Command command, byte[][] argv) {
     Reply reply = readOnce(command, argv);
-    if (reply == null) { // it met a deadline ahead of machine time: time goes first
-      machine.apply(1, ++index, new Entry.Advance(nowMillis));
+    if (reply
+        == null) { // it hit an expiration time ahead of the replicated clock: advance the clock
+      // first
+      machine.apply(1, ++index, new LogEntry.Advance(nowMillis));
 
       reply = readOnce(command, argv);
     }
     if (reply == null) {
-      throw new AssertionError("after its time entry, a read still meets a deadline ahead");
+      throw new AssertionError(
+          "read still hits an expiration time ahead of the replicated clock after Advance");
     }
     return reply;
   }
 
   private @Nullable Reply readOnce(Command command, byte[][] argv) {
-    byte[] before = watchingReads ? state() : new byte[0];
+    byte[] before = verifyingReads ? state() : new byte[0];
     Reply reply = machine.read(command, argv, nowMillis, index);
-    if (watchingReads && !Arrays.equals(before, state())) {
-      throw new AssertionError("the read " + command + " has changed the state");
+    if (verifyingReads && !Arrays.equals(before, state())) {
+      throw new AssertionError("read command " + command + " changed the state");
     }
     return reply;
   }
 
-  /** Everything that a replica must agree on, as its snapshot tells it. */
+  /** Returns the snapshot bytes: all state that replicas must agree on. */
   private byte[] state() {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     machine.beginSnapshot(bytes::writeBytes);

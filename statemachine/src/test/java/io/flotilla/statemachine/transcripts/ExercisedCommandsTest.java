@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,22 +16,23 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Why: a command that is in the table and in no transcript answers something that nobody has ever
- * compared with a real Redis. A new row therefore fails here until a transcript calls it.
+ * Requires every command in the table to appear in a transcript; otherwise its replies are never
+ * compared with a real Redis. A new command fails this test until a transcript calls it.
  */
 final class ExercisedCommandsTest {
   private static final Path TRANSCRIPTS = Path.of("src/test/resources/transcripts");
 
   /**
-   * Commands that no transcript can call, each with the reason. What the node answers, MULTI and
-   * EXEC among it, is held by its own {@code ExercisedNodeCommandsTest}.
+   * Commands that no transcript can call, with the reason. Commands that the node handles,
+   * including MULTI and EXEC, are covered by {@code ExercisedNodeCommandsTest}.
    */
-  private static final Map<String, String> ELSEWHERE =
-      Map.of("watch", "what a machine answers is for the session, which tells OK: SessionTest");
+  private static final Map<String, String> EXEMPT =
+      Map.of(
+          "watch", "the state machine's reply is for the session, which replies OK: SessionTest");
 
   @Test
-  void everyDataCommandIsInATranscript() throws IOException {
-    CommandTable table = new CommandTable(Families.ALL);
+  void everyDataCommandHasTranscript() throws IOException {
+    CommandTable table = new CommandTable(CommandGroups.ALL);
     Set<String> called = new TreeSet<>();
     try (Stream<Path> files = Files.walk(TRANSCRIPTS)) {
       files
@@ -43,15 +44,15 @@ final class ExercisedCommandsTest {
     }
     Set<String> uncalled = new TreeSet<>();
     for (Command command : table.all()) {
-      boolean isOfTheMachine =
+      boolean isDataCommand =
           !(command.body() instanceof Body.Node || command.body() instanceof Body.Container);
-      if (isOfTheMachine && !called.contains(command.fullName())) {
+      if (isDataCommand && !called.contains(command.fullName())) {
         uncalled.add(command.fullName());
       }
     }
 
     assertThat(uncalled)
-        .as("data commands in no transcript, but for those that are named here with a reason")
-        .containsExactlyInAnyOrderElementsOf(ELSEWHERE.keySet());
+        .as("data commands without a transcript must be listed here with a reason")
+        .containsExactlyInAnyOrderElementsOf(EXEMPT.keySet());
   }
 }

@@ -12,8 +12,8 @@ abstract class ForwardingSubject implements Subject {
   }
 
   @Override
-  public Reply answer(byte[][] argv) {
-    return delegate.answer(argv);
+  public Reply execute(byte[][] argv) {
+    return delegate.execute(argv);
   }
 
   @Override
@@ -22,8 +22,8 @@ abstract class ForwardingSubject implements Subject {
   }
 
   @Override
-  public void fresh() {
-    delegate.fresh();
+  public void reset() {
+    delegate.reset();
   }
 
   @Override
@@ -37,7 +37,7 @@ abstract class ForwardingSubject implements Subject {
   }
 
   @Override
-  public Reply seen(Reply meant) {
-    return delegate.seen(meant);
+  public Reply asReceived(Reply meant) {
+    return delegate.asReceived(meant);
   }
 }

@@ -10,7 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The notation of replies in transcripts: one line for most, read and written without loss.
+ * Lossless text notation for replies in transcripts, usually one line per reply.
  *
  * <pre>
  *   OK                    a status of one word             +"two words"   any other status
@@ -24,21 +24,21 @@ import java.util.List;
  *   #"123"  ="txt:…"      big number, verbatim string      >["a"]         a push
  * </pre>
  *
- * <p>The full description is in {@code README.md} beside the transcripts.
+ * <p>See {@code README.md} in the transcripts directory for the full description.
  */
 public final class Notation {
-  /** Replies longer than this in one line are shown with an element a line. */
+  /** Replies longer than this are formatted with one element per line. */
   private static final int LINE = 96;
 
-  /** Runs of one byte from this length on are shown as a product. */
+  /** Runs of one byte of at least this length are formatted with a repeat count. */
   private static final int LONG_RUN = 48;
 
   private Notation() {}
 
   // ---------------------------------------------------------------- writing
 
-  /** A reply as it stands in a file; more lines than one where it is long. */
-  public static String show(Reply reply) {
+  /** Formats a reply for a transcript file, on several lines if it is long. */
+  public static String format(Reply reply) {
     if (reply instanceof Reply.Error error
         && error.text().indexOf('\n') < 0
         && !error.text().endsWith(" ")) {
@@ -49,8 +49,9 @@ public final class Notation {
       return line;
     }
     return switch (reply) {
-      case Reply.Array array when !array.elements().isEmpty() -> tall("[", array.elements(), "]");
-      case Reply.Set set when !set.elements().isEmpty() -> tall("~[", set.elements(), "]");
+      case Reply.Array array when !array.elements().isEmpty() ->
+          multiline("[", array.elements(), "]");
+      case Reply.Set set when !set.elements().isEmpty() -> multiline("~[", set.elements(), "]");
       case Reply.Map map -> {
         StringBuilder text = new StringBuilder("{");
         for (int i = 0; i < map.keysAndValues().size(); i += 2) {
@@ -61,13 +62,13 @@ public final class Notation {
         }
         yield text.append('}').toString();
       }
-      case Reply.Pairs pairs -> "[" + tallPairs(pairs.firstsAndSeconds()) + "]";
-      case Reply.MapOfPairs map -> "{" + tallPairs(map.keysAndValues()) + "}";
+      case Reply.Pairs pairs -> "[" + multilinePairs(pairs.firstsAndSeconds()) + "]";
+      case Reply.MapOfPairs map -> "{" + multilinePairs(map.keysAndValues()) + "}";
       default -> line;
     };
   }
 
-  private static String tall(String open, List<? extends Reply> elements, String close) {
+  private static String multiline(String open, List<? extends Reply> elements, String close) {
     StringBuilder text = new StringBuilder(open);
     for (int i = 0; i < elements.size(); i++) {
       text.append(i == 0 ? "\n  " : ",\n  ").append(inline(elements.get(i)));
@@ -75,7 +76,7 @@ public final class Notation {
     return text.append(close).toString();
   }
 
-  private static String tallPairs(List<? extends Reply> flat) {
+  private static String multilinePairs(List<? extends Reply> flat) {
     StringBuilder text = new StringBuilder();
     for (int i = 0; i < flat.size(); i += 2) {
       text.append(i == 0 ? "\n  " : ",\n  ").append(pair(flat, i));
@@ -83,7 +84,7 @@ public final class Notation {
     return text.toString();
   }
 
-  /** A reply in one line. */
+  /** Formats a reply on one line. */
   public static String inline(Reply reply) {
     return switch (reply) {
       case Reply.Simple simple ->
@@ -175,9 +176,9 @@ public final class Notation {
     return text.append('"').toString();
   }
 
-  // ---------------------------------------------------------------- what RESP2 makes of it
+  // ---------------------------------------------------------------- protocol conversions
 
-  /** The reply as RESP2 shows it: flat, without the types that it has not. */
+  /** Converts a reply to its RESP2 form: flattened, without the RESP3-only types. */
   public static Reply resp2(Reply reply) {
     return switch (reply) {
       case Reply.Double number -> Reply.bulk(number.text());
@@ -189,7 +190,7 @@ public final class Notation {
       case Reply.Push push -> resp2(push.elements());
       case Reply.Map map -> resp2(map.keysAndValues());
       case Reply.Pairs pairs -> resp2(pairs.firstsAndSeconds());
-      case Reply.MapOfPairs map -> Reply.array(inTwos(resp2Each(map.keysAndValues())));
+      case Reply.MapOfPairs map -> Reply.array(toPairs(resp2Each(map.keysAndValues())));
       case Reply.Simple simple -> simple;
       case Reply.Error error -> error;
       case Reply.Int integer -> integer;
@@ -210,7 +211,7 @@ public final class Notation {
     return elements.stream().map(Notation::resp2).toList();
   }
 
-  private static List<Reply> inTwos(List<Reply> flat) {
+  private static List<Reply> toPairs(List<Reply> flat) {
     List<Reply> arrays = new ArrayList<>();
     for (int i = 0; i < flat.size(); i += 2) {
       arrays.add(Reply.array(flat.get(i), flat.get(i + 1)));
@@ -218,10 +219,12 @@ public final class Notation {
     return arrays;
   }
 
-  /** The reply as RESP3 shows it: pairs are arrays of two, and there is one nil. */
+  /**
+   * Converts a reply to its RESP3 form: pairs become two-element arrays, and there is only one nil.
+   */
   public static Reply resp3(Reply reply) {
     return switch (reply) {
-      case Reply.Pairs pairs -> Reply.array(inTwos(resp3(pairs.firstsAndSeconds())));
+      case Reply.Pairs pairs -> Reply.array(toPairs(resp3(pairs.firstsAndSeconds())));
       case Reply.MapOfPairs map -> new Reply.Map(resp3(map.keysAndValues()));
       case Reply.NilArray nilArray -> Reply.NIL;
       case Reply.Array array -> Reply.array(resp3(array.elements()));
@@ -248,8 +251,8 @@ public final class Notation {
   }
 
   /**
-   * The reply with the doubles of its arrays as who reads them knows them: seventeen decimals of a
-   * small one are not all of it.
+   * Replaces the doubles in a reply's arrays with the values that a client would parse. Seventeen
+   * decimals lose precision for small numbers.
    */
   public static Reply withoutDigits(Reply reply) {
     return switch (reply) {
@@ -262,17 +265,17 @@ public final class Notation {
   }
 
   /**
-   * What was meant, told by what RESP3 and RESP2 showed of it: pairs are nested in the one and flat
-   * in the other, a map of pairs the other way round, and only RESP2 knows the missing array.
+   * Reconstructs the logical reply from its RESP3 and RESP2 forms. Pairs are nested in RESP3 and
+   * flat in RESP2, a map of pairs is the reverse, and only RESP2 has a nil array.
    */
-  public static Reply merged(Reply three, Reply two) {
-    if (three instanceof Reply.Nil && two instanceof Reply.NilArray) {
+  public static Reply merged(Reply resp3Reply, Reply two) {
+    if (resp3Reply instanceof Reply.Nil && two instanceof Reply.NilArray) {
       return Reply.NIL_ARRAY;
     }
-    if (three instanceof Reply.Map map && two instanceof Reply.Array array) {
+    if (resp3Reply instanceof Reply.Map map && two instanceof Reply.Array array) {
       return merged(map.keysAndValues(), array.elements());
     }
-    if (three instanceof Reply.Array outer && two instanceof Reply.Array flat) {
+    if (resp3Reply instanceof Reply.Array outer && two instanceof Reply.Array flat) {
       boolean paired =
           !outer.elements().isEmpty()
               && flat.elements().size() == 2 * outer.elements().size()
@@ -291,13 +294,13 @@ public final class Notation {
         return Reply.array(elements);
       }
     }
-    return three;
+    return resp3Reply;
   }
 
   private static Reply merged(List<? extends Reply> map, List<? extends Reply> array) {
     boolean flat = map.size() == array.size();
     boolean nested = 2 * array.size() == map.size();
-    List<Reply> meant = new ArrayList<>();
+    List<Reply> logical = new ArrayList<>();
     for (int i = 0; i < map.size(); i++) {
       Reply two =
           flat
@@ -307,12 +310,12 @@ public final class Notation {
                       && pair.elements().size() == 2
                   ? pair.elements().get(i % 2)
                   : map.get(i);
-      meant.add(merged(map.get(i), two));
+      logical.add(merged(map.get(i), two));
     }
-    return nested && !flat ? new Reply.MapOfPairs(meant) : new Reply.Map(meant);
+    return nested && !flat ? new Reply.MapOfPairs(logical) : new Reply.Map(logical);
   }
 
-  /** The reply with the elements of its sets, maps and arrays of plain things in order. */
+  /** Sorts the elements of a reply's sets, maps and flat arrays. */
   public static Reply sorted(Reply reply) {
     Comparator<Reply> order = Comparator.comparing(Notation::inline);
     return switch (reply) {
@@ -352,7 +355,7 @@ public final class Notation {
 
   // ---------------------------------------------------------------- reading
 
-  /** The reply that this text shows. */
+  /** Parses a reply. */
   public static Reply parse(String text) {
     String trimmed = text.strip();
     if (trimmed.startsWith("-")
@@ -363,19 +366,19 @@ public final class Notation {
     }
     Parser parser = new Parser(trimmed);
     Reply reply = parser.reply();
-    if (parser.place != trimmed.length()) {
+    if (parser.position != trimmed.length()) {
       throw new IllegalArgumentException(
-          "not a reply from column " + (parser.place + 1) + " on: " + text);
+          "unexpected text at column " + (parser.position + 1) + ": " + text);
     }
     return reply;
   }
 
-  /** Splits a command line into arguments: words, quoted strings and products. */
+  /** Splits a command line into arguments: bare tokens, quoted strings and repeated strings. */
   public static byte[][] arguments(String line) {
     List<byte[]> arguments = new ArrayList<>();
     Parser parser = new Parser(line);
     parser.skipSpace();
-    while (parser.place < line.length()) {
+    while (parser.position < line.length()) {
       arguments.add(parser.peek() == '"' ? parser.bytes() : parser.word());
       parser.skipSpace();
     }
@@ -384,7 +387,7 @@ public final class Notation {
 
   private static final class Parser {
     private final String text;
-    private int place;
+    private int position;
 
     Parser(String text) {
       this.text = text;
@@ -396,11 +399,11 @@ public final class Notation {
       return switch (c) {
         case '"' -> Reply.bulk(bytes());
         case '[' -> {
-          place++;
+          position++;
           yield arrayOrPairs();
         }
         case '{' -> {
-          place++;
+          position++;
           skipSpace();
           yield peek() == '(' ? new Reply.MapOfPairs(pairs("}")) : new Reply.Map(pairsTo('}', ':'));
         }
@@ -413,21 +416,21 @@ public final class Notation {
           yield new Reply.Push(elements());
         }
         case '+' -> {
-          place++;
+          position++;
           yield new Reply.Simple(Ascii.text(bytes()));
         }
         case '#' -> {
-          place++;
+          position++;
           yield new Reply.BigNumber(Ascii.text(bytes()));
         }
         case '=' -> {
-          place++;
+          position++;
           String content = Ascii.text(bytes());
           yield new Reply.Verbatim(content.substring(0, 3), Ascii.bytes(content.substring(4)));
         }
         case '-' -> {
-          if (place + 1 < text.length() && text.charAt(place + 1) == '"') {
-            place++;
+          if (position + 1 < text.length() && text.charAt(position + 1) == '"') {
+            position++;
             yield new Reply.Error(Ascii.text(bytes()));
           }
           yield wordReply(token());
@@ -439,8 +442,8 @@ public final class Notation {
     private Reply wordReply(String token) {
       return switch (token) {
         case "nil" -> {
-          if (text.startsWith("[]", place)) {
-            place += 2;
+          if (text.startsWith("[]", position)) {
+            position += 2;
             yield Reply.NIL_ARRAY;
           }
           yield Reply.NIL;
@@ -462,7 +465,7 @@ public final class Notation {
           if (isWord(token)) {
             yield new Reply.Simple(token);
           }
-          throw new IllegalArgumentException("no reply is written '" + token + "' in: " + text);
+          throw new IllegalArgumentException("invalid reply token '" + token + "' in: " + text);
         }
       };
     }
@@ -484,7 +487,7 @@ public final class Notation {
         skipSpace();
         expect(")");
         skipSpace();
-      } while (maybe(','));
+      } while (accept(','));
       expect(close);
       return flat;
     }
@@ -492,13 +495,13 @@ public final class Notation {
     private List<Reply> elements() {
       List<Reply> elements = new ArrayList<>();
       skipSpace();
-      if (maybe(']')) {
+      if (accept(']')) {
         return elements;
       }
       do {
         elements.add(reply());
         skipSpace();
-      } while (maybe(','));
+      } while (accept(','));
       expect("]");
       return elements;
     }
@@ -506,7 +509,7 @@ public final class Notation {
     private List<Reply> pairsTo(char close, char between) {
       List<Reply> flat = new ArrayList<>();
       skipSpace();
-      if (maybe(close)) {
+      if (accept(close)) {
         return flat;
       }
       do {
@@ -515,37 +518,38 @@ public final class Notation {
         expect(String.valueOf(between));
         flat.add(reply());
         skipSpace();
-      } while (maybe(','));
+      } while (accept(','));
       expect(String.valueOf(close));
       return flat;
     }
 
-    /** A quoted string, perhaps times a number. */
+    /** Parses a quoted string with an optional repeat count. */
     byte[] bytes() {
       expect("\"");
       ByteArrayOutputStream out = new ByteArrayOutputStream();
       while (peek() != '"') {
-        char c = text.charAt(place++);
+        char c = text.charAt(position++);
         if (c != '\\') {
           out.writeBytes(String.valueOf(c).getBytes(java.nio.charset.StandardCharsets.UTF_8));
           continue;
         }
-        char escape = text.charAt(place++);
+        char escape = text.charAt(position++);
         switch (escape) {
           case 'n' -> out.write('\n');
           case 'r' -> out.write('\r');
           case 't' -> out.write('\t');
           case 'x' -> {
-            out.write(Integer.parseInt(text.substring(place, place + 2), 16));
-            place += 2;
+            out.write(Integer.parseInt(text.substring(position, position + 2), 16));
+            position += 2;
           }
           case '"', '\\' -> out.write(escape);
-          default -> throw new IllegalArgumentException("no escape \\" + escape + " in: " + text);
+          default ->
+              throw new IllegalArgumentException("invalid escape \\" + escape + " in: " + text);
         }
       }
-      place++;
+      position++;
       byte[] once = out.toByteArray();
-      if (!maybe('*')) {
+      if (!accept('*')) {
         return once;
       }
       int times = Integer.parseInt(token());
@@ -557,48 +561,48 @@ public final class Notation {
     }
 
     byte[] word() {
-      int from = place;
-      while (place < text.length() && text.charAt(place) != ' ') {
-        place++;
+      int from = position;
+      while (position < text.length() && text.charAt(position) != ' ') {
+        position++;
       }
-      return text.substring(from, place).getBytes(java.nio.charset.StandardCharsets.UTF_8);
+      return text.substring(from, position).getBytes(java.nio.charset.StandardCharsets.UTF_8);
     }
 
     private String token() {
-      int from = place;
-      while (place < text.length() && " \n,:)]}[".indexOf(text.charAt(place)) < 0) {
-        place++;
+      int from = position;
+      while (position < text.length() && " \n,:)]}[".indexOf(text.charAt(position)) < 0) {
+        position++;
       }
-      return text.substring(from, place);
+      return text.substring(from, position);
     }
 
     void skipSpace() {
-      while (place < text.length() && Character.isWhitespace(text.charAt(place))) {
-        place++;
+      while (position < text.length() && Character.isWhitespace(text.charAt(position))) {
+        position++;
       }
     }
 
     char peek() {
-      if (place >= text.length()) {
-        throw new IllegalArgumentException("ends too early: " + text);
+      if (position >= text.length()) {
+        throw new IllegalArgumentException("unexpected end of input: " + text);
       }
-      return text.charAt(place);
+      return text.charAt(position);
     }
 
-    private boolean maybe(char c) {
-      if (place < text.length() && text.charAt(place) == c) {
-        place++;
+    private boolean accept(char c) {
+      if (position < text.length() && text.charAt(position) == c) {
+        position++;
         return true;
       }
       return false;
     }
 
-    private void expect(String wanted) {
-      if (!text.startsWith(wanted, place)) {
+    private void expect(String expected) {
+      if (!text.startsWith(expected, position)) {
         throw new IllegalArgumentException(
-            "'" + wanted + "' is missing at column " + (place + 1) + " of: " + text);
+            "'" + expected + "' is missing at column " + (position + 1) + " of: " + text);
       }
-      place += wanted.length();
+      position += expected.length();
     }
   }
 }

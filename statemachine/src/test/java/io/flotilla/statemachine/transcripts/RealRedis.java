@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 
 /**
- * The oracle: a redis-server of this machine, as a cluster of one node that owns every slot, on
- * free ports, in a temporary directory, without persistence.
+ * Test oracle: a local redis-server running as a single-node cluster that owns every slot, on free
+ * ports, in a temporary directory, without persistence.
  */
 public final class RealRedis implements AutoCloseable {
 
@@ -26,13 +26,13 @@ public final class RealRedis implements AutoCloseable {
     this.port = port;
     this.directory = directory;
     try (RespConnection connection = await()) {
-      connection.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
-      connection.ask("CONFIG", "SET", "notify-keyspace-events", "EA");
+      connection.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
+      connection.call("CONFIG", "SET", "notify-keyspace-events", "EA");
       Awaitility.await()
           .atMost(TestTimeouts.WAIT)
-          .until(
-              () -> Notation.show(connection.ask("CLUSTER", "INFO")).contains("cluster_state:ok"));
-      String info = Notation.inline(connection.ask("INFO", "server"));
+          .until(() ->
+              Notation.format(connection.call("CLUSTER", "INFO")).contains("cluster_state:ok"));
+      String info = Notation.inline(connection.call("INFO", "server"));
       version = info.replaceAll(".*redis_version:([0-9.]+).*", "$1");
     }
   }
@@ -71,8 +71,8 @@ public final class RealRedis implements AutoCloseable {
               .redirectOutput(directory.resolve("log").toFile())
               .start();
       return new RealRedis(process, port, directory);
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
@@ -85,11 +85,11 @@ public final class RealRedis implements AutoCloseable {
             return true;
           }
           try (RespConnection connection = connect()) {
-            return Notation.show(connection.ask("PING")).equals("PONG");
+            return Notation.format(connection.call("PING")).equals("PONG");
           }
         });
     if (!process.isAlive()) {
-      throw new IllegalStateException("redis-server on port " + port + " has died");
+      throw new IllegalStateException("redis-server on port " + port + " has exited");
     }
     return connect();
   }
@@ -104,7 +104,7 @@ public final class RealRedis implements AutoCloseable {
     return process.isAlive();
   }
 
-  /** A connection of its own. */
+  /** Opens a new connection. */
   public RespConnection connect() {
     return new RespConnection(port);
   }
@@ -122,8 +122,8 @@ public final class RealRedis implements AutoCloseable {
       try (var files = Files.walk(directory)) {
         files.sorted((a, b) -> b.compareTo(a)).forEach(path -> path.toFile().delete());
       }
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     } catch (InterruptedException interrupted) {
       Thread.currentThread().interrupt();
     }

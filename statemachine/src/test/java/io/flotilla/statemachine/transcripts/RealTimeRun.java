@@ -1,11 +1,11 @@
 package io.flotilla.statemachine.transcripts;
 
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
-import io.flotilla.statemachine.log.Entry;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transcripts.Transcript.CheckFilter;
 import io.flotilla.statemachine.transcripts.Transcript.Difference;
-import io.flotilla.statemachine.transcripts.Transcript.Judge;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
@@ -26,20 +26,21 @@ public final class RealTimeRun {
   private RealTimeRun() {}
 
   /** Returns the differences that the measured delays do not explain. */
-  public static List<Difference> differences(Transcript transcript, Subject server, Judge judge) {
-    return differences(transcript, server, judge, () -> System.nanoTime() / 1_000_000);
+  public static List<Difference> differences(
+      Transcript transcript, Subject server, CheckFilter checkFilter) {
+    return differences(transcript, server, checkFilter, () -> System.nanoTime() / 1_000_000);
   }
 
   static List<Difference> differences(
-      Transcript transcript, Subject server, Judge judge, LongSupplier clockMillis) {
+      Transcript transcript, Subject server, CheckFilter checkFilter, LongSupplier clockMillis) {
     Measured measured = new Measured(server, clockMillis);
-    List<Difference> differences = transcript.differences(measured, judge);
+    List<Difference> differences = transcript.differences(measured, checkFilter);
     if (differences.isEmpty()) {
       return differences;
     }
-    BareMachine machine = new BareMachine(new CommandTable(Families.ALL));
+    BareMachine machine = new BareMachine(new CommandTable(CommandGroups.ALL));
     Set<Integer> inconclusive =
-        transcript.differences(new Delayed(machine, measured.delaysMillis), judge).stream()
+        transcript.differences(new Delayed(machine, measured.delaysMillis), checkFilter).stream()
             .map(Difference::line)
             .collect(Collectors.toSet());
     differences.stream()
@@ -50,7 +51,7 @@ public final class RealTimeRun {
         .toList();
   }
 
-  /** Records for each command how much time passed that the transcript did not ask for. */
+  /** Records for each command how much time passed beyond what the transcript requested. */
   private static final class Measured extends ForwardingSubject {
     private final LongSupplier clockMillis;
     private final Queue<Long> delaysMillis = new ArrayDeque<>();
@@ -69,8 +70,8 @@ public final class RealTimeRun {
     }
 
     @Override
-    public Reply answer(byte[][] argv) {
-      Reply reply = super.answer(argv);
+    public Reply execute(byte[][] argv) {
+      Reply reply = super.execute(argv);
       long nowMillis = clockMillis.getAsLong();
       delaysMillis.add(Math.max(0, nowMillis - expectedMillis));
       expectedMillis = nowMillis;
@@ -95,13 +96,13 @@ public final class RealTimeRun {
     }
 
     @Override
-    public Reply answer(byte[][] argv) {
+    public Reply execute(byte[][] argv) {
       long delayMillis = delaysMillis.remove();
       machine.advance(delayMillis);
-      Reply reply = machine.answer(argv);
+      Reply reply = machine.execute(argv);
       machine.advance(delayMillis + (delaysMillis.isEmpty() ? 0 : delaysMillis.element()));
       // Active expiration. Arguments that are not expired keys are ignored.
-      machine.control(stampMillis -> new Entry.Sweep(stampMillis, List.of(argv)));
+      machine.control(stampMillis -> new LogEntry.Sweep(stampMillis, List.of(argv)));
       return reply;
     }
   }

@@ -3,10 +3,10 @@ package io.flotilla.statemachine.transcripts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transcripts.Transcript.CheckFilter;
 import io.flotilla.statemachine.transcripts.Transcript.Difference;
-import io.flotilla.statemachine.transcripts.Transcript.Judge;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,23 +28,25 @@ final class RealTimeRunTest {
 
   @ParameterizedTest
   @CsvSource({"0, false", "1, true"})
-  void stallBetweenSetAndTtlIsNoDifference(int command, boolean before) {
-    assertThat(TRANSCRIPT.differences(new Server(command, before, NEVER), Judge.ALL)).hasSize(1);
+  void stallBetweenSetAndTtlIsIgnored(int command, boolean before) {
+    assertThat(TRANSCRIPT.differences(new Server(command, before, NEVER), CheckFilter.ALL))
+        .hasSize(1);
     assertThat(run(new Server(command, before, NEVER))).isEmpty();
   }
 
   @Test
-  void wrongTtlWithoutAStallIsADifference() {
+  void wrongTtlWithoutStallIsReported() {
     assertThat(run(new Server(NEVER, false, 1))).containsExactly("> TTL short");
   }
 
   @Test
-  void stallDoesNotExcuseAReplyThatIsIndependentOfTime() {
+  void stallDoesNotExcuseTimeIndependentReply() {
     assertThat(run(new Server(1, true, 2))).containsExactly("> STRLEN other");
   }
 
   private static List<String> run(Server server) {
-    return RealTimeRun.differences(TRANSCRIPT, server, Judge.ALL, () -> server.clockMillis).stream()
+    return RealTimeRun.differences(TRANSCRIPT, server, CheckFilter.ALL, () -> server.clockMillis)
+        .stream()
         .map(Difference::command)
         .toList();
   }
@@ -58,19 +60,19 @@ final class RealTimeRunTest {
     private long clockMillis;
 
     Server(int stallsAt, boolean stallsBefore, int wrongAt) {
-      super(new BareMachine(new CommandTable(Families.ALL)));
+      super(new BareMachine(new CommandTable(CommandGroups.ALL)));
       this.stallsAt = stallsAt;
       this.stallsBefore = stallsBefore;
       this.wrongAt = wrongAt;
     }
 
     @Override
-    public Reply answer(byte[][] argv) {
+    public Reply execute(byte[][] argv) {
       int command = commands++;
       long stallMillis = command == stallsAt ? 2_000 : 0;
       clockMillis += stallMillis;
       advance(stallsBefore ? stallMillis : 0);
-      Reply reply = super.answer(argv);
+      Reply reply = super.execute(argv);
       advance(stallsBefore ? 0 : stallMillis);
       return command == wrongAt ? Reply.integer(77) : reply;
     }

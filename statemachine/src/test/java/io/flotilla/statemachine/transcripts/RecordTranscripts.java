@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.transcripts;
 
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,18 +45,19 @@ public final class RecordTranscripts implements Callable<Integer> {
       System.err.println("record-transcripts: redis-server is not installed");
       return UNAVAILABLE;
     }
-    CommandTable table = new CommandTable(Families.ALL);
+    CommandTable table = new CommandTable(CommandGroups.ALL);
     int changed = 0;
     try (RealRedis redis = RealRedis.start();
-        ServerSubject two = redis.session(2);
-        ServerSubject three = redis.session(3)) {
-      Transcript.Judge judge = Transcript.Judge.realRedis(redis.version());
+        ServerSubject resp2 = redis.session(2);
+        ServerSubject resp3 = redis.session(3)) {
+      Transcript.CheckFilter checkFilter = Transcript.CheckFilter.realRedis(redis.version());
       for (Path file : files) {
-        Transcript recorded = Transcript.of(Transcript.read(file).recorded(two, three, judge));
+        Transcript recorded =
+            Transcript.of(Transcript.read(file).recorded(resp2, resp3, checkFilter));
         String text =
             recorded.rewritten(
-                recorded.answers(new BareMachine(table)),
-                (exchange, index) -> !judge.isJudged(exchange));
+                recorded.results(new BareMachine(table)),
+                (exchange, index) -> !checkFilter.isChecked(exchange));
         if (!text.equals(Files.readString(file))) {
           Files.writeString(file, text);
           System.out.println("Changed " + TranscriptFiles.DIRECTORY.relativize(file));

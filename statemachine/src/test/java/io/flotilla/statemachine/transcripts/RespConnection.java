@@ -18,8 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A plain connection to a server, RESP2 or RESP3, that keeps the kinds of replies apart as no
- * client library does.
+ * Minimal RESP2 or RESP3 connection that preserves the exact reply types, unlike client libraries.
  */
 public final class RespConnection implements AutoCloseable {
   private static final int TIMEOUT_MILLIS = Math.toIntExact(TestTimeouts.WAIT.toMillis());
@@ -29,7 +28,7 @@ public final class RespConnection implements AutoCloseable {
   private final OutputStream out;
   private boolean anyDigits;
 
-  /** Connects to a port of this machine. */
+  /** Connects to a loopback port. */
   public RespConnection(int port) {
     try {
       socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), TIMEOUT_MILLIS);
@@ -37,22 +36,22 @@ public final class RespConnection implements AutoCloseable {
       socket.setTcpNoDelay(true);
       in = new BufferedInputStream(socket.getInputStream());
       out = new BufferedOutputStream(socket.getOutputStream());
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
   /** Sends a command and reads its reply. */
-  public Reply ask(String... words) {
-    byte[][] argv = new byte[words.length][];
-    for (int i = 0; i < words.length; i++) {
-      argv[i] = Ascii.bytes(words[i]);
+  public Reply call(String... args) {
+    byte[][] argv = new byte[args.length][];
+    for (int i = 0; i < args.length; i++) {
+      argv[i] = Ascii.bytes(args[i]);
     }
-    return ask(argv);
+    return call(argv);
   }
 
   /** Sends a command and reads its reply. */
-  public Reply ask(byte[][] argv) {
+  public Reply call(byte[][] argv) {
     send(argv);
     flush();
     return receive();
@@ -68,17 +67,17 @@ public final class RespConnection implements AutoCloseable {
         out.write('\r');
         out.write('\n');
       }
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
-  /** Sends what was written. */
+  /** Sends the buffered commands. */
   public void flush() {
     try {
       out.flush();
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
@@ -86,8 +85,8 @@ public final class RespConnection implements AutoCloseable {
   public Reply receive() {
     try {
       return reply();
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
@@ -117,7 +116,7 @@ public final class RespConnection implements AutoCloseable {
     };
   }
 
-  /** From now on a double is its value, however many digits it is written with. */
+  /** Makes doubles compare by value, regardless of how many digits they are written with. */
   void anyDigits() {
     anyDigits = true;
   }
@@ -127,8 +126,8 @@ public final class RespConnection implements AutoCloseable {
   }
 
   /**
-   * A double; one that is written otherwise than ours is no equal of it: Redis 7.0 writes all 17
-   * digits, and an exchange that shows it says {@code @since 7.2}.
+   * Parses a double. One formatted differently from Flotilla's is not equal to it: Redis 7.0 writes
+   * all 17 digits, so exchanges that show this are marked {@code @since 7.2}.
    */
   private Reply number(String text) {
     double value = text.endsWith("nan") ? Double.NaN : Doubles.parse(Ascii.bytes(text));
@@ -157,7 +156,7 @@ public final class RespConnection implements AutoCloseable {
     StringBuilder text = new StringBuilder();
     for (int b = in.read(); b != '\r'; b = in.read()) {
       if (b < 0) {
-        throw new EOFException("closed within a reply");
+        throw new EOFException("connection closed in the middle of a reply");
       }
       text.append((char) b);
     }
@@ -171,8 +170,8 @@ public final class RespConnection implements AutoCloseable {
   public void close() {
     try {
       socket.close();
-    } catch (IOException broken) {
-      throw new UncheckedIOException(broken);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 }

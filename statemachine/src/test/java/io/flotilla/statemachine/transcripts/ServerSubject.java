@@ -13,7 +13,7 @@ import java.util.concurrent.locks.LockSupport;
  * commands and one for keyspace notifications. The server needs {@code notify-keyspace-events EA}.
  */
 public final class ServerSubject implements Subject, AutoCloseable {
-  private static final AtomicLong MARKS = new AtomicLong();
+  private static final AtomicLong MARKERS = new AtomicLong();
 
   private final int protocol;
   private final RespConnection client;
@@ -24,33 +24,33 @@ public final class ServerSubject implements Subject, AutoCloseable {
     this.protocol = protocol;
     this.client = new RespConnection(port);
     this.listener = new RespConnection(port);
-    client.ask("HELLO", String.valueOf(protocol));
-    listener.ask("PSUBSCRIBE", "*");
+    client.call("HELLO", String.valueOf(protocol));
+    listener.call("PSUBSCRIBE", "*");
   }
 
   @Override
-  public Reply answer(byte[][] argv) {
-    return client.ask(argv);
+  public Reply execute(byte[][] argv) {
+    return client.call(argv);
   }
 
-  /** Says a command without waiting for its answer ({@link #hear}). */
-  public void say(byte[][] argv) {
+  /** Writes a command without waiting for its reply ({@link #receive}). */
+  public void send(byte[][] argv) {
     client.send(argv);
   }
 
-  /** Sends what was said. */
+  /** Sends the buffered commands. */
   public void flush() {
     client.flush();
   }
 
-  /** The next answer to what was said. */
-  public Reply hear() {
+  /** Reads the next reply. */
+  public Reply receive() {
     return client.receive();
   }
 
   @Override
   public void advance(long millis) {
-    // the one place where time cannot be told: this is somebody else's clock
+    // the server's clock cannot be set, so really wait
     long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
     for (long left = end - System.nanoTime(); left > 0; left = end - System.nanoTime()) {
       LockSupport.parkNanos(left);
@@ -58,8 +58,8 @@ public final class ServerSubject implements Subject, AutoCloseable {
   }
 
   @Override
-  public void fresh() {
-    client.ask("FLUSHALL");
+  public void reset() {
+    client.call("FLUSHALL");
     events();
   }
 
@@ -70,29 +70,29 @@ public final class ServerSubject implements Subject, AutoCloseable {
 
   @Override
   public List<String> events() {
-    String end = "end-of-events-" + MARKS.getAndIncrement(); // all sessions hear all of them
-    client.ask("PUBLISH", end, "");
-    List<String> heard = new ArrayList<>();
+    String end = "end-of-events-" + MARKERS.getAndIncrement(); // every session receives all markers
+    client.call("PUBLISH", end, "");
+    List<String> received = new ArrayList<>();
     while (listener.receive() instanceof Reply.Array message) {
       String channel = text(message.elements().get(2));
       if (channel.equals(end)) {
-        return heard;
+        return received;
       }
       if (!channel.startsWith("end-of-events")
           && message.elements().get(3) instanceof Reply.Bulk key) {
-        heard.add(Transcript.event(channel.substring(channel.indexOf(':') + 1), key.bytes()));
+        received.add(Transcript.event(channel.substring(channel.indexOf(':') + 1), key.bytes()));
       }
     }
-    throw new IllegalStateException("a listener is told something that is no message");
+    throw new IllegalStateException("subscriber received something other than a message");
   }
 
   @Override
-  public Reply seen(Reply meant) {
-    Reply reply = protocol == 2 ? Notation.resp2(meant) : Notation.resp3(meant);
+  public Reply asReceived(Reply logical) {
+    Reply reply = protocol == 2 ? Notation.resp2(logical) : Notation.resp3(logical);
     return client.takesAnyDigits() ? Notation.withoutDigits(reply) : reply;
   }
 
-  /** From now on doubles count by their value: Redis 7.0 writes 17 digits, 7.2 the fewest. */
+  /** Makes doubles compare by value: Redis 7.0 writes 17 digits, and 7.2 the shortest form. */
   public void anyDigits() {
     client.anyDigits();
   }

@@ -3,25 +3,27 @@ package io.flotilla.statemachine.transcripts;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
-/** Something that a transcript can be run against: a bare machine, a node, a real Redis. */
+/** Target that a transcript runs against: a bare state machine, a node or a real Redis. */
 public interface Subject {
-  /** Answers one command, its name first. */
-  Reply answer(byte[][] argv);
+  /** Executes one command, with its name as the first argument. */
+  Reply execute(byte[][] argv);
 
-  /** Lets time pass. */
+  /** Advances time. */
   void advance(long millis);
 
-  /** Forgets all keys. */
-  void fresh();
+  /** Deletes all keys. */
+  void reset();
 
-  /** From now on, hears of key events ({@link #events}) or not. */
+  /** Turns the recording of keyspace notifications ({@link #events}) on or off. */
   void listen(boolean on);
 
-  /** The key events since the last asking, each as {@code event key}, in order. */
+  /**
+   * Returns the keyspace notifications since the last call, in order, each as {@code event key}.
+   */
   List<String> events();
 
-  /** The reply as this subject can show it: a RESP2 connection knows no maps. */
-  default Reply seen(Reply meant) {
-    return meant;
+  /** Converts a reply to the form that this subject can return; for example, RESP2 has no maps. */
+  default Reply asReceived(Reply logical) {
+    return logical;
   }
 }

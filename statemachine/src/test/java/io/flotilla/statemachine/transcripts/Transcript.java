@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.function.BiPredicate;
 
 /**
- * A transcript: prose, commands with the replies that are expected, and directives that let time
- * pass. The format is described in {@code README.md} beside the transcripts.
+ * A transcript: comments, commands with their expected replies, and directives such as advancing
+ * time. See {@code README.md} in the transcripts directory for the format.
  */
 public final class Transcript {
   private final Path file;
@@ -35,13 +35,13 @@ public final class Transcript {
   /** {@code @advance 1500ms}: time passes. */
   record Advance(List<String> lines, long millis) implements Step {}
 
-  /** {@code @fresh}: all keys go. */
+  /** {@code @fresh}: deletes all keys. */
   record Fresh(List<String> lines) implements Step {}
 
-  /** {@code @events on}: from here, key events stand behind the replies. */
+  /** {@code @events on}: from here on, keyspace notifications follow the replies. */
   record Events(List<String> lines, boolean on) implements Step {}
 
-  /** A command and what it is answered; the marks that stand above it. */
+  /** A command, its expected reply and the annotations above it. */
   record Exchange(
       List<String> lines,
       int line,
@@ -57,7 +57,7 @@ public final class Transcript {
     }
   }
 
-  /** What a subject answered where something else was expected. */
+  /** A mismatch between the expected and the actual reply. */
   public record Difference(Path file, int line, String command, String expected, String actual) {
     @Override
     public String toString() {
@@ -68,7 +68,7 @@ public final class Transcript {
 
   // ---------------------------------------------------------------- reading
 
-  /** The transcript in this file. */
+  /** Reads a transcript from a file. */
   public static Transcript read(Path file) {
     try {
       return new Transcript(file, new Reader(file, Files.readAllLines(file)).steps());
@@ -77,10 +77,10 @@ public final class Transcript {
     }
   }
 
-  /** A transcript that stands in no file. */
+  /** Parses a transcript from a string. */
   public static Transcript of(String text) {
-    Path nowhere = Path.of("transcript");
-    return new Transcript(nowhere, new Reader(nowhere, text.lines().toList()).steps());
+    Path placeholder = Path.of("transcript");
+    return new Transcript(placeholder, new Reader(placeholder, text.lines().toList()).steps());
   }
 
   /** The number of commands in it. */
@@ -100,8 +100,8 @@ public final class Transcript {
     private final Path file;
     private final List<String> lines;
     private final List<Step> steps = new ArrayList<>();
-    private int place;
-    private List<String> marks = new ArrayList<>();
+    private int index;
+    private List<String> annotations = new ArrayList<>();
     private boolean sorted;
     private String ours = "";
     private String since = "";
@@ -112,54 +112,54 @@ public final class Transcript {
     }
 
     List<Step> steps() {
-      while (place < lines.size()) {
-        String line = lines.get(place);
+      while (index < lines.size()) {
+        String line = lines.get(index);
         if (line.isBlank() || line.startsWith("#")) {
           steps.add(new Prose(List.of(line)));
-          place++;
+          index++;
         } else if (line.startsWith("@")) {
           directive(line);
-          place++;
+          index++;
         } else if (line.startsWith("> ")) {
           exchange();
         } else {
-          throw wrong("a line begins with #, @ or '> '");
+          throw syntaxError("line must start with #, @ or '> '");
         }
       }
-      if (!marks.isEmpty()) {
-        throw wrong("a mark without a command behind it");
+      if (!annotations.isEmpty()) {
+        throw syntaxError("annotation is not followed by a command");
       }
       return steps;
     }
 
     private void directive(String line) {
-      String[] words = line.split(" ", 2);
-      String rest = words.length > 1 ? words[1].strip() : "";
-      switch (words[0]) {
+      String[] tokens = line.split(" ", 2);
+      String rest = tokens.length > 1 ? tokens[1].strip() : "";
+      switch (tokens[0]) {
         case "@advance" -> steps.add(new Advance(List.of(line), millis(rest)));
         case "@fresh" -> steps.add(new Fresh(List.of(line)));
         case "@events" -> {
           if (!rest.equals("on") && !rest.equals("off")) {
-            throw wrong("@events on, or @events off");
+            throw syntaxError("expected @events on or @events off");
           }
           steps.add(new Events(List.of(line), rest.equals("on")));
         }
         case "@sorted" -> {
           sorted = true;
-          marks.add(line);
+          annotations.add(line);
         }
         case "@ours" -> {
           if (rest.isEmpty()) {
-            throw wrong("@ours tells why");
+            throw syntaxError("@ours requires a reason");
           }
           ours = rest;
-          marks.add(line);
+          annotations.add(line);
         }
         case "@since" -> {
           since = rest;
-          marks.add(line);
+          annotations.add(line);
         }
-        default -> throw wrong("no directive " + words[0]);
+        default -> throw syntaxError("unknown directive " + tokens[0]);
       }
     }
 
@@ -170,29 +170,29 @@ public final class Transcript {
       if (text.endsWith("s")) {
         return 1000 * Long.parseLong(text.substring(0, text.length() - 1));
       }
-      throw wrong("@advance 10ms, or @advance 10s");
+      throw syntaxError("expected a duration such as @advance 10ms or @advance 10s");
     }
 
     private void exchange() {
-      int line = place + 1;
-      List<String> raw = new ArrayList<>(marks);
-      String text = lines.get(place++);
+      int line = index + 1;
+      List<String> raw = new ArrayList<>(annotations);
+      String text = lines.get(index++);
       raw.add(text);
       StringBuilder expected = new StringBuilder();
-      while (place < lines.size() && !endsReply(lines.get(place))) {
-        expected.append(expected.isEmpty() ? "" : "\n").append(lines.get(place++));
+      while (index < lines.size() && !endsReply(lines.get(index))) {
+        expected.append(expected.isEmpty() ? "" : "\n").append(lines.get(index++));
       }
       List<String> events = new ArrayList<>();
-      while (place < lines.size() && lines.get(place).startsWith("* ")) {
-        events.add(lines.get(place++).substring(2));
+      while (index < lines.size() && lines.get(index).startsWith("* ")) {
+        events.add(lines.get(index++).substring(2));
       }
       byte[][] argv = Notation.arguments(text.substring(2));
       if (argv.length == 0) {
-        throw wrong("no command");
+        throw syntaxError("missing command");
       }
       steps.add(
           new Exchange(raw, line, List.of(argv), expected.toString(), events, sorted, ours, since));
-      marks = new ArrayList<>();
+      annotations = new ArrayList<>();
       sorted = false;
       ours = "";
       since = "";
@@ -207,26 +207,26 @@ public final class Transcript {
           || line.startsWith("* ");
     }
 
-    private IllegalArgumentException wrong(String what) {
-      return new IllegalArgumentException(file + ":" + (place + 1) + ": " + what);
+    private IllegalArgumentException syntaxError(String message) {
+      return new IllegalArgumentException(file + ":" + (index + 1) + ": " + message);
     }
   }
 
   // ---------------------------------------------------------------- running
 
-  /** Runs it from the beginning and tells where the subject answers something else. */
-  public List<Difference> differences(Subject subject, Judge judge) {
+  /** Runs the transcript from the start and returns the mismatches. */
+  public List<Difference> differences(Subject subject, CheckFilter checkFilter) {
     List<Difference> differences = new ArrayList<>();
     play(
         subject,
         (exchange, actual, events) -> {
-          if (!judge.isJudged(exchange)) {
+          if (!checkFilter.isChecked(exchange)) {
             return;
           }
           String expected = expected(exchange, subject);
-          String shown = Notation.show(canonical(exchange, subject.seen(actual)));
-          if (!shown.equals(expected)) {
-            differences.add(difference(exchange, expected, shown));
+          String formatted = Notation.format(canonical(exchange, subject.asReceived(actual)));
+          if (!formatted.equals(expected)) {
+            differences.add(difference(exchange, expected, formatted));
           }
           if (!events.equals(exchange.events())) {
             differences.add(
@@ -236,26 +236,26 @@ public final class Transcript {
     return differences;
   }
 
-  /** Which exchanges a subject is judged by. */
+  /** Selects the exchanges that are checked for a subject. */
   @FunctionalInterface
-  public interface Judge {
-    /** Judges everything. */
-    Judge ALL = exchange -> true;
+  public interface CheckFilter {
+    /** Checks every exchange. */
+    CheckFilter ALL = exchange -> true;
 
-    /** Whether this one counts. */
-    boolean isJudged(Exchange exchange);
+    /** Whether this exchange is checked. */
+    boolean isChecked(Exchange exchange);
 
-    /** What a real Redis of this version, such as 7.0.15, can be judged by. */
-    static Judge realRedis(String version) {
+    /** Selects the exchanges that apply to a real Redis of this version, such as 7.0.15. */
+    static CheckFilter realRedis(String version) {
       return exchange -> exchange.ours().isEmpty() && isAtLeast(version, exchange.since());
     }
 
-    private static boolean isAtLeast(String version, String wanted) {
-      if (wanted.isEmpty()) {
+    private static boolean isAtLeast(String version, String required) {
+      if (required.isEmpty()) {
         return true;
       }
       String[] has = version.split("\\.", -1);
-      String[] needs = wanted.split("\\.", -1);
+      String[] needs = required.split("\\.", -1);
       for (int i = 0; i < Math.min(has.length, needs.length); i++) {
         int order = Integer.compare(Integer.parseInt(has[i]), Integer.parseInt(needs[i]));
         if (order != 0) {
@@ -270,7 +270,8 @@ public final class Transcript {
     if (exchange.expected().isEmpty()) {
       return "(no reply is written)";
     }
-    return Notation.show(canonical(exchange, subject.seen(Notation.parse(exchange.expected()))));
+    return Notation.format(
+        canonical(exchange, subject.asReceived(Notation.parse(exchange.expected()))));
   }
 
   private static Reply canonical(Exchange exchange, Reply reply) {
@@ -282,21 +283,21 @@ public final class Transcript {
   }
 
   private void play(Subject subject, Listener listener) {
-    subject.fresh();
+    subject.reset();
     subject.listen(false);
     boolean listening = false;
     for (Step step : steps) {
       switch (step) {
         case Prose prose -> {}
         case Advance advance -> subject.advance(advance.millis());
-        case Fresh fresh -> subject.fresh();
+        case Fresh fresh -> subject.reset();
         case Events events -> {
           listening = events.on();
           subject.listen(listening);
         }
         case Exchange exchange -> {
-          Reply reply = subject.answer(exchange.argv());
-          listener.answered(exchange, reply, listening ? subject.events() : List.of());
+          Reply reply = subject.execute(exchange.argv());
+          listener.onReply(exchange, reply, listening ? subject.events() : List.of());
         }
       }
     }
@@ -304,42 +305,42 @@ public final class Transcript {
 
   @FunctionalInterface
   private interface Listener {
-    void answered(Exchange exchange, Reply actual, List<String> events);
+    void onReply(Exchange exchange, Reply actual, List<String> events);
   }
 
   // ---------------------------------------------------------------- rewriting
 
-  /** What an exchange was answered. */
-  record Answer(Reply reply, List<String> events) {}
+  /** The reply and keyspace notifications of one exchange. */
+  record Result(Reply reply, List<String> events) {}
 
-  /** All answers of a subject, one an exchange. */
-  List<Answer> answers(Subject subject) {
-    List<Answer> answers = new ArrayList<>();
-    play(subject, (exchange, reply, events) -> answers.add(new Answer(reply, events)));
-    return answers;
+  /** Returns a subject's results, one per exchange. */
+  List<Result> results(Subject subject) {
+    List<Result> results = new ArrayList<>();
+    play(subject, (exchange, reply, events) -> results.add(new Result(reply, events)));
+    return results;
   }
 
   /**
-   * The text with a server's answers in the place of its own, wherever it is judged by them: what
-   * is meant by a reply is told by what RESP3 and RESP2 show of it.
+   * Returns the text with the checked replies replaced by a server's. Each logical reply is
+   * reconstructed from its RESP3 and RESP2 forms.
    */
-  public String recorded(Subject two, Subject three, Judge judge) {
-    List<Answer> flat = answers(two);
-    List<Answer> rich = answers(three);
-    List<Answer> meant = new ArrayList<>();
+  public String recorded(Subject resp2, Subject resp3, CheckFilter checkFilter) {
+    List<Result> flat = results(resp2);
+    List<Result> rich = results(resp3);
+    List<Result> logical = new ArrayList<>();
     for (int i = 0; i < rich.size(); i++) {
-      meant.add(
-          new Answer(
+      logical.add(
+          new Result(
               Notation.merged(rich.get(i).reply(), flat.get(i).reply()), rich.get(i).events()));
     }
-    return rewritten(meant, (exchange, place) -> judge.isJudged(exchange));
+    return rewritten(logical, (exchange, index) -> checkFilter.isChecked(exchange));
   }
 
   /**
-   * The file's text with these answers in the place of its own, where {@code chosen} holds for the
-   * exchange and its place.
+   * Returns the text with the expected replies replaced by these results wherever {@code chosen}
+   * accepts the exchange and its index.
    */
-  String rewritten(List<Answer> answers, BiPredicate<Exchange, Integer> chosen) {
+  String rewritten(List<Result> results, BiPredicate<Exchange, Integer> chosen) {
     StringBuilder text = new StringBuilder();
     int next = 0;
     for (Step step : steps) {
@@ -349,9 +350,9 @@ public final class Transcript {
       if (step instanceof Exchange exchange) {
         int at = next++;
         if (chosen.test(exchange, at)) {
-          Reply reply = canonical(exchange, answers.get(at).reply());
-          text.append(Notation.show(reply)).append('\n');
-          answers.get(at).events().forEach(event -> text.append("* ").append(event).append('\n'));
+          Reply reply = canonical(exchange, results.get(at).reply());
+          text.append(Notation.format(reply)).append('\n');
+          results.get(at).events().forEach(event -> text.append("* ").append(event).append('\n'));
         } else {
           if (!exchange.expected().isEmpty()) {
             text.append(exchange.expected()).append('\n');
@@ -363,7 +364,7 @@ public final class Transcript {
     return text.toString();
   }
 
-  /** An event as it stands behind a reply. */
+  /** Formats a keyspace notification as it appears after a reply. */
   static String event(String name, byte[] key) {
     String text = Ascii.text(key);
     boolean plain = !text.isEmpty() && text.chars().allMatch(c -> c > ' ' && c < 127 && c != '"');

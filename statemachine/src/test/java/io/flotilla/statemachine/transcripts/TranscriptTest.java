@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.statemachine.command.CommandTable;
-import io.flotilla.statemachine.commands.Families;
+import io.flotilla.statemachine.commands.CommandGroups;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,17 +15,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * Runs every transcript against the bare machine, and against a real Redis where there is one: the
- * second is what keeps the first honest.
+ * Runs every transcript against the bare state machine and, if installed, a real Redis, which
+ * validates the transcripts themselves.
  *
- * <p>{@code -Dtranscripts=lists/push} runs those files only whose path holds the text.
+ * <p>{@code -Dtranscripts=lists/push} runs only the files whose path contains the text.
  */
 class TranscriptTest {
-  private static final String CHOSEN = System.getProperty("transcripts", "");
+  private static final String PATH_FILTER = System.getProperty("transcripts", "");
 
   @TestFactory
-  Stream<DynamicTest> bareMachineAnswersAsWritten() {
-    CommandTable table = new CommandTable(Families.ALL);
+  Stream<DynamicTest> bareMachineMatchesTranscripts() {
+    CommandTable table = new CommandTable(CommandGroups.ALL);
     return files()
         .map(file ->
             DynamicTest.dynamicTest(
@@ -33,31 +33,33 @@ class TranscriptTest {
                 () -> {
                   Transcript transcript = Transcript.read(file);
                   assertThat(transcript.commands()).isPositive();
-                  assertThat(transcript.differences(new BareMachine(table), Transcript.Judge.ALL))
+                  assertThat(
+                          transcript.differences(
+                              new BareMachine(table), Transcript.CheckFilter.ALL))
                       .isEmpty();
                 }));
   }
 
   @Test
   @Tag("slow")
-  void realRedisAnswersAsWritten() {
+  void realRedisMatchesTranscripts() {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
     List<Transcript.Difference> differences = new ArrayList<>();
     try (RealRedis redis = RealRedis.start();
-        ServerSubject two = redis.session(2);
-        ServerSubject three = redis.session(3)) {
-      Transcript.Judge judge = Transcript.Judge.realRedis(redis.version());
+        ServerSubject resp2 = redis.session(2);
+        ServerSubject resp3 = redis.session(3)) {
+      Transcript.CheckFilter checkFilter = Transcript.CheckFilter.realRedis(redis.version());
       files()
           .map(Transcript::read)
           .forEach(transcript -> {
-            differences.addAll(RealTimeRun.differences(transcript, three, judge));
-            differences.addAll(RealTimeRun.differences(transcript, two, judge));
+            differences.addAll(RealTimeRun.differences(transcript, resp3, checkFilter));
+            differences.addAll(RealTimeRun.differences(transcript, resp2, checkFilter));
           });
     }
     assertThat(differences).isEmpty();
   }
 
   private static Stream<Path> files() {
-    return TranscriptFiles.containing(CHOSEN).stream();
+    return TranscriptFiles.containing(PATH_FILTER).stream();
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Transcripts: what a client says and what it is answered, in files that people read and machines
- * run.
- */
+/** Transcripts: human-readable, executable files of client commands and their expected replies. */
 @NullMarked
 package io.flotilla.statemachine.transcripts;
 

@@ -6,13 +6,13 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
- * One costly request, and the data that makes it so.
+ * One costly request and the data that makes it costly.
  *
  * @param name the form with its alternatives chosen
- * @param datasets what must exist first
+ * @param datasets the data that must exist first
  * @param prelude commands that precede it on its connection
  * @param command the command under test
- * @param trigger the command that serves it if it blocks; else empty
+ * @param trigger the command that unblocks it if it blocks; otherwise empty
  */
 public record Case(
     String name,
@@ -31,7 +31,7 @@ public record Case(
   /** Repetitions of a large command stop at this many huge elements. */
   private static final int MAX_HUGE_ELEMENTS = 8;
 
-  /** Fewer clients wait beside a command that does not block, as few of those serve any. */
+  /** Non-blocking commands run with fewer blocked clients, because few of them unblock any. */
   private static final int BYSTANDER_FRACTION = 10;
 
   private static final String REPEATING_SCRIPT =
@@ -47,7 +47,7 @@ public record Case(
       return replies
       """;
 
-  /** Clients that wait for whatever a command may store at the new key. */
+  /** Commands that block on whatever the command under test may store at the new key. */
   private static final List<List<String>> BYSTANDERS =
       List.of(
           List.of("XREAD", "BLOCK", "0", "STREAMS", NEW_KEY, "0"),
@@ -67,7 +67,7 @@ public record Case(
         .toList();
   }
 
-  /** What the client sends after the prelude. For {@link Mode#MULTI}, the queued commands. */
+  /** Returns the commands sent after the prelude. For {@link Mode#MULTI}, the queued commands. */
   public List<List<String>> requests(Mode mode) {
     return switch (mode) {
       case ALONE -> List.of(command);
@@ -84,14 +84,14 @@ public record Case(
   }
 
   private int repetitions() {
-    long bytes = command.stream().mapToLong(word -> word.length() + Long.BYTES).sum();
+    long bytes = command.stream().mapToLong(arg -> arg.length() + Long.BYTES).sum();
     return Math.clamp((long) MAX_HUGE_ELEMENTS * scale.hugeBytes() / bytes, 2, scale.repetitions());
   }
 
   private List<String> repetition(int number) {
     return number == 0 || !command.contains(NEW_KEY)
         ? command
-        : command.stream().map(word -> word.equals(NEW_KEY) ? NEW_KEY + number : word).toList();
+        : command.stream().map(arg -> arg.equals(NEW_KEY) ? NEW_KEY + number : arg).toList();
   }
 
   @Override

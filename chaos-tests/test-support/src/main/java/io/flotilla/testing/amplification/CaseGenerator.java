@@ -66,13 +66,13 @@ public final class CaseGenerator {
     values.put("$compressedlibrary", Payloads.compressedLibrary(huge));
   }
 
-  /** The cases of the commands that a shard's state machine answers. */
+  /** Returns the cases of the commands that a shard's state machine executes. */
   public static List<Case> shardCases(Scale scale) {
     return new CaseGenerator(scale).cases(Forms.SHARD);
   }
 
   /**
-   * The cases of the commands that a node answers itself.
+   * Returns the cases of the commands that a node executes itself.
    *
    * @param port the client port of a node that the test has started on the loopback address
    * @param nodeId the ID of that node
@@ -96,11 +96,11 @@ public final class CaseGenerator {
 
   /** The form for each command name, each position among the alternatives and each shape. */
   private static Set<String> variants(String form) {
-    List<String[]> words = Arrays.stream(form.split(" ")).map(w -> w.split("\\|", -1)).toList();
-    List<String[]> arguments = words.subList(1, words.size());
+    List<String[]> tokens = Arrays.stream(form.split(" ")).map(w -> w.split("\\|", -1)).toList();
+    List<String[]> arguments = tokens.subList(1, tokens.size());
     int positions = arguments.stream().mapToInt(choices -> choices.length).max().orElse(1);
     Set<String> variants = new LinkedHashSet<>();
-    for (String command : words.getFirst()) {
+    for (String command : tokens.getFirst()) {
       for (int position = 0; position < positions; position++) {
         StringBuilder line = new StringBuilder(command);
         for (String[] choices : arguments) {
@@ -128,19 +128,19 @@ public final class CaseGenerator {
   private List<String> arguments(String command, Set<Dataset> datasets) {
     List<String> arguments = new ArrayList<>();
     int groupStart = 0;
-    for (String word : command.split(" ", -1)) {
-      if (word.equals("[")) {
+    for (String token : command.split(" ", -1)) {
+      if (token.equals("[")) {
         groupStart = arguments.size();
-      } else if (word.equals("]")) {
+      } else if (token.equals("]")) {
         repeat(arguments.subList(groupStart, arguments.size()));
-      } else if (word.startsWith("+@")) {
-        datasets.add(dataset(word.substring(2)));
-      } else if (word.startsWith("@")) {
-        Dataset dataset = dataset(word.substring(1));
+      } else if (token.startsWith("+@")) {
+        datasets.add(dataset(token.substring(2)));
+      } else if (token.startsWith("@")) {
+        Dataset dataset = dataset(token.substring(1));
         datasets.add(dataset);
         arguments.add(dataset.key());
       } else {
-        arguments.add(word.startsWith("$") && word.length() > 1 ? value(word) : word);
+        arguments.add(token.startsWith("$") && token.length() > 1 ? value(token) : token);
       }
     }
     return arguments;
@@ -150,7 +150,7 @@ public final class CaseGenerator {
     List<String> repeated =
         IntStream.range(0, scale.arguments())
             .boxed()
-            .flatMap(i -> group.stream().map(word -> word.replace("#", i.toString())))
+            .flatMap(i -> group.stream().map(token -> token.replace("#", i.toString())))
             .toList();
     group.clear();
     group.addAll(repeated);

@@ -14,8 +14,8 @@ public final class Coverage {
   public static final Set<String> EXCLUDED =
       Set.of("shutdown", "cluster|setslot", "cluster|migrateslots");
 
-  /** Commands that a healthy cluster with default settings always answers with an error. */
-  private static final Set<String> ALWAYS_REFUSED =
+  /** Commands that always return an error on a healthy cluster with default settings. */
+  private static final Set<String> ALWAYS_REJECTED =
       Set.of(
           "acl|load",
           "cluster|cancelslotmigrations",
@@ -35,7 +35,7 @@ public final class Coverage {
   private final Set<String> succeeded = new HashSet<>();
   private final List<String> malformed = new ArrayList<>();
 
-  /** Records how a case ended that was sent alone: with this error, or null for success. */
+  /** Records the result of a case that was sent alone: an error, or null for success. */
   public void record(String command, Case sent, @Nullable String error) {
     tried.add(command);
     if (error == null) {
@@ -51,7 +51,7 @@ public final class Coverage {
     for (String command : commands) {
       if (!tried.contains(command)) {
         gaps.add(command + " has no case: add a line to " + Forms.class.getName());
-      } else if (!succeeded.contains(command) && !ALWAYS_REFUSED.contains(command)) {
+      } else if (!succeeded.contains(command) && !ALWAYS_REJECTED.contains(command)) {
         gaps.add("all cases of " + command + " end in an error");
       }
     }

@@ -44,7 +44,7 @@ public enum Dataset {
   /** Loads {@link #LIBRARY_TEXT}. */
   LIBRARY;
 
-  /** Returns its first argument as many times as the second says. */
+  /** Returns its first argument, repeated as many times as the second specifies. */
   static final String SCRIPT_TEXT = "local r={} for i=1,ARGV[2] do r[i]=ARGV[1] end return r";
 
   /** The function {@code copies} does the same as {@link #SCRIPT_TEXT}. */

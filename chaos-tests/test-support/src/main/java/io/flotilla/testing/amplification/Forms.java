@@ -15,7 +15,7 @@ package io.flotilla.testing.amplification;
  * </pre>
  */
 final class Forms {
-  /** The commands that a shard's state machine answers. */
+  /** The commands that a shard's state machine executes. */
   static final String SHARD =
       """
       GET|GETDEL|STRLEN|DUMP @string
@@ -214,7 +214,7 @@ final class Forms {
       SCRIPT KILL
       """;
 
-  /** The commands that a node answers itself. */
+  /** The commands that a node executes itself. */
   static final String NODE =
       """
       PING|ECHO $huge

@@ -27,7 +27,7 @@ final class Payloads {
     return sealed(LIST + length(count) + "\0".repeat(count));
   }
 
-  /** A library of functions. */
+  /** A payload for a function library. */
   static String library(String text) {
     return sealed(FUNCTION + length(text.length()) + text);
   }

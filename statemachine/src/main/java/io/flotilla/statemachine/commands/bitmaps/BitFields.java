@@ -1,20 +1,20 @@
 package io.flotilla.statemachine.commands.bitmaps;
 
-import static io.flotilla.statemachine.command.Flag.DENYOOM;
-import static io.flotilla.statemachine.command.Flag.FAST;
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandSpec.read;
+import static io.flotilla.statemachine.command.CommandSpec.write;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.VARIABLE_FLAGS;
-import static io.flotilla.statemachine.command.Row.read;
-import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
-import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.Bits;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -27,10 +27,10 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * BITFIELD and BITFIELD_RO: integers of 1 to 64 bits at any bit, read, written and counted up.
+ * BITFIELD and BITFIELD_RO: get, set and increment integers of 1 to 64 bits at any bit offset.
  *
- * <p>A sum that does not fit wraps, stays at the limit, or is left undone and answered by nil, as
- * the OVERFLOW before it says. All operations are read before the first is done.
+ * <p>On overflow the result wraps, saturates, or is skipped with a nil reply, depending on the
+ * preceding OVERFLOW option. All operations are parsed before the first one runs.
  */
 final class BitFields {
   private static final int OPERATION_STEPS = 16;
@@ -40,7 +40,7 @@ final class BitFields {
           "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported"
               + " but i64 is.");
 
-  static List<Row> rows() {
+  static List<CommandSpec> specs() {
     return List.of(
         write(
                 "BITFIELD key [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>]"
@@ -48,7 +48,7 @@ final class BitFields {
                     + " offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY"
                     + " encoding offset increment> ...]]",
                 BitFields::bitfield)
-            .summary("Reads, writes and counts up integers of any width within a string.")
+            .summary("Gets, sets and increments integer bit fields of any width in a string.")
             .since("3.2.0")
             .complexity("O(1) for each subcommand")
             .flags(DENYOOM)
@@ -56,7 +56,7 @@ final class BitFields {
         read(
                 "BITFIELD_RO key [GET encoding offset [GET encoding offset ...]]",
                 BitFields::bitfieldRo)
-            .summary("Reads integers of any width within a string.")
+            .summary("Gets integer bit fields of any width from a string.")
             .since("6.0.0")
             .complexity("O(1) for each subcommand")
             .flags(FAST));
@@ -76,7 +76,7 @@ final class BitFields {
     FAIL
   }
 
-  /** One subcommand: a signed or unsigned integer of so many bits from a bit on. */
+  /** One subcommand, on a signed or unsigned integer of the given width and bit offset. */
   private record Operation(
       Kind kind, boolean signed, int bits, long offset, long operand, Overflow overflow) {
     long lastBit() {
@@ -89,30 +89,30 @@ final class BitFields {
           : Bits.unsigned(value.array(), value.length(), offset, bits);
     }
 
-    /** What is to be written instead of the old value; null if it does not fit and must not be. */
+    /** Returns the new value, or null if it overflows and must not be written. */
     @org.jspecify.annotations.Nullable
     Long result(long old) {
-      BigInteger wanted =
+      BigInteger exact =
           kind == Kind.SET
               ? signed ? BigInteger.valueOf(operand) : unsigned(operand)
               : BigInteger.valueOf(old).add(BigInteger.valueOf(operand));
-      BigInteger most = BigInteger.ONE.shiftLeft(signed ? bits - 1 : bits).subtract(BigInteger.ONE);
-      BigInteger least = signed ? most.not() : BigInteger.ZERO;
-      if (wanted.compareTo(least) >= 0 && wanted.compareTo(most) <= 0) {
-        return wanted.longValue();
+      BigInteger max = BigInteger.ONE.shiftLeft(signed ? bits - 1 : bits).subtract(BigInteger.ONE);
+      BigInteger min = signed ? max.not() : BigInteger.ZERO;
+      if (exact.compareTo(min) >= 0 && exact.compareTo(max) <= 0) {
+        return exact.longValue();
       }
       return switch (overflow) {
         case FAIL -> null;
-        case SAT -> (wanted.signum() < 0 ? least : most).longValue();
+        case SAT -> (exact.signum() < 0 ? min : max).longValue();
         case WRAP -> {
           int free = Long.SIZE - bits;
-          long low = wanted.longValue() << free;
+          long low = exact.longValue() << free;
           yield signed ? low >> free : low >>> free;
         }
       };
     }
 
-    /** Redis takes the value to be set in an unsigned integer as unsigned: -1 is far too large. */
+    /** Redis treats the SET operand of an unsigned field as unsigned, so -1 overflows. */
     private static BigInteger unsigned(long value) {
       BigInteger signed = BigInteger.valueOf(value);
       return value < 0 ? signed.add(BigInteger.ONE.shiftLeft(Long.SIZE)) : signed;
@@ -124,15 +124,15 @@ final class BitFields {
     Overflow overflow = Overflow.WRAP;
     int i = 2;
     while (i < arguments.count()) {
-      int left = arguments.count() - i - 1;
+      int remaining = arguments.count() - i - 1;
       Kind kind;
-      if (arguments.is(i, "GET") && left >= 2) {
+      if (arguments.is(i, "GET") && remaining >= 2) {
         kind = Kind.GET;
-      } else if (arguments.is(i, "SET") && left >= 3) {
+      } else if (arguments.is(i, "SET") && remaining >= 3) {
         kind = Kind.SET;
-      } else if (arguments.is(i, "INCRBY") && left >= 3) {
+      } else if (arguments.is(i, "INCRBY") && remaining >= 3) {
         kind = Kind.INCRBY;
-      } else if (arguments.is(i, "OVERFLOW") && left >= 1) {
+      } else if (arguments.is(i, "OVERFLOW") && remaining >= 1) {
         overflow = overflow(arguments, i + 1);
         i += 2;
         continue;
@@ -151,9 +151,9 @@ final class BitFields {
     return operations;
   }
 
-  private static Overflow overflow(Arguments arguments, int place) {
+  private static Overflow overflow(Arguments arguments, int index) {
     for (Overflow overflow : Overflow.values()) {
-      if (arguments.is(place, overflow.name())) {
+      if (arguments.is(index, overflow.name())) {
         return overflow;
       }
     }
@@ -171,18 +171,18 @@ final class BitFields {
     throw new CommandException(TYPE);
   }
 
-  /** A bit, or behind a # the number of an integer in a row of them. */
+  /** Parses a bit offset. With a # prefix, the number is an index into an array of fields. */
   private static long offset(byte[] text, int bits) {
-    boolean inRow = text.length > 0 && text[0] == '#';
-    byte[] digits = inRow ? Arrays.copyOfRange(text, 1, text.length) : text;
+    boolean indexed = text.length > 0 && text[0] == '#';
+    byte[] digits = indexed ? Arrays.copyOfRange(text, 1, text.length) : text;
     if (!Integers.isStrict(digits)) {
-      throw new CommandException(Bitmaps.OFFSET);
+      throw new CommandException(BitmapCommands.OFFSET);
     }
     long number = Integers.parseStrict(digits);
-    if (inRow && Math.multiplyHigh(number, bits) != (number * bits) >> 63) {
-      throw new CommandException(Bitmaps.OFFSET);
+    if (indexed && Math.multiplyHigh(number, bits) != (number * bits) >> 63) {
+      throw new CommandException(BitmapCommands.OFFSET);
     }
-    return Bitmaps.checked(inRow ? number * bits : number);
+    return BitmapCommands.checked(indexed ? number * bits : number);
   }
 
   private static Reply bitfield(WriteContext context, Arguments arguments) {
@@ -197,9 +197,9 @@ final class BitFields {
     if (lastBit < 0) {
       return reads(context, key, operations);
     }
-    StringValue there = context.modify(key, DataType.STRING);
-    StringValue value = there == null ? StringValue.changedInPlace(new byte[0]) : there;
-    int length = Bitmaps.makeRoom(context, value, lastBit);
+    StringValue existing = context.modify(key, DataType.STRING);
+    StringValue value = existing == null ? StringValue.changedInPlace(new byte[0]) : existing;
+    int length = BitmapCommands.growToBit(context, value, lastBit);
     boolean changed = false;
     List<Reply> replies = new ArrayList<>();
     for (Operation operation : operations) {
@@ -220,7 +220,7 @@ final class BitFields {
     if (changed) {
       context.changed(key, value, EventClass.STRING, "setbit");
     } else {
-      context.changedUnheard(key, value);
+      context.changedSilently(key, value);
     }
     return Reply.array(replies);
   }
@@ -236,8 +236,8 @@ final class BitFields {
   }
 
   private static Reply reads(ReadContext context, byte[] key, List<Operation> operations) {
-    StringValue there = context.read(key, DataType.STRING);
-    StringValue value = there == null ? StringValue.of(new byte[0]) : there;
+    StringValue existing = context.read(key, DataType.STRING);
+    StringValue value = existing == null ? StringValue.of(new byte[0]) : existing;
     return Reply.array(
         operations.stream()
             .map(operation -> (Reply) Reply.integer(operation.read(value)))

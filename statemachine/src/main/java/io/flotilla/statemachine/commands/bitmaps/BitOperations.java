@@ -1,16 +1,16 @@
 package io.flotilla.statemachine.commands.bitmaps;
 
-import static io.flotilla.statemachine.command.Flag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandSpec.write;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
-import static io.flotilla.statemachine.command.Row.write;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.KeySpec;
-import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -20,9 +20,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** BITOP: strings combined bit by bit; the shorter ones end in zeros. */
+/** BITOP: combines strings bitwise. Shorter strings are padded with zeros. */
 final class BitOperations {
-  static List<Row> rows() {
+  static List<CommandSpec> specs() {
     return List.of(
         write("BITOP <AND | OR | XOR | NOT> destkey key [key ...]", BitOperations::bitop)
             .summary("Stores the AND, OR, XOR or NOT of strings, and returns its length.")
@@ -62,7 +62,7 @@ final class BitOperations {
     }
     context.meter().store(longest);
     long combined = operation == Operation.AND ? (long) longest * sources.size() : sourceBytes;
-    context.meter().work(combined / Bitmaps.BYTES_PER_STEP);
+    context.meter().work(combined / BitmapCommands.BYTES_PER_STEP);
     byte[] result = Arrays.copyOf(sources.getFirst().array(), longest);
     Arrays.fill(result, sources.getFirst().length(), longest, (byte) 0);
     if (operation == Operation.NOT) {

@@ -1,11 +1,11 @@
 package io.flotilla.statemachine.commands.bitmaps;
 
-import static io.flotilla.statemachine.command.Row.read;
+import static io.flotilla.statemachine.command.CommandSpec.read;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.ReadContext;
-import io.flotilla.statemachine.command.Row;
 import io.flotilla.statemachine.datatypes.Bits;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -14,14 +14,14 @@ import java.util.List;
 
 /** BITCOUNT and BITPOS, over a range of bytes or of bits. */
 final class BitSearches {
-  static List<Row> rows() {
+  static List<CommandSpec> specs() {
     return List.of(
         read("BITCOUNT key [start end [BYTE | BIT]]", BitSearches::bitcount)
-            .summary("Counts the bits that are set, in all or in a range.")
+            .summary("Counts the 1 bits in a string or in a range of it.")
             .since("2.6.0")
             .complexity("O(N)"),
         read("BITPOS key bit [start [end [BYTE | BIT]]]", BitSearches::bitpos)
-            .summary("Finds the first bit that is set, or that is clear, in all or in a range.")
+            .summary("Locates the first 1 or 0 bit in a string or in a range of it.")
             .since("2.8.7")
             .complexity("O(N)"));
   }
@@ -30,7 +30,9 @@ final class BitSearches {
 
   /** Bits from {@code from} to {@code to}, exclusive. */
   private record Range(long from, long to) {
-    /** What Redis makes of two ends, inclusive, in so many units, of so many bits each. */
+    /**
+     * Normalizes inclusive bounds as Redis does, for {@code units} units of {@code unitBits} bits.
+     */
     static Range of(long start, long end, long units, int unitBits) {
       long first = Math.max(0, start < 0 ? units + start : start);
       long last = Math.min(units - 1, Math.max(0, end < 0 ? units + end : end));
@@ -42,11 +44,11 @@ final class BitSearches {
     }
   }
 
-  private static boolean countsBits(Arguments arguments, int place) {
-    if (place >= arguments.count() || arguments.is(place, "BYTE")) {
+  private static boolean countsBits(Arguments arguments, int index) {
+    if (index >= arguments.count() || arguments.is(index, "BYTE")) {
       return false;
     }
-    if (arguments.is(place, "BIT")) {
+    if (arguments.is(index, "BIT")) {
       return true;
     }
     throw arguments.syntaxError();
@@ -55,7 +57,7 @@ final class BitSearches {
   private static Reply bitcount(ReadContext context, Arguments arguments) {
     StringValue value = context.read(arguments.at(1), DataType.STRING);
     if (value == null) {
-      return Reply.ZERO; // whatever else is said
+      return Reply.ZERO; // remaining arguments are not validated
     }
     if (arguments.count() == 2) {
       return count(context, value, new Range(0, value.length() * 8L));
@@ -72,12 +74,12 @@ final class BitSearches {
   }
 
   private static Reply count(ReadContext context, StringValue value, Range range) {
-    passed(context, range.to - range.from);
+    chargeScan(context, range.to - range.from);
     return Reply.integer(Bits.count(value.array(), range.from, range.to));
   }
 
-  private static void passed(ReadContext context, long bits) {
-    context.meter().worked(bits / Byte.SIZE / Bitmaps.BYTES_PER_STEP);
+  private static void chargeScan(ReadContext context, long bits) {
+    context.meter().worked(bits / Byte.SIZE / BitmapCommands.BYTES_PER_STEP);
   }
 
   private static Range range(StringValue value, long start, long end, boolean bits) {
@@ -93,7 +95,7 @@ final class BitSearches {
     }
     StringValue value = context.read(arguments.at(1), DataType.STRING);
     if (value == null) {
-      return Reply.integer(bit == 1 ? -1 : 0); // whatever else is said
+      return Reply.integer(bit == 1 ? -1 : 0); // remaining arguments are not validated
     }
     if (arguments.count() > 6) {
       throw arguments.syntaxError();
@@ -107,8 +109,8 @@ final class BitSearches {
       return Reply.integer(-1);
     }
     long found = Bits.find(value.array(), (int) bit, range.from, range.to);
-    passed(context, (found < 0 ? range.to : found) - range.from);
-    // behind the end, where none is named, the first clear bit is the one that follows
+    chargeScan(context, (found < 0 ? range.to : found) - range.from);
+    // without an explicit end, the first clear bit is the one just past the string
     return Reply.integer(found < 0 && bit == 0 && !endGiven ? range.to : found);
   }
 }

@@ -1,4 +1,7 @@
-/** Strings as arrays of bits: bits, counts, searches, operations and integers of any width. */
+/**
+ * Bitmap commands, which treat strings as bit arrays: single bits, counts, searches, bitwise
+ * operations and bit fields.
+ */
 @NullMarked
 package io.flotilla.statemachine.commands.bitmaps;
 

@@ -3,46 +3,46 @@ package io.flotilla.statemachine.commands.geo;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cell of the grid over the map: the world halved {@code step} times in each direction.
+ * Cell of the geohash grid, which halves the map {@code step} times in each direction.
  *
  * <pre>
- *   step 1      step 2              bits of a cell: longitude and latitude in turn, longitude first
+ *   step 1      step 2              a cell's bits interleave longitude and latitude, longitude first
  *   1  3        5  7  13 15
- *   0  2        4  6  12 14         the cells within a cell have numbers in a row, so that
- *               1  3   9 11         they are one range of scores of a sorted set
+ *   0  2        4  6  12 14         the subcells of a cell are numbered consecutively, so
+ *               1  3   9 11         they form one score range in a sorted set
  *               0  2   8 10
  * </pre>
  *
- * <p>A member's score is the number of its cell at {@link #FINEST}: 52 bits, which a double holds
- * exactly, for cells of 60 cm. Longitudes go from −180° to 180°, latitudes as far as the Mercator
- * map of EPSG:3857 does; beyond them nothing has a place. The very edge in the east and in the
- * north lies one cell outside: its coordinate has {@code step + 1} bits.
+ * <p>A member's score is its cell number at {@link #FINEST}: 52 bits, which a double holds exactly,
+ * giving 60 cm cells. Longitudes range from −180° to 180° and latitudes to the limits of the
+ * EPSG:3857 Mercator projection; positions outside have no cell. The extreme east and north edges
+ * fall one cell outside the grid, so their coordinate has {@code step + 1} bits.
  *
- * <p>Source: G. M. Morton, "A computer oriented geodetic data base", 1966; and Redis, whose scores
- * these are.
+ * <p>Source: G. M. Morton, "A computer oriented geodetic data base", 1966. The scores match
+ * Redis's.
  *
- * @param x the cell's column, counted from the west
- * @param y its row, counted from the south
- * @param step how often the world is halved, 1 to {@value #FINEST}
+ * @param x the column, counted from the west
+ * @param y the row, counted from the south
+ * @param step the number of halvings, 1 to {@value #FINEST}
  */
 record GeoCell(long x, long y, int step) {
-  /** The step of members: 52 bits in all. */
+  /** The step used for member scores: 52 bits in total. */
   static final int FINEST = 26;
 
   static final double MAX_LONGITUDE = 180;
   static final double MAX_LATITUDE = 85.05112878;
 
-  /** The latitudes of geohash strings, which reach the poles. */
+  /** Latitude limit of geohash strings, which extend to the poles. */
   private static final double POLE = 90;
 
   private static final double TWO_TO_63 = 0x1p63;
 
-  /** Whether there is a cell for this place. */
+  /** Returns whether the grid has a cell for this position. */
   static boolean covers(double longitude, double latitude) {
     return StrictMath.abs(longitude) <= MAX_LONGITUDE && StrictMath.abs(latitude) <= MAX_LATITUDE;
   }
 
-  /** The cell of a place that {@link #covers} has let pass. */
+  /** Returns the cell of a position that {@link #covers} accepts. */
   static GeoCell of(double longitude, double latitude, int step) {
     return of(longitude, latitude, step, MAX_LATITUDE);
   }
@@ -52,20 +52,20 @@ record GeoCell(long x, long y, int step) {
     return of(longitude, latitude, FINEST, POLE);
   }
 
-  private static GeoCell of(double longitude, double latitude, int step, double top) {
+  private static GeoCell of(double longitude, double latitude, int step, double maxLatitude) {
     double cells = 1L << step;
     long x = (long) ((longitude + MAX_LONGITUDE) / (2 * MAX_LONGITUDE) * cells);
-    long y = (long) ((latitude + top) / (2 * top) * cells);
+    long y = (long) ((latitude + maxLatitude) / (2 * maxLatitude) * cells);
     return new GeoCell(x, y, step);
   }
 
-  /** The cell of a score; any number is one, since any sorted set may be asked. */
+  /** Decodes a score. Accepts any number, because geo commands can run on any sorted set. */
   static GeoCell ofScore(double score) {
     long bits = unsigned(score);
-    return new GeoCell(every2nd(bits >>> 1), every2nd(bits), FINEST);
+    return new GeoCell(compact(bits >>> 1), compact(bits), FINEST);
   }
 
-  /** A double as 64 bits, as processors do it to which negative numbers are large ones. */
+  /** Converts a double to unsigned 64 bits like CPUs that wrap negative values to large ones. */
   private static long unsigned(double score) {
     if (score < TWO_TO_63) {
       return (long) score;
@@ -83,13 +83,13 @@ record GeoCell(long x, long y, int step) {
     return bits() << (2 * (FINEST - step));
   }
 
-  /** The score behind those of the members within this cell. */
+  /** The exclusive upper bound of member scores within this cell. */
   double endScore() {
     return (bits() + 1) << (2 * (FINEST - step));
   }
 
-  /** The cell so many columns and rows away, around the world's edges. */
-  GeoCell neighbour(int columns, int rows) {
+  /** Returns the cell at the given column and row offsets, wrapping at the map's edges. */
+  GeoCell neighbor(int columns, int rows) {
     long mask = (1L << step) - 1;
     return new GeoCell(
         columns == 0 ? x : (x + columns) & mask, rows == 0 ? y : (y + rows) & mask, step);
@@ -111,26 +111,26 @@ record GeoCell(long x, long y, int step) {
     return edge(y + 1, MAX_LATITUDE);
   }
 
-  private double edge(long number, double most) {
-    long within32Bits = number & 0xffff_ffffL; // only of scores that GEOADD never gives
-    return -most + within32Bits / (double) (1L << step) * (2 * most);
+  private double edge(long number, double max) {
+    long within32Bits = number & 0xffff_ffffL; // matters only for scores that GEOADD never produces
+    return -max + within32Bits / (double) (1L << step) * (2 * max);
   }
 
-  /** The middle of the cell: the longitude that members here are shown with. */
+  /** Longitude of the cell's center, which is reported for its members. */
   double longitude() {
-    return within((west() + east()) / 2, MAX_LONGITUDE);
+    return clamp((west() + east()) / 2, MAX_LONGITUDE);
   }
 
-  /** The latitude that members here are shown with. */
+  /** Latitude of the cell's center, which is reported for its members. */
   double latitude() {
-    return within((south() + north()) / 2, MAX_LATITUDE);
+    return clamp((south() + north()) / 2, MAX_LATITUDE);
   }
 
-  private static double within(double value, double most) {
-    return value > most ? most : value < -most ? -most : value;
+  private static double clamp(double value, double max) {
+    return value > max ? max : value < -max ? -max : value;
   }
 
-  /** Bit i to bit 2i. */
+  /** Moves bit i to bit 2i. */
   private static long spread(long value) {
     long bits = value & 0xffff_ffffL;
     bits = (bits | (bits << 16)) & 0x0000_ffff_0000_ffffL;
@@ -140,8 +140,8 @@ record GeoCell(long x, long y, int step) {
     return (bits | (bits << 1)) & 0x5555_5555_5555_5555L;
   }
 
-  /** Bit 2i to bit i. */
-  private static long every2nd(long value) {
+  /** Moves bit 2i to bit i. */
+  private static long compact(long value) {
     long bits = value & 0x5555_5555_5555_5555L;
     bits = (bits | (bits >>> 1)) & 0x3333_3333_3333_3333L;
     bits = (bits | (bits >>> 2)) & 0x0f0f_0f0f_0f0f_0f0fL;
@@ -150,7 +150,7 @@ record GeoCell(long x, long y, int step) {
     return (bits | (bits >>> 16)) & 0xffff_ffffL;
   }
 
-  /** Whether two cells are the same, one of them perhaps being none. */
+  /** Returns whether both cells are non-null and equal. */
   static boolean same(@Nullable GeoCell one, @Nullable GeoCell other) {
     return one != null && one.equals(other);
   }

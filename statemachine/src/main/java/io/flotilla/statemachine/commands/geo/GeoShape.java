@@ -5,159 +5,164 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is searched: a circle around a place, or a box with it in the middle, and the cells that
- * cover it.
+ * Search area: a circle or box around a center, and the cells that cover it.
  *
- * <p>A cell as large as the shape, and its eight neighbours, surely hold all of it wherever it lies
- * in the cell. So a search is at most nine ranges of scores ({@link #cover}), and each member
- * within them is measured. Cells that the shape's bounds do not reach are left out.
+ * <p>A cell as large as the shape, plus its eight neighbors, contains the whole shape wherever the
+ * center falls in the cell. A search therefore scans at most nine score ranges ({@link #cover}) and
+ * measures the distance of each member in them. Cells outside the shape's bounding box are skipped.
  *
- * <p>Source: Redis, whose estimates of the step and of the bounds these are; they decide in which
- * order members are found.
+ * <p>The step and bounding box estimates follow Redis; they determine the order in which members
+ * are found.
  */
 sealed interface GeoShape {
-  /** The longitude of the middle. */
+  /** The longitude of the center. */
   double longitude();
 
-  /** The latitude of the middle. */
+  /** The latitude of the center. */
   double latitude();
 
-  /** Half the extent to the north, in meters. */
-  double toNorth();
+  /** Half the north-south extent, in meters. */
+  double halfHeight();
 
-  /** Half the extent to the east, in meters. */
-  double toEast();
+  /** Half the east-west extent, in meters. */
+  double halfWidth();
 
-  /** From the middle to what is farthest, in meters. */
-  double reach();
+  /** Distance from the center to the farthest point, in meters. */
+  double maxDistance();
 
-  /** The distance of a place from the middle in meters; NaN if it is not within. */
+  /** Returns a position's distance from the center in meters, or NaN if it is outside the shape. */
   double distance(double longitude, double latitude);
 
-  /** All places up to this distance. */
+  /** All positions within the radius. */
   record Circle(double longitude, double latitude, double radius) implements GeoShape {
     @Override
-    public double toNorth() {
+    public double halfHeight() {
       return radius;
     }
 
     @Override
-    public double toEast() {
+    public double halfWidth() {
       return radius;
     }
 
     @Override
-    public double reach() {
+    public double maxDistance() {
       return radius;
     }
 
     @Override
     public double distance(double otherLongitude, double otherLatitude) {
-      double meters = Earth.meters(longitude, latitude, otherLongitude, otherLatitude);
+      double meters = GeoDistance.meters(longitude, latitude, otherLongitude, otherLatitude);
       return meters > radius ? Double.NaN : meters;
     }
   }
 
-  /** All places that are no farther to the side, and no farther up or down, than half of these. */
-  record Box(double longitude, double latitude, double width, double height, double reach)
+  /** All positions within half the width and half the height of the center. */
+  record Box(double longitude, double latitude, double width, double height, double maxDistance)
       implements GeoShape {
     @Override
-    public double toNorth() {
+    public double halfHeight() {
       return height / 2;
     }
 
     @Override
-    public double toEast() {
+    public double halfWidth() {
       return width / 2;
     }
 
     @Override
     public double distance(double otherLongitude, double otherLatitude) {
-      if (Earth.metersNorth(otherLatitude, latitude) > height / 2
-          || Earth.meters(otherLongitude, otherLatitude, longitude, otherLatitude) > width / 2) {
+      if (GeoDistance.metersNorth(otherLatitude, latitude) > height / 2
+          || GeoDistance.meters(otherLongitude, otherLatitude, longitude, otherLatitude)
+              > width / 2) {
         return Double.NaN;
       }
-      return Earth.meters(longitude, latitude, otherLongitude, otherLatitude);
+      return GeoDistance.meters(longitude, latitude, otherLongitude, otherLatitude);
     }
   }
 
-  /** The bounds of a shape in degrees; a side of the box is bent, and the longer one counts. */
+  /** Bounding box in degrees. The sides of a box are curved, so the longer one is used. */
   record Bounds(double west, double south, double east, double north) {
     static Bounds of(GeoShape shape) {
       double latitude = shape.latitude();
-      double up = Earth.degreesNorth(shape.toNorth());
-      double aside =
-          Earth.degreesEast(shape.toEast(), latitude < 0 ? latitude - up : latitude + up);
+      double latitudeDelta = GeoDistance.degreesNorth(shape.halfHeight());
+      double longitudeDelta =
+          GeoDistance.degreesEast(
+              shape.halfWidth(),
+              latitude < 0 ? latitude - latitudeDelta : latitude + latitudeDelta);
       return new Bounds(
-          shape.longitude() - aside, latitude - up, shape.longitude() + aside, latitude + up);
+          shape.longitude() - longitudeDelta,
+          latitude - latitudeDelta,
+          shape.longitude() + longitudeDelta,
+          latitude + latitudeDelta);
     }
   }
 
-  /** Half of the earth's circumference on the map. */
+  /** Half of the Earth's circumference in the map projection. */
   double MAP_METERS = 20037726.37;
 
-  /** From here on to the poles cells are much narrower on the earth than on the map. */
+  /** Latitude beyond which cells are much narrower on the ground than on the map. */
   double FAR_NORTH = 66;
 
-  /** And from here on more so. */
+  /** Latitude beyond which they are narrower still. */
   double FARTHEST_NORTH = 80;
 
   /** The cells that cover the shape, in the order in which they are searched. */
   default List<GeoCell> cover() {
     Bounds bounds = Bounds.of(this);
     int step = step();
-    GeoCell middle = GeoCell.of(longitude(), latitude(), step);
-    if (step > 1 && !isSurrounded(middle, bounds)) {
+    GeoCell center = GeoCell.of(longitude(), latitude(), step);
+    if (step > 1 && !isSurrounded(center, bounds)) {
       step--;
-      middle = GeoCell.of(longitude(), latitude(), step);
+      center = GeoCell.of(longitude(), latitude(), step);
     }
-    // small steps go around the world: each side may be needed whatever the bounds say
+    // at small steps the neighbors wrap around, so any side may be needed regardless of the bounds
     boolean all = step < 2;
-    boolean north = all || middle.north() <= bounds.north;
-    boolean south = all || middle.south() >= bounds.south;
-    boolean east = all || middle.east() <= bounds.east;
-    boolean west = all || middle.west() >= bounds.west;
+    boolean north = all || center.north() <= bounds.north;
+    boolean south = all || center.south() >= bounds.south;
+    boolean east = all || center.east() <= bounds.east;
+    boolean west = all || center.west() >= bounds.west;
     List<GeoCell> cells = new ArrayList<>();
-    add(cells, middle);
-    add(cells, north ? middle.neighbour(0, 1) : null);
-    add(cells, south ? middle.neighbour(0, -1) : null);
-    add(cells, east ? middle.neighbour(1, 0) : null);
-    add(cells, west ? middle.neighbour(-1, 0) : null);
-    add(cells, north && east ? middle.neighbour(1, 1) : null);
-    add(cells, north && west ? middle.neighbour(-1, 1) : null);
-    add(cells, south && east ? middle.neighbour(1, -1) : null);
-    add(cells, south && west ? middle.neighbour(-1, -1) : null);
+    add(cells, center);
+    add(cells, north ? center.neighbor(0, 1) : null);
+    add(cells, south ? center.neighbor(0, -1) : null);
+    add(cells, east ? center.neighbor(1, 0) : null);
+    add(cells, west ? center.neighbor(-1, 0) : null);
+    add(cells, north && east ? center.neighbor(1, 1) : null);
+    add(cells, north && west ? center.neighbor(-1, 1) : null);
+    add(cells, south && east ? center.neighbor(1, -1) : null);
+    add(cells, south && west ? center.neighbor(-1, -1) : null);
     return cells;
   }
 
-  /** Of large cells two neighbours may be one. */
+  /** Skips consecutive duplicates: with large cells, two neighbors can be the same cell. */
   private static void add(List<GeoCell> cells, @Nullable GeoCell cell) {
     if (cell != null && !GeoCell.same(cells.isEmpty() ? null : cells.getLast(), cell)) {
       cells.add(cell);
     }
   }
 
-  /** Whether the neighbours of the middle reach as far as the shape. */
-  private static boolean isSurrounded(GeoCell middle, Bounds bounds) {
-    return middle.neighbour(0, 1).north() >= bounds.north
-        && middle.neighbour(0, -1).south() <= bounds.south
-        && middle.neighbour(1, 0).east() >= bounds.east
-        && middle.neighbour(-1, 0).west() <= bounds.west;
+  /** Returns whether the center cell's neighbors extend to the shape's bounds. */
+  private static boolean isSurrounded(GeoCell center, Bounds bounds) {
+    return center.neighbor(0, 1).north() >= bounds.north
+        && center.neighbor(0, -1).south() <= bounds.south
+        && center.neighbor(1, 0).east() >= bounds.east
+        && center.neighbor(-1, 0).west() <= bounds.west;
   }
 
   /** The step at which a cell is about as large as the shape. */
   private int step() {
-    double meters = reach();
+    double meters = maxDistance();
     if (meters == 0) {
       return GeoCell.FINEST;
     }
-    int step = -1; // one for the beginning, two back so that it is large enough nearly always
+    int step = -1; // starts at 1, minus 2 so that the cell is almost always large enough
     while (meters < MAP_METERS) {
       meters *= 2;
       step++;
     }
-    double away = StrictMath.abs(latitude());
-    step -= away > FARTHEST_NORTH ? 2 : away > FAR_NORTH ? 1 : 0;
+    double absLatitude = StrictMath.abs(latitude());
+    step -= absLatitude > FARTHEST_NORTH ? 2 : absLatitude > FAR_NORTH ? 1 : 0;
     return StrictMath.min(GeoCell.FINEST, StrictMath.max(1, step));
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Places on the earth as members of sorted sets: adding them, distances, searches around a point.
+ * Geo commands, which store positions as sorted set members: adding, distances and area searches.
  */
 @NullMarked
 package io.flotilla.statemachine.commands.geo;

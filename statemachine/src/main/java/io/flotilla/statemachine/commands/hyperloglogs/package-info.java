@@ -1,4 +1,4 @@
-/** Counts of distinct elements in strings of at most 12 KB. */
+/** HyperLogLog commands: cardinality estimates stored in strings of at most 12 KB. */
 @NullMarked
 package io.flotilla.statemachine.commands.hyperloglogs;
 

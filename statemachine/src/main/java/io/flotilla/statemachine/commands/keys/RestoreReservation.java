@@ -5,10 +5,10 @@ import io.flotilla.statemachine.rdb.RestoreMeter;
 
 /** Reserves the memory and the work of RESTORE while its payload is decoded. */
 final class RestoreReservation implements RestoreMeter {
-  /** What a stored element takes beside its bytes, about. */
+  /** Approximate overhead per stored element, in bytes. */
   private static final int STORED_BYTES = 8;
 
-  /** What an array and its place in a list take beside its bytes. */
+  /** Overhead of an array and its reference in a list, in bytes. */
   private static final int ARRAY_BYTES = 32;
 
   /** The steps for decoding and inserting one element. */

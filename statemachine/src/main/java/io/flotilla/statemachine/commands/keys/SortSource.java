@@ -17,27 +17,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What SORT takes elements from.
+ * Input collection of SORT.
  *
  * @param size the number of elements
- * @param hasOrder whether the collection's own order means something: that of a list or of scores
+ * @param hasOrder whether the collection has a meaningful order of its own (a list or sorted set)
  * @param elements the elements in that order
  */
 record SortSource(long size, boolean hasOrder, Range elements) {
   private static final Reply.Error WRONG_TYPE =
       new Reply.Error("WRONGTYPE Operation against a key holding the wrong kind of value");
 
-  /** The steps for finding the first element, which may pass a whole compact collection. */
+  /** The steps for finding the first element, which may scan a whole compact collection. */
   private static final int SEEK_STEPS = 256;
 
-  /** A run of elements. */
+  /** Iterates over a range of elements. */
   @FunctionalInterface
   interface Range {
-    /** Shows {@code count} elements from a place on. */
+    /** Visits {@code count} elements starting at index {@code from}. */
     void forEach(long from, long count, Consumer<byte[]> visitor);
   }
 
-  /** The source that a key's value is; nothing where there is none. */
+  /** Wraps a key's value. A missing key gives an empty source. */
   static SortSource of(@Nullable Value value) {
     return switch (value) {
       case null -> new SortSource(0, true, (from, count, visitor) -> {});
@@ -56,9 +56,10 @@ record SortSource(long size, boolean hasOrder, Range elements) {
   }
 
   /**
-   * Elements from {@code from} to {@code to}, exclusive, in a list that may be changed.
+   * Returns the elements from {@code from} to {@code to}, exclusive, in a mutable list.
    *
-   * @param replied whether all of them go into the reply, so that their bytes are reserved as such
+   * @param replied whether all of them go into the reply, so that their bytes are reserved as reply
+   *     space
    */
   List<byte[]> elements(long from, long to, Meter meter, boolean replied) {
     meter.scratch((to - from) * ReplySize.ELEMENT_BYTES);

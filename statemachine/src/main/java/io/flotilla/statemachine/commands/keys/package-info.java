@@ -1,4 +1,4 @@
-/** The generic family: commands on keys of any type. */
+/** The generic command group: commands on keys of any type. */
 @NullMarked
 package io.flotilla.statemachine.commands.keys;
 

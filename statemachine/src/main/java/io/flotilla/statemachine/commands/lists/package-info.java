@@ -1,4 +1,4 @@
-/** The list commands that do not block. */
+/** The list commands. */
 @NullMarked
 package io.flotilla.statemachine.commands.lists;
 

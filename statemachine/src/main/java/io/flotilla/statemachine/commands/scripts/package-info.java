@@ -1,4 +1,4 @@
-/** EVAL and its kin. What runs the scripts is behind the command's context. */
+/** EVAL and related commands. They reach the script engine through the command context. */
 @NullMarked
 package io.flotilla.statemachine.commands.scripts;
 

@@ -29,7 +29,7 @@ final class ResultSet {
   }
 
   void add(byte[] member) {
-    Sets.reserveLookup(context.meter(), set, member);
+    SetCommands.reserveLookup(context.meter(), set, member);
     if (set.add(member, context.limits())) {
       context.meter().work(2L * Meter.ELEMENT_STEPS);
       long grown = Math.max(0, set.footprint() - reservedBytes);

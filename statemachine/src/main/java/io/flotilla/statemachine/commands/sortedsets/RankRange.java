@@ -13,18 +13,17 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * A run of ranks of a sorted set, from the lowest score on: what every range, by rank, by score or
- * by member, comes down to.
+ * Range of ascending ranks in a sorted set. Ranges by rank, score and member all resolve to this.
  *
- * @param from the first rank
- * @param to behind the last one
+ * @param from the first rank, inclusive
+ * @param to the end rank, exclusive
  */
 record RankRange(long from, long to) {
   private static final Reply.Error NOT_A_FLOAT = new Reply.Error("ERR min or max is not a float");
   private static final Reply.Error NOT_A_MEMBER =
       new Reply.Error("ERR min or max not valid string range item");
 
-  /** A range that is read from the arguments before there is a set to apply it to. */
+  /** Range bounds parsed from the arguments, not yet applied to a set. */
   @FunctionalInterface
   interface Bounds {
     /** The ranks of this set's members that are within the bounds. */
@@ -35,8 +34,8 @@ record RankRange(long from, long to) {
     return Math.max(0, to - from);
   }
 
-  /** By rank: both ends inclusive, −1 is the last; downwards: 0 is the highest. */
-  static Bounds byRank(Arguments arguments, int first, int last, boolean downwards) {
+  /** Parses rank bounds: both inclusive, −1 is the last. In descending order, 0 is the highest. */
+  static Bounds byRank(Arguments arguments, int first, int last, boolean descending) {
     long start = arguments.integer(first);
     long stop = arguments.integer(last);
     return (set, meter) -> {
@@ -46,14 +45,14 @@ record RankRange(long from, long to) {
       if (from >= to) {
         return new RankRange(0, 0);
       }
-      return downwards ? new RankRange(size - to, size - from) : new RankRange(from, to);
+      return descending ? new RankRange(size - to, size - from) : new RankRange(from, to);
     };
   }
 
-  /** By score: {@code 1.5}, {@code (1.5} for what lies beyond it, {@code -inf}. */
-  static Bounds byScore(Arguments arguments, int least, int most) {
-    byte[] min = arguments.at(least);
-    byte[] max = arguments.at(most);
+  /** Parses score bounds: {@code 1.5}, {@code (1.5} (exclusive) or {@code -inf}. */
+  static Bounds byScore(Arguments arguments, int minIndex, int maxIndex) {
+    byte[] min = arguments.at(minIndex);
+    byte[] max = arguments.at(maxIndex);
     double lowest = score(min);
     double highest = score(max);
     return (set, meter) -> {
@@ -69,17 +68,17 @@ record RankRange(long from, long to) {
 
   private static double score(byte[] bound) {
     double score =
-        Doubles.bound(isOpen(bound) ? Arrays.copyOfRange(bound, 1, bound.length) : bound);
+        Doubles.parseRangeBound(isOpen(bound) ? Arrays.copyOfRange(bound, 1, bound.length) : bound);
     if (Double.isNaN(score)) {
       throw new CommandException(NOT_A_FLOAT);
     }
     return score;
   }
 
-  /** By member: {@code [a}, {@code (a} for what lies beyond it, {@code -} and {@code +}. */
-  static Bounds byMember(Arguments arguments, int least, int most) {
-    byte[] min = member(arguments.at(least));
-    byte[] max = member(arguments.at(most));
+  /** Parses lexicographic bounds: {@code [a}, {@code (a} (exclusive), {@code -} or {@code +}. */
+  static Bounds byMember(Arguments arguments, int minIndex, int maxIndex) {
+    byte[] min = member(arguments.at(minIndex));
+    byte[] max = member(arguments.at(maxIndex));
     return (set, meter) -> {
       meter.worked((set.isLarge() ? 8 : 2) * SortedSetCosts.lookupSteps(set));
       return new RankRange(membersBefore(set, min, '('), membersBefore(set, max, '['));
@@ -100,7 +99,9 @@ record RankRange(long from, long to) {
     return bound;
   }
 
-  /** The members before a bound, and the one at it if the bound is of this kind. */
+  /**
+   * Counts the members before a bound, including an equal one if the bound has the given prefix.
+   */
   private static long membersBefore(SortedSetValue set, byte[] bound, char inclusiveKind) {
     return switch (bound[0]) {
       case '-' -> 0;
@@ -111,30 +112,30 @@ record RankRange(long from, long to) {
   }
 
   /**
-   * What is left of the range behind {@code offset} members, {@code limit} of them, counted from
-   * the end at which it begins; a negative limit is none, a negative offset leaves nothing.
+   * Applies LIMIT: skips {@code offset} members in iteration order and keeps up to {@code limit}. A
+   * negative limit means unlimited; a negative offset gives an empty range.
    */
-  RankRange limited(long offset, long limit, boolean downwards) {
+  RankRange limited(long offset, long limit, boolean descending) {
     long skipped = offset < 0 ? count() : Math.min(offset, count());
-    long kept = count() - skipped;
+    long taken = count() - skipped;
     if (limit >= 0) {
-      kept = Math.min(kept, limit);
+      taken = Math.min(taken, limit);
     }
-    return downwards
-        ? new RankRange(to - skipped - kept, to - skipped)
-        : new RankRange(from + skipped, from + skipped + kept);
+    return descending
+        ? new RankRange(to - skipped - taken, to - skipped)
+        : new RankRange(from + skipped, from + skipped + taken);
   }
 
-  /** The size of the range's members, which are not copied for it. */
+  /** Returns the total size of the range's members without copying them. */
   long bytes(SortedSetValue set) {
     return count() == 0 ? 0 : set.memberBytes(from, count());
   }
 
   /**
-   * Reserves and builds the replies for the range's members, each followed by its score if that is
-   * wanted. Returns none if nobody reads the reply. A single member is never refused.
+   * Reserves and builds the replies for the range's members, each optionally followed by its score.
+   * Returns an empty list if no reply is needed. A single member is never rejected.
    */
-  List<Reply> replies(Meter meter, SortedSetValue set, boolean downwards, boolean withScores) {
+  List<Reply> replies(Meter meter, SortedSetValue set, boolean descending, boolean withScores) {
     meter.worked(SortedSetCosts.lookupSteps(set));
     if (count() == 1) {
       meter.valueReply(2L * ReplySize.ELEMENT_BYTES + bytes(set));
@@ -142,35 +143,35 @@ record RankRange(long from, long to) {
       meter.reply(1 + count() * (withScores ? 2 : 1), 0);
       meter.reply(0, bytes(set));
     }
-    List<Reply> shown = new ArrayList<>();
+    List<Reply> replies = new ArrayList<>();
     if (meter.isReplyNeeded()) {
       forEach(
           set,
-          downwards,
+          descending,
           (member, score) -> {
-            shown.add(Reply.bulk(member));
+            replies.add(Reply.bulk(member));
             if (withScores) {
-              shown.add(new Reply.Double(score));
+              replies.add(new Reply.Double(score));
             }
           });
     }
-    return shown;
+    return replies;
   }
 
   /** Removes the range's members, and charges the work. */
   void remove(Meter meter, SortedSetValue set) {
     long steps = SortedSetCosts.lookupSteps(set);
-    if (set.isLarge() && count() < set.size()) { // else they go all at once
+    if (set.isLarge() && count() < set.size()) { // otherwise all are dropped at once
       steps += count() * steps + bytes(set) / SortedSetCosts.HASHED_BYTES_PER_STEP;
     }
     meter.worked(steps);
     set.removeRange(from, count());
   }
 
-  /** Shows the members of the range, from the end at which it begins. */
-  void forEach(SortedSetValue set, boolean downwards, SortedSetValue.Visitor visitor) {
+  /** Visits the members of the range in the given direction. */
+  void forEach(SortedSetValue set, boolean descending, SortedSetValue.Visitor visitor) {
     if (count() > 0) {
-      set.visitRange(downwards ? to - 1 : from, count(), downwards, visitor);
+      set.visitRange(descending ? to - 1 : from, count(), descending, visitor);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The sorted set commands that do not block. */
+/** The sorted set commands. */
 @NullMarked
 package io.flotilla.statemachine.commands.sortedsets;
 

@@ -1,9 +1,9 @@
 package io.flotilla.statemachine.commands.streams;
 
 import io.flotilla.statemachine.command.EntryRun;
-import io.flotilla.statemachine.command.FanOut;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.datatypes.StreamEntry;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  * command that also writes builds its reply first and changes the stream afterwards.
  */
 final class EntryReplies {
-  /** The size of a usual id as text. */
+  /** Typical size of an ID as text. */
   static final int ID_BYTES = 16;
 
-  /** An entry's elements beside its fields and values: two arrays and the id. */
+  /** Reply elements per entry in addition to its fields and values: two arrays and the ID. */
   private static final int FRAME_ELEMENTS = 3;
 
   private EntryReplies() {}
@@ -87,7 +87,7 @@ final class EntryReplies {
       return null;
     }
     context.meter().worked(StreamCosts.SEEK_STEPS);
-    FanOut fanOut = context.fanOut();
+    SharedStreamReplies fanOut = context.sharedStreamReplies();
     EntryRun run = fanOut == null ? new EntryRun() : fanOut.run(key, stream.idFrom(from));
     if (run.size() > 0) {
       from = run.id(run.size() - 1).next();
@@ -97,7 +97,7 @@ final class EntryReplies {
     }
     Page page = new Page(run, (int) Math.min(count, run.size()));
     if (fanOut != null) {
-      fanOut.took(run, page.count);
+      fanOut.addPart(run, page.count);
     }
     return page;
   }
@@ -110,8 +110,8 @@ final class EntryReplies {
       StreamId from,
       long count) {
     Meter meter = context.meter();
-    FanOut fanOut = context.fanOut();
-    FanOut.Shared shared = fanOut == null ? null : fanOut.of(key);
+    SharedStreamReplies fanOut = context.sharedStreamReplies();
+    SharedStreamReplies.Shared shared = fanOut == null ? null : fanOut.of(key);
     stream.visit(
         from,
         StreamId.MAX,
@@ -126,23 +126,27 @@ final class EntryReplies {
         });
   }
 
-  private static Reply shared(Meter meter, FanOut fanOut, FanOut.Shared shared, StreamEntry entry) {
+  private static Reply shared(
+      Meter meter,
+      SharedStreamReplies fanOut,
+      SharedStreamReplies.Shared shared,
+      StreamEntry entry) {
     meter.worked(StreamCosts.LOOKUP_STEPS + entry.elements() / 2);
-    Reply known = shared.entries().get(entry.id());
-    long elements = 1 + (known == null ? FRAME_ELEMENTS + entry.elements() : 0L);
-    fanOut.build(elements * ReplySize.ELEMENT_BYTES + (known == null ? entry.bytes() : 0), meter);
-    meter.reply(1, 0); // its place in the run
-    if (known != null) {
-      return known;
+    Reply cached = shared.entries().get(entry.id());
+    long elements = 1 + (cached == null ? FRAME_ELEMENTS + entry.elements() : 0L);
+    fanOut.build(elements * ReplySize.ELEMENT_BYTES + (cached == null ? entry.bytes() : 0), meter);
+    meter.reply(1, 0); // its reference in the run
+    if (cached != null) {
+      return cached;
     }
     Reply built = of(meter, entry);
     shared.entries().put(entry.id(), built);
     return built;
   }
 
-  /** An entry's id, and its fields and values in a row. */
+  /** Builds an entry's reply: its ID and a flat array of fields and values. */
   private static Reply of(Meter meter, StreamEntry entry) {
-    meter.worked(entry.elements() / 2); // measuring it, even if it is then refused
+    meter.worked(entry.elements() / 2); // charged even if the reply is rejected
     meter.reply(FRAME_ELEMENTS + (long) entry.elements(), ID_BYTES + entry.bytes());
     if (!meter.isReplyNeeded()) {
       return Reply.NIL;

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.commands.streams;
 
-import io.flotilla.statemachine.command.FanOut;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.SharedStreamReplies;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.PendingEntry;
 import io.flotilla.statemachine.datatypes.StreamConsumer;
@@ -17,8 +17,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What XREADGROUP does to one of its streams. All streams are planned, which builds the reply and
- * may be refused, before any of them is changed.
+ * XREADGROUP's read of one stream. All streams are planned before any is changed; planning builds
+ * the reply and may be rejected.
  */
 final class GroupRead {
   private final byte[] key;
@@ -26,11 +26,11 @@ final class GroupRead {
   private final StreamGroup group;
   private final byte[] consumerName;
 
-  /** After which id the consumer's pending entries are wanted; null for new entries. */
+  /** The ID after which to read the consumer's pending entries; null to read new entries. */
   private final @Nullable StreamId historyAfter;
 
   /** Whether delivered entries become pending, as they do without NOACK. */
-  private final boolean pends;
+  private final boolean addsPending;
 
   private final List<StreamId> redelivered = new ArrayList<>();
   private EntryReplies.@Nullable Page delivered;
@@ -41,24 +41,24 @@ final class GroupRead {
       StreamGroup group,
       byte[] consumerName,
       @Nullable StreamId historyAfter,
-      boolean pends) {
+      boolean addsPending) {
     this.key = key;
     this.stream = stream;
     this.group = group;
     this.consumerName = consumerName;
     this.historyAfter = historyAfter;
-    this.pends = pends;
+    this.addsPending = addsPending;
   }
 
-  /** Reads at most {@code count} entries from each stream; returns keys and entries in turn. */
+  /** Reads at most {@code count} entries from each stream; returns alternating keys and entries. */
   static List<Reply> run(WriteContext context, List<GroupRead> reads, long count) {
     List<Reply> found = new ArrayList<>();
-    // A stream that is named again continues after what is planned for it so far.
+    // A repeated stream continues after the entries already planned for it.
     Map<byte[], StreamId> lastIds = new TreeMap<>(Arrays::compareUnsigned);
     for (GroupRead read : reads) {
       StreamId lastId = lastIds.get(read.key);
       if (lastId == null) {
-        Groups.reserveConsumer(context, read.group, read.consumerName);
+        StreamGroupCommands.reserveConsumer(context, read.group, read.consumerName);
         lastId = read.group.lastId();
       }
       Reply entries =
@@ -82,12 +82,12 @@ final class GroupRead {
     if (page == null) {
       return null;
     }
-    FanOut fanOut = context.fanOut();
+    SharedStreamReplies fanOut = context.sharedStreamReplies();
     if (fanOut != null) {
       fanOut.deliver(page.count());
     }
-    context.meter().store(pends ? page.count() * StreamGroup.PENDING_BYTES : 0);
-    long steps = pends ? StreamCosts.PENDING_STEPS : Meter.ELEMENT_STEPS;
+    context.meter().store(addsPending ? page.count() * StreamGroup.PENDING_BYTES : 0);
+    long steps = addsPending ? StreamCosts.PENDING_STEPS : Meter.ELEMENT_STEPS;
     context.meter().worked(page.count() * steps);
     delivered = page;
     return page.reply();
@@ -121,7 +121,7 @@ final class GroupRead {
     StreamId from = after.next();
     StreamId pending = consumer == null || from == null ? null : consumer.pendingFrom(from);
     StreamId plannedFrom = (after.isAfter(group.lastId()) ? after : group.lastId()).next();
-    if (!pends || plannedFrom == null || plannedFrom.isAfter(plannedLastId)) {
+    if (!addsPending || plannedFrom == null || plannedFrom.isAfter(plannedLastId)) {
       return pending;
     }
     StreamId planned = stream.idFrom(plannedFrom);
@@ -130,13 +130,13 @@ final class GroupRead {
 
   private void apply(WriteContext context) {
     long now = context.nowMillis();
-    StreamConsumer consumer = Groups.consumerSeen(context, key, group, consumerName);
+    StreamConsumer consumer = StreamGroupCommands.touchConsumer(context, key, group, consumerName);
     for (int i = 0; delivered != null && i < delivered.count(); i++) {
       StreamId id = delivered.run().id(i);
-      stream.readBy(group, id);
-      if (pends) {
-        group.pend(id, now, 1, consumer);
-        consumer.active(now);
+      stream.recordDelivery(group, id);
+      if (addsPending) {
+        group.putPending(id, now, 1, consumer);
+        consumer.markActive(now);
       }
     }
     for (StreamId id : redelivered) {
@@ -144,8 +144,8 @@ final class GroupRead {
       if (before == null) {
         throw new AssertionError("entry " + id + " was planned as pending, but is not");
       }
-      group.pend(id, now, before.deliveries() + 1, consumer);
+      group.putPending(id, now, before.deliveries() + 1, consumer);
     }
-    context.changedUnheard(key, stream);
+    context.changedSilently(key, stream);
   }
 }

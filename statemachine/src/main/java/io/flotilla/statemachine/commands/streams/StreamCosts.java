@@ -2,9 +2,9 @@ package io.flotilla.statemachine.commands.streams;
 
 import io.flotilla.statemachine.command.Meter;
 
-/** The work of the operations on streams, in the steps of a {@link Meter}. */
+/** Costs of stream operations, in {@link Meter} steps. */
 final class StreamCosts {
-  /** Finding an entry by its id, which is a walk through half a block. */
+  /** Finding an entry by ID, which scans half a block on average. */
   static final int SEEK_STEPS = 64;
 
   /** Finding a group, a consumer or a pending entry, or parsing an id. */
@@ -13,7 +13,7 @@ final class StreamCosts {
   /** Adding, moving or removing a pending entry. */
   static final int PENDING_STEPS = 40;
 
-  /** Appending an entry, beside its arguments. */
+  /** Appending an entry, excluding the cost of its arguments. */
   static final int APPEND_STEPS = 32;
 
   private StreamCosts() {}

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Ids of streams as clients write them: {@code 5-1}, {@code 5}, {@code 5-*}, bounds of ranges. */
+/** Parses stream IDs in client syntax: {@code 5-1}, {@code 5}, {@code 5-*} and range bounds. */
 final class StreamIds {
   private static final Reply.Error INVALID =
       new Reply.Error("ERR Invalid stream ID specified as stream command argument");
@@ -19,52 +19,52 @@ final class StreamIds {
   private static final Reply.Error INVALID_END =
       new Reply.Error("ERR invalid end ID for the interval");
 
-  /** What C takes for white space. */
+  /** The characters that C treats as whitespace. */
   private static final String SPACES = " \t\n\u000b\f\r";
 
-  /** Longer ones Redis refuses unread. */
+  /** Redis rejects longer IDs without parsing them. */
   private static final int MAX_LENGTH = 127;
 
   private StreamIds() {}
 
-  /** An id, and whether its seq is still to be chosen ({@code 5-*}). */
-  record Pattern(StreamId id, boolean seqIsOpen) {}
+  /** An ID, and whether its sequence number is to be generated ({@code 5-*}). */
+  record Pattern(StreamId id, boolean autoSeq) {}
 
-  /** The id at this place; 0 for a seq that is not said. */
-  static StreamId at(Arguments arguments, int place) {
-    return checked(strict(arguments.text(place), 0, false)).id();
+  /** Parses the ID at the given argument index. The sequence number defaults to 0. */
+  static StreamId at(Arguments arguments, int index) {
+    return checked(strict(arguments.text(index), 0, false)).id();
   }
 
-  /** The ids from this place to the end. */
-  static List<StreamId> from(Arguments arguments, int place) {
+  /** Parses the IDs from the given argument index to the end. */
+  static List<StreamId> from(Arguments arguments, int index) {
     List<StreamId> ids = new ArrayList<>();
-    for (int i = place; i < arguments.count(); i++) {
+    for (int i = index; i < arguments.count(); i++) {
       ids.add(at(arguments, i));
     }
     return ids;
   }
 
-  /** The id at this place, or null if it is none. */
-  static @Nullable StreamId maybeAt(Arguments arguments, int place) {
-    Pattern pattern = strict(arguments.text(place), 0, false);
+  /** Parses the ID at the given argument index, or returns null if it is invalid. */
+  static @Nullable StreamId maybeAt(Arguments arguments, int index) {
+    Pattern pattern = strict(arguments.text(index), 0, false);
     return pattern == null ? null : pattern.id();
   }
 
-  /** The id at this place, {@code -} and {@code +} for the least and the greatest. */
-  static StreamId orEdgeAt(Arguments arguments, int place) {
-    return checked(orEdge(arguments.text(place), 0));
+  /** Like {@link #at}, but accepts {@code -} and {@code +} for the minimum and maximum IDs. */
+  static StreamId idOrMinMaxAt(Arguments arguments, int index) {
+    return checked(idOrMinMax(arguments.text(index), 0));
   }
 
-  /** What XADD is given: an id, or one whose seq is open. */
-  static Pattern patternAt(Arguments arguments, int place) {
-    return checked(strict(arguments.text(place), 0, true));
+  /** Parses XADD's ID, whose sequence number may be {@code *}. */
+  static Pattern patternAt(Arguments arguments, int index) {
+    return checked(strict(arguments.text(index), 0, true));
   }
 
-  /** Where a range begins: an id, {@code -}, or behind one with a {@code (}. */
-  static StreamId startAt(Arguments arguments, int place) {
-    String text = arguments.text(place);
+  /** Parses a range start: an ID, {@code -}, or an exclusive ID prefixed with {@code (}. */
+  static StreamId startAt(Arguments arguments, int index) {
+    String text = arguments.text(index);
     if (!isExclusive(text)) {
-      return checked(orEdge(text, 0));
+      return checked(idOrMinMax(text, 0));
     }
     StreamId next = checked(strict(text.substring(1), 0, false)).id().next();
     if (next == null) {
@@ -73,11 +73,11 @@ final class StreamIds {
     return next;
   }
 
-  /** Where a range ends; an id without seq takes its whole millisecond in. */
-  static StreamId endAt(Arguments arguments, int place) {
-    String text = arguments.text(place);
+  /** Parses a range end. An ID without a sequence number includes its whole millisecond. */
+  static StreamId endAt(Arguments arguments, int index) {
+    String text = arguments.text(index);
     if (!isExclusive(text)) {
-      return checked(orEdge(text, -1));
+      return checked(idOrMinMax(text, -1));
     }
     StreamId previous = checked(strict(text.substring(1), -1, false)).id().previous();
     if (previous == null) {
@@ -109,7 +109,7 @@ final class StreamIds {
     return pattern;
   }
 
-  private static @Nullable StreamId orEdge(String text, long missingSeq) {
+  private static @Nullable StreamId idOrMinMax(String text, long missingSeq) {
     if (text.equals("-")) {
       return StreamId.MIN;
     }
@@ -120,7 +120,7 @@ final class StreamIds {
     return pattern == null ? null : pattern.id();
   }
 
-  private static @Nullable Pattern strict(String text, long missingSeq, boolean mayBeOpen) {
+  private static @Nullable Pattern strict(String text, long missingSeq, boolean allowAutoSeq) {
     if (text.length() > MAX_LENGTH) {
       return null;
     }
@@ -133,15 +133,16 @@ final class StreamIds {
     if (!isUnsigned(ms)) {
       return null;
     }
-    if (mayBeOpen && seq.equals("*")) {
+    if (allowAutoSeq && seq.equals("*")) {
       return new Pattern(new StreamId(unsigned(ms), 0), true);
     }
     return isUnsigned(seq) ? new Pattern(new StreamId(unsigned(ms), unsigned(seq)), false) : null;
   }
 
   /**
-   * Whether this is an unsigned number of 64 bits. Leading spaces, zeros and a plus go through, as
-   * C's {@code strtoull}, to which Redis leaves what is not a strict integer, takes them.
+   * Returns whether the text is an unsigned 64-bit number. Leading spaces, zeros and a plus sign
+   * are accepted, because Redis falls back to C's {@code strtoull} for anything but a strict
+   * integer.
    */
   private static boolean isUnsigned(String text) {
     String digits = digits(text);
@@ -159,9 +160,9 @@ final class StreamIds {
   }
 
   private static boolean fits(String digits) {
-    String most = "18446744073709551615";
-    return digits.length() < most.length()
-        || (digits.length() == most.length() && digits.compareTo(most) <= 0);
+    String max = "18446744073709551615";
+    return digits.length() < max.length()
+        || (digits.length() == max.length() && digits.compareTo(max) <= 0);
   }
 
   private static String digits(String text) {

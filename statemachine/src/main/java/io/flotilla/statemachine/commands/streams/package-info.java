@@ -1,4 +1,4 @@
-/** The stream commands, those on consumer groups included. */
+/** The stream commands, including those for consumer groups. */
 @NullMarked
 package io.flotilla.statemachine.commands.streams;
 

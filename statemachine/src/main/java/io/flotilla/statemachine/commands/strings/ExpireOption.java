@@ -2,13 +2,10 @@ package io.flotilla.statemachine.commands.strings;
 
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.command.Errors;
+import io.flotilla.statemachine.command.RedisErrors;
 import org.jspecify.annotations.Nullable;
 
-/**
- * How a string command says when its key shall go: so many seconds or milliseconds from now, or at
- * a point of Unix time in either.
- */
+/** Expiration option of a string command: a TTL or a Unix time, in seconds or milliseconds. */
 enum ExpireOption {
   EX(true, true),
   PX(false, true),
@@ -23,37 +20,37 @@ enum ExpireOption {
     this.fromNow = fromNow;
   }
 
-  /** The option spelled at this place, or null if none is. */
-  static @Nullable ExpireOption at(Arguments arguments, int place) {
-    int length = arguments.at(place).length;
+  /** Parses the option at the given argument index, or returns null if there is none. */
+  static @Nullable ExpireOption at(Arguments arguments, int index) {
+    int length = arguments.at(index).length;
     if (length == 2) {
-      return arguments.is(place, "EX") ? EX : arguments.is(place, "PX") ? PX : null;
+      return arguments.is(index, "EX") ? EX : arguments.is(index, "PX") ? PX : null;
     }
     if (length == 4) {
-      return arguments.is(place, "EXAT") ? EXAT : arguments.is(place, "PXAT") ? PXAT : null;
+      return arguments.is(index, "EXAT") ? EXAT : arguments.is(index, "PXAT") ? PXAT : null;
     }
     return null;
   }
 
-  /** Whether the time is an absolute one. */
+  /** Whether the time is absolute. */
   boolean isAbsolute() {
     return !fromNow;
   }
 
   /**
-   * The deadline in Unix milliseconds that this amount means. Zero, negative amounts and what does
-   * not fit 64 bits end the command; an absolute time in the past is allowed.
+   * Converts the amount to an expiration time in Unix milliseconds. Fails the command if the amount
+   * is zero or negative or overflows 64 bits. An absolute time in the past is allowed.
    */
-  long deadlineMillis(long amount, long nowMillis, String commandName) {
+  long expiresAtMillis(long amount, long nowMillis, String commandName) {
     if (amount <= 0 || (inSeconds && amount > Long.MAX_VALUE / 1000)) {
-      throw new CommandException(Errors.invalidExpireTime(commandName));
+      throw new CommandException(RedisErrors.invalidExpireTime(commandName));
     }
     long millis = inSeconds ? amount * 1000 : amount;
     if (fromNow) {
       millis += nowMillis;
     }
     if (millis <= 0) {
-      throw new CommandException(Errors.invalidExpireTime(commandName));
+      throw new CommandException(RedisErrors.invalidExpireTime(commandName));
     }
     return millis;
   }

@@ -1,4 +1,4 @@
-/** The string family: values that are bytes, and numbers written as bytes. */
+/** The string commands, for byte strings and numbers stored as strings. */
 @NullMarked
 package io.flotilla.statemachine.commands.strings;
 

@@ -1,4 +1,7 @@
-/** MULTI, EXEC and their kin: queued by the session, applied as one entry by the machine. */
+/**
+ * MULTI, EXEC and related commands. The session queues a transaction, and the state machine applies
+ * it as one log entry.
+ */
 @NullMarked
 package io.flotilla.statemachine.commands.transactions;
 

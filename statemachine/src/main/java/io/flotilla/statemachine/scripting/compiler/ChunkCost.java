@@ -1,23 +1,26 @@
 package io.flotilla.statemachine.scripting.compiler;
 
 /**
- * What the code of a chunk costs the call that compiled it, for as long as one of its functions can
- * be reached. Scripts that are kept and shared between calls cost a call nothing.
+ * Memory charged for a chunk's code to the invocation that compiled it, while any of its functions
+ * is reachable. Cached scripts shared between invocations are free.
  */
 public final class ChunkCost {
   private final long bytes;
-  private int census;
+  private int markEpoch;
 
   ChunkCost(long bytes) {
     this.bytes = bytes;
   }
 
-  /** The bytes, if this census, a positive number, asks for the first time. */
-  public long countedBy(int number) {
-    if (bytes == 0 || census == number) {
+  /**
+   * Returns the size in bytes on the first call for this mark epoch (a positive number), and 0 on
+   * later calls.
+   */
+  public long markAndSize(int epoch) {
+    if (bytes == 0 || markEpoch == epoch) {
       return 0;
     }
-    census = number;
+    markEpoch = epoch;
     return bytes;
   }
 }

@@ -8,13 +8,16 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The code of a function while it is written: instructions, constants, registers, jumps. */
+/**
+ * Bytecode of a function under construction: instructions, constants, register allocation and
+ * jumps.
+ */
 final class CodeBuffer {
-  /** Source: seen on Redis. */
-  private static final int MOST_REGISTERS = 249;
+  /** Source: observed on Redis. */
+  private static final int MAX_REGISTERS = 249;
 
   /** B has 16 bits. */
-  static final int LARGEST_B = 0xffff;
+  static final int MAX_B = 0xffff;
 
   private final String source;
   private long[] code = new long[32];
@@ -22,61 +25,61 @@ final class CodeBuffer {
   private int size;
   private int line;
   private final Map<LuaString, Integer> strings = new LinkedHashMap<>();
-  private final Map<Double, Integer> places = new LinkedHashMap<>();
+  private final Map<Double, Integer> numberIndexes = new LinkedHashMap<>();
   private final List<Double> numbers = new ArrayList<>();
   private final List<OperandName> names = new ArrayList<>();
 
-  /** One copy of each operand's name. */
-  private final Map<LuaString, LuaString> nameTexts = new LinkedHashMap<>();
+  /** Interned operand names. */
+  private final Map<LuaString, LuaString> internedNames = new LinkedHashMap<>();
 
-  /** The registers below hold variables. */
-  private int kept;
+  /** Registers below this index hold local variables. */
+  private int activeLocals;
 
-  /** The registers below are in use. */
+  /** Registers below this index are in use. */
   private int used;
 
-  private int most;
+  private int maxUsed;
 
   CodeBuffer(String source) {
     this.source = source;
   }
 
-  LuaError error(String words) {
-    return new LuaError(source + ":" + line + ": " + words);
+  LuaError error(String message) {
+    return new LuaError(source + ":" + line + ": " + message);
   }
 
   // ---- registers
 
-  /** Takes the next registers, and answers the first of them. */
+  /** Reserves the next registers and returns the first of them. */
   int reserve(int count) {
     int first = used;
     used += count;
-    if (used > MOST_REGISTERS) {
+    if (used > MAX_REGISTERS) {
       throw error("function or expression too complex");
     }
-    most = Math.max(most, used);
+    maxUsed = Math.max(maxUsed, used);
     return first;
   }
 
-  /** The first register that is free. */
-  int free() {
+  /** The first free register. */
+  int firstFree() {
     return used;
   }
 
-  /** From here on the registers are free again. */
+  /** Frees all registers from this one up. */
   void release(int from) {
     used = from;
-    kept = Math.min(kept, from);
+    activeLocals = Math.min(activeLocals, from);
   }
 
-  /** All that are in use hold variables from now on. */
-  void keep() {
-    kept = used;
+  /** Marks all registers in use as local variables. */
+  void activateLocals() {
+    activeLocals = used;
   }
 
-  /** How many hold variables: what lies above is needed for a moment only. */
-  int kept() {
-    return kept;
+  /** The number of registers that hold local variables; those above are temporaries. */
+  int activeLocals() {
+    return activeLocals;
   }
 
   // ---- constants
@@ -85,9 +88,9 @@ final class CodeBuffer {
     return strings.computeIfAbsent(text, missing -> strings.size());
   }
 
-  /** Zero has one place, with the sign that was written first: so it is in Redis. */
+  /** As in Redis, 0 and -0 share one constant, with the sign that appears first. */
   int number(double value) {
-    return places.computeIfAbsent(
+    return numberIndexes.computeIfAbsent(
         value == 0 ? 0.0 : value,
         missing -> {
           numbers.add(value);
@@ -97,67 +100,68 @@ final class CodeBuffer {
 
   // ---- instructions
 
-  /** The line of what comes next. */
+  /** Sets the source line of the following instructions. */
   void line(int number) {
     line = number;
   }
 
-  int here() {
+  int pc() {
     return size;
   }
 
-  void add(int operation, int a, int b, int c) {
+  void emit(int opcode, int a, int b, int c) {
     if (size == code.length) {
       code = Arrays.copyOf(code, size * 2);
       lines = Arrays.copyOf(lines, size * 2);
     }
-    code[size] = Op.of(operation, a, b, c);
+    code[size] = Op.encode(opcode, a, b, c);
     lines[size++] = line;
   }
 
-  /** Names an operand of the next instruction. */
+  /** Records the name of an operand of the next instruction. */
   void name(int operand, String kind, LuaString name) {
-    names.add(new OperandName(size, operand, kind, nameTexts.computeIfAbsent(name, same -> same)));
+    names.add(
+        new OperandName(size, operand, kind, internedNames.computeIfAbsent(name, same -> same)));
   }
 
-  /** A jump forward, to be landed. */
+  /** Emits a forward jump, to be patched later. */
   int jump() {
-    add(Op.JUMP, 0, 0, 0);
+    emit(Op.JUMP, 0, 0, 0);
     return size - 1;
   }
 
-  /** A condition that jumps forward, to be landed. */
-  int condition(int operation, int a, int b, boolean when) {
-    add(operation, a, b, when ? 1 : 0);
+  /** Emits a conditional forward jump, to be patched later. */
+  int conditionalJump(int opcode, int a, int b, boolean jumpIf) {
+    emit(opcode, a, b, jumpIf ? 1 : 0);
     return size - 1;
   }
 
-  void jumpBack(int operation, int a, int b, int to) {
-    add(operation, a, b, to - size - 1);
+  void jumpBack(int opcode, int a, int b, int to) {
+    emit(opcode, a, b, to - size - 1);
   }
 
-  /** The call that was written last is the last thing that its function does. */
+  /** Turns the last emitted call into a tail call. */
   void makeTailCall() {
     long call = code[size - 1];
-    code[size - 1] = Op.of(Op.TAIL_CALL, Op.a(call), Op.b(call), -1);
+    code[size - 1] = Op.encode(Op.TAIL_CALL, Op.a(call), Op.b(call), -1);
   }
 
-  /** Jumps and conditions lead here. */
-  void land(List<Integer> jumps) {
-    jumps.forEach(this::land);
+  /** Patches the jumps to target the next instruction. */
+  void patchToHere(List<Integer> jumps) {
+    jumps.forEach(this::patchToHere);
   }
 
-  void land(int jump) {
+  void patchToHere(int jump) {
     long instruction = code[jump];
-    int operation = Op.operation(instruction);
+    int opcode = Op.opcode(instruction);
     int distance = size - jump - 1;
-    boolean isCondition = operation >= Op.TEST && operation <= Op.AT_LEAST_NUMBER;
+    boolean isCondition = opcode >= Op.TEST && opcode <= Op.GREATER_EQUAL_NUMBER;
     int c = isCondition ? distance << 1 | (Op.c(instruction) & 1) : distance;
-    code[jump] = Op.of(operation, Op.a(instruction), Op.b(instruction), c);
+    code[jump] = Op.encode(opcode, Op.a(instruction), Op.b(instruction), c);
   }
 
   FunctionCode finish(
-      Tree.Function tree, ChunkCost cost, FunctionCode[] functions, int[] captures) {
+      Tree.Function tree, ChunkCost cost, FunctionCode[] functions, int[] upvalues) {
     return new FunctionCode(
         source,
         cost,
@@ -167,10 +171,10 @@ final class CodeBuffer {
         strings.keySet().toArray(new LuaString[0]),
         numbers.stream().mapToDouble(Double::doubleValue).toArray(),
         functions,
-        captures,
+        upvalues,
         tree.parameters.size(),
-        tree.takesMore,
-        Math.max(most, 1) + 1,
+        tree.isVararg,
+        Math.max(maxUsed, 1) + 1,
         names);
   }
 }

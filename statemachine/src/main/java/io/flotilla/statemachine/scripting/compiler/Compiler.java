@@ -2,21 +2,21 @@ package io.flotilla.statemachine.scripting.compiler;
 
 import io.flotilla.statemachine.scripting.values.LuaError;
 
-/** The front door: text in, code out. */
+/** Compiler entry point: compiles source text to bytecode. */
 public final class Compiler {
-  /** What compiling costs, for each byte of text. */
-  public static final int STEPS_A_BYTE = 8;
+  /** Steps charged per byte of source. */
+  public static final int STEPS_PER_SOURCE_BYTE = 8;
 
-  /** How much memory the code needs at most, for each byte of text. */
-  public static final int BYTES_A_BYTE = 48;
+  /** Upper bound on the memory of the compiled code, per byte of source. */
+  public static final int CODE_BYTES_PER_SOURCE_BYTE = 48;
 
-  /** The longest text that is accepted. */
+  /** The maximum source length. */
   public static final int MAX_TEXT_BYTES = 512 << 10;
 
-  /** The most tokens that are accepted. Ordinary code has one in five or six bytes. */
+  /** The maximum number of tokens. Typical code has one per five or six bytes. */
   public static final int MAX_TOKENS = 100_000;
 
-  /** The error for a text that {@link #isTooLong}, without an error code. */
+  /** The error message, without an error code, for source that {@link #isTooLong}. */
   public static final String TEXT_TOO_LONG =
       "script text is longer than the limit of "
           + MAX_TEXT_BYTES
@@ -24,7 +24,7 @@ public final class Compiler {
           + MAX_TOKENS
           + " tokens; pass data as arguments";
 
-  /** What the densest text takes for each token while it is compiled: its tree and its code. */
+  /** Worst-case memory per token during compilation, for the syntax tree and the bytecode. */
   private static final int WORKING_BYTES_PER_TOKEN = 140;
 
   /** A string literal is built in a buffer that doubles, and is then copied. */
@@ -32,22 +32,24 @@ public final class Compiler {
 
   private Compiler() {}
 
-  /** Whether a text passes the limits that bound the memory for compiling it to 16 MB. */
+  /** Whether the source exceeds the limits that keep compilation within 16 MB of memory. */
   public static boolean isTooLong(byte[] text) {
-    return text.length > MAX_TOKENS && (text.length > MAX_TEXT_BYTES || tokens(text) > MAX_TOKENS);
+    return text.length > MAX_TOKENS
+        && (text.length > MAX_TEXT_BYTES || countTokens(text) > MAX_TOKENS);
   }
 
-  /** The most memory that compiling this text takes. */
+  /** Upper bound on the memory needed to compile this source. */
   public static long workingBytes(byte[] text) {
-    return WORKING_BYTES_PER_TOKEN * tokens(text) + (long) WORKING_BYTES_PER_BYTE * text.length;
+    return WORKING_BYTES_PER_TOKEN * countTokens(text)
+        + (long) WORKING_BYTES_PER_BYTE * text.length;
   }
 
-  /** Counts up to the first malformed token, where compiling ends too. */
-  private static long tokens(byte[] text) {
+  /** Counts tokens up to the first malformed one, where compilation also stops. */
+  private static long countTokens(byte[] text) {
     Scanner scanner = new Scanner("", text);
     long count = 0;
     try {
-      for (scanner.advance(); scanner.token != Token.END_OF_TEXT; scanner.advance()) {
+      for (scanner.advance(); scanner.token != Token.EOF; scanner.advance()) {
         count++;
       }
       return count;
@@ -59,16 +61,16 @@ public final class Compiler {
   /**
    * Compiles a chunk.
    *
-   * @param source its name in errors, such as {@code user_script}
-   * @throws LuaError in Lua's words, such as {@code user_script:1: unexpected symbol near '='}
+   * @param source the chunk name used in error messages, such as {@code user_script}
+   * @throws LuaError with Lua's message, such as {@code user_script:1: unexpected symbol near '='}
    */
   public static FunctionCode compile(String source, byte[] text) {
     return compile(source, text, new ChunkCost(0));
   }
 
-  /** Compiles a chunk for a single call of a script, which pays for its code. */
-  public static FunctionCode compileForCall(String source, byte[] text) {
-    return compile(source, text, new ChunkCost((long) BYTES_A_BYTE * text.length));
+  /** Compiles a chunk for a single script invocation, which is charged for the code's memory. */
+  public static FunctionCode compileForInvocation(String source, byte[] text) {
+    return compile(source, text, new ChunkCost((long) CODE_BYTES_PER_SOURCE_BYTE * text.length));
   }
 
   private static FunctionCode compile(String source, byte[] text, ChunkCost cost) {

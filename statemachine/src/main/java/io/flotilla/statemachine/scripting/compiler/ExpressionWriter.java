@@ -7,18 +7,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes expressions.
+ * Generates code for expressions.
  *
- * <p><b>An operand</b> is where a value can be read: the register of a local variable as it is, or
- * a free register that it was put into. A variable that lives in a cell is read as late as can be,
- * behind the evaluation of the other operands, since a call among these may change it, and Redis
- * would see that. Until then it is told as {@code ~register} of the cell.
+ * <p><b>An operand</b> is the register that holds a value: a local variable's own register or a
+ * temporary. A variable stored in a cell is loaded as late as possible, after the other operands
+ * are evaluated, because a call among them may modify it and Redis would see the new value. Until
+ * then it is encoded as {@code ~register} of the cell.
  *
- * <p><b>What grows to the left</b> is written from the inside outwards in a loop ({@link #binary},
- * {@link #suffixed}, {@link #logic}), however long it is.
+ * <p><b>Left-associative chains</b> of any length are compiled iteratively, innermost first ({@link
+ * #binary}, {@link #suffixed}, {@link #logic}).
  */
 final class ExpressionWriter {
-  private static final int ITEMS_AT_ONCE = 50;
+  private static final int FIELDS_PER_FLUSH = 50;
 
   private final FunctionWriter function;
   private final CodeBuffer code;
@@ -35,28 +35,29 @@ final class ExpressionWriter {
       int register = local.variable().register;
       return local.variable().captured ? ~register : register;
     }
-    if (expression instanceof Tree.Enclosed enclosed && enclosed.inner() instanceof Tree.Local) {
-      return operand(enclosed.inner());
+    if (expression instanceof Tree.Parenthesized parenthesized
+        && parenthesized.inner() instanceof Tree.Local) {
+      return operand(parenthesized.inner());
     }
     int register = code.reserve(1);
-    into(expression, register);
+    toRegister(expression, register);
     return register;
   }
 
-  /** The register of an operand, which is read now if it lives in a cell. */
-  private int ready(int operand) {
+  /** Returns the operand's register, first loading the value if it is in a cell. */
+  private int discharge(int operand) {
     if (operand >= 0) {
       return operand;
     }
     int register = code.reserve(1);
-    code.add(Op.FROM_CELL, register, ~operand, 0);
+    code.emit(Op.GET_CELL, register, ~operand, 0);
     return register;
   }
 
-  /** Tells errors what an operand of the next instruction is called. */
+  /** Records the name of an operand of the next instruction, for error messages. */
   private void name(int operand, Tree.Expression expression) {
     switch (expression) {
-      case Tree.Enclosed enclosed -> name(operand, enclosed.inner());
+      case Tree.Parenthesized parenthesized -> name(operand, parenthesized.inner());
       case Tree.Local local ->
           code.name(
               operand,
@@ -67,44 +68,48 @@ final class ExpressionWriter {
         code.name(
             operand,
             "field",
-            index.key() instanceof Tree.Text text ? text.value() : LuaString.constant("?"));
+            index.key() instanceof Tree.StringLiteral text
+                ? text.value()
+                : LuaString.constant("?"));
       }
       default -> {
-        // it has no name
+        // no name
       }
     }
   }
 
   // ---- values
 
-  /** Evaluates an expression into a register, which may be a variable that occurs in it. */
-  void into(Tree.Expression expression, int target) {
-    int before = code.free();
+  /** Evaluates an expression into a register, which may be a variable that the expression uses. */
+  void toRegister(Tree.Expression expression, int target) {
+    int before = code.firstFree();
     switch (expression) {
-      case Tree.Nil nil -> code.add(Op.NIL, target, 0, 0);
-      case Tree.Truth truth -> code.add(Op.TRUTH, target, truth.value() ? 1 : 0, 0);
-      case Tree.Number number -> code.add(Op.NUMBER, target, 0, code.number(number.value()));
-      case Tree.Text text -> code.add(Op.STRING, target, 0, code.string(text.value()));
-      case Tree.More more -> code.add(Op.MORE, target, 2, 0);
+      case Tree.Nil nil -> code.emit(Op.LOAD_NIL, target, 0, 0);
+      case Tree.BooleanLiteral bool -> code.emit(Op.LOAD_BOOLEAN, target, bool.value() ? 1 : 0, 0);
+      case Tree.NumberLiteral number ->
+          code.emit(Op.LOAD_NUMBER, target, 0, code.number(number.value()));
+      case Tree.StringLiteral text ->
+          code.emit(Op.LOAD_STRING, target, 0, code.string(text.value()));
+      case Tree.Vararg vararg -> code.emit(Op.VARARG, target, 2, 0);
       case Tree.FunctionValue value ->
-          code.add(Op.CLOSURE, target, 0, function.function(value.function()));
+          code.emit(Op.CLOSURE, target, 0, function.function(value.function()));
       case Tree.Local local -> local(local.variable(), target);
-      case Tree.Global global -> code.add(Op.GLOBAL, target, 0, code.string(global.name()));
+      case Tree.Global global -> code.emit(Op.GET_GLOBAL, target, 0, code.string(global.name()));
       case Tree.Index index -> suffixed(index, target, 1);
       case Tree.Call call -> {
-        if (isOurs(target) && target == before - 1) {
-          code.release(target); // the results come to lie there by themselves
+        if (isTemporary(target) && target == before - 1) {
+          code.release(target); // the result then lands in the target without a move
         }
         move(suffixed(call, -1, 1), target);
       }
       case Tree.Binary binary -> binary(binary, target);
       case Tree.Concat concat -> concat(concat, target);
-      case Tree.Logic logic -> logic(logic, target);
+      case Tree.Logical logic -> logic(logic, target);
       case Tree.Unary unary -> {
-        int operand = ready(operand(unary.operand()));
+        int operand = discharge(operand(unary.operand()));
         code.line(unary.line());
         name(0, unary.operand());
-        code.add(
+        code.emit(
             switch (unary.operator()) {
               case MINUS -> Op.NEGATE;
               case LENGTH -> Op.LENGTH;
@@ -114,7 +119,7 @@ final class ExpressionWriter {
             operand,
             0);
       }
-      case Tree.Enclosed enclosed -> into(enclosed.inner(), target);
+      case Tree.Parenthesized parenthesized -> toRegister(parenthesized.inner(), target);
       case Tree.Table table -> table(table, target);
     }
     code.release(before);
@@ -122,111 +127,118 @@ final class ExpressionWriter {
 
   private void move(int from, int to) {
     if (from != to) {
-      code.add(Op.MOVE, to, from, 0);
+      code.emit(Op.MOVE, to, from, 0);
     }
   }
 
   private void local(Variable variable, int target) {
     if (!function.owns(variable)) {
-      code.add(Op.FROM_CAPTURE, target, function.capture(variable), 0);
+      code.emit(Op.GET_UPVALUE, target, function.upvalueIndex(variable), 0);
     } else if (variable.captured) {
-      code.add(Op.FROM_CELL, target, variable.register, 0);
+      code.emit(Op.GET_CELL, target, variable.register, 0);
     } else {
       move(variable.register, target);
     }
   }
 
-  /** Whether nothing but this expression looks at a register. */
-  private boolean isOurs(int register) {
-    return register >= code.kept();
+  /** Whether the register is a temporary, which only this expression uses. */
+  private boolean isTemporary(int register) {
+    return register >= code.activeLocals();
   }
 
   // ---- calls and fields
 
-  /** Calls a function for so many results, or all (-1); answers where they lie. */
-  int call(Tree.Call call, int wanted) {
-    return suffixed(call, -1, wanted);
+  /**
+   * Emits a call with the given number of results (-1 for all) and returns the first result
+   * register.
+   */
+  int call(Tree.Call call, int resultCount) {
+    return suffixed(call, -1, resultCount);
   }
 
   /**
-   * Writes {@code a.b[c]:d(e).f …}.
+   * Compiles {@code a.b[c]:d(e).f …}.
    *
-   * @param target where the last field goes, or -1 for the next free register
-   * @param wanted how many results the last call gives, or -1 for all
-   * @return where it went; results of a call lie in the next free register
+   * @param target the register for the last field, or -1 for the next free register
+   * @param resultCount the number of results of the last call, or -1 for all
+   * @return the result register; call results start at the next free register
    */
-  private int suffixed(Tree.Expression whole, int target, int wanted) {
+  private int suffixed(Tree.Expression root, int target, int resultCount) {
     List<Tree.Expression> suffixes = new ArrayList<>();
-    Tree.Expression inner = whole;
-    while (inner instanceof Tree.Index || inner instanceof Tree.Call) {
-      suffixes.add(inner);
-      inner = inner instanceof Tree.Index index ? index.object() : ((Tree.Call) inner).function();
+    Tree.Expression prefix = root;
+    while (prefix instanceof Tree.Index || prefix instanceof Tree.Call) {
+      suffixes.add(prefix);
+      prefix =
+          prefix instanceof Tree.Index index ? index.object() : ((Tree.Call) prefix).function();
     }
-    int result = code.free();
-    int at = operand(inner);
+    int result = code.firstFree();
+    int current = operand(prefix);
     for (int i = suffixes.size() - 1; i >= 0; i--) {
       if (suffixes.get(i) instanceof Tree.Index index) {
         int to = i == 0 && target >= 0 ? target : result;
-        field(index, at, to);
-        at = to;
+        field(index, current, to);
+        current = to;
       } else {
-        invoke((Tree.Call) suffixes.get(i), at, result, i == 0 ? wanted : 1);
-        at = result;
+        invoke((Tree.Call) suffixes.get(i), current, result, i == 0 ? resultCount : 1);
+        current = result;
       }
       code.release(result);
-      if (at == result && i > 0) {
+      if (current == result && i > 0) {
         code.reserve(1);
       }
     }
-    return at;
+    return current;
   }
 
   private void field(Tree.Index index, int object, int target) {
-    LuaString name = shortName(index.key());
+    LuaString name = constantKey(index.key());
     if (name != null) {
-      int from = ready(object);
+      int from = discharge(object);
       code.line(index.line());
       name(0, index.object());
-      code.add(Op.FIELD, target(target), from, code.string(name));
+      code.emit(Op.GET_FIELD, target(target), from, code.string(name));
       return;
     }
     int key = operand(index.key());
-    int from = ready(object);
-    int ready = ready(key);
+    int from = discharge(object);
+    int keyRegister = discharge(key);
     code.line(index.line());
     name(0, index.object());
-    code.add(Op.INDEX, target(target), from, ready);
+    code.emit(Op.GET_INDEX, target(target), from, keyRegister);
   }
 
-  /** A constant key that stands in the instruction; long ones do not, for they are paid for. */
-  private static @Nullable LuaString shortName(Tree.Expression key) {
-    return key instanceof Tree.Text text && text.value().length() < Values.LONG_STRING
+  /**
+   * Returns the key if it can be a constant operand. Long strings cannot, because their lookup is
+   * charged.
+   */
+  private static @Nullable LuaString constantKey(Tree.Expression key) {
+    return key instanceof Tree.StringLiteral text && text.value().length() < Values.LONG_STRING
         ? text.value()
         : null;
   }
 
-  /** A free register may be written to without being reserved, as long as it exists. */
+  /** Reserves the register if it is the first free one, so that it exists in the frame. */
   private int target(int register) {
-    if (register == code.free()) {
+    if (register == code.firstFree()) {
       code.reserve(1);
     }
     return register;
   }
 
-  private void invoke(Tree.Call call, int called, int slot, int wanted) {
+  private void invoke(Tree.Call call, int callee, int slot, int resultCount) {
     LuaString method = call.method();
     if (method == null) {
-      int from = ready(called);
+      int from = discharge(callee);
       code.release(slot);
       code.reserve(1);
       move(from, slot);
     } else {
-      int from = ready(called);
+      int from = discharge(callee);
       code.release(slot);
       code.reserve(2);
       code.line(call.line());
       name(0, call.function());
-      code.add(Op.METHOD, slot, from, code.string(method));
+      code.emit(Op.SELF, slot, from, code.string(method));
     }
     int arguments = arguments(call.arguments());
     int count = arguments < 0 ? 0 : arguments + (method == null ? 1 : 2);
@@ -236,82 +248,90 @@ final class ExpressionWriter {
     } else {
       code.name(0, "method", method);
     }
-    code.add(Op.CALL, slot, count, wanted);
+    code.emit(Op.CALL, slot, count, resultCount);
   }
 
-  /** Puts values into the next registers; -1 if their number is known at run time only. */
+  /**
+   * Evaluates values into consecutive registers. Returns their count, or -1 if it is known only at
+   * run time.
+   */
   private int arguments(List<Tree.Expression> values) {
     for (int i = 0; i < values.size(); i++) {
-      if (i == values.size() - 1 && isMany(values.get(i))) {
-        spread(values.get(i), -1);
+      if (i == values.size() - 1 && isMultiValued(values.get(i))) {
+        expand(values.get(i), -1);
         return -1;
       }
-      into(values.get(i), code.reserve(1));
+      toRegister(values.get(i), code.reserve(1));
     }
     return values.size();
   }
 
-  private static boolean isMany(Tree.Expression expression) {
-    return expression instanceof Tree.Call || expression instanceof Tree.More;
+  private static boolean isMultiValued(Tree.Expression expression) {
+    return expression instanceof Tree.Call || expression instanceof Tree.Vararg;
   }
 
-  /** Puts so many values of a call or of {@code ...}, or all, into the next registers. */
-  private void spread(Tree.Expression expression, int wanted) {
+  /**
+   * Expands a call or {@code ...} into the next registers: the given number of values, or all (-1).
+   */
+  private void expand(Tree.Expression expression, int resultCount) {
     if (expression instanceof Tree.Call call) {
-      suffixed(call, -1, wanted);
+      suffixed(call, -1, resultCount);
     } else {
-      code.add(Op.MORE, target(code.free()), wanted + 1, 0);
-      code.release(code.free() - 1);
+      code.emit(Op.VARARG, target(code.firstFree()), resultCount + 1, 0);
+      code.release(code.firstFree() - 1);
     }
   }
 
-  /** Evaluates a list into so many new registers, with nil for what is missing. */
-  int list(List<Tree.Expression> values, int wanted) {
-    int first = code.free();
+  /**
+   * Evaluates an expression list into new registers, adjusted to the given length and padded with
+   * nil.
+   */
+  int list(List<Tree.Expression> values, int resultCount) {
+    int first = code.firstFree();
     for (int i = 0; i < values.size(); i++) {
-      if (i == values.size() - 1 && isMany(values.get(i))) {
-        int missing = Math.max(0, wanted - i);
-        spread(values.get(i), missing);
-        code.release(first + Math.min(i, wanted));
+      if (i == values.size() - 1 && isMultiValued(values.get(i))) {
+        int missing = Math.max(0, resultCount - i);
+        expand(values.get(i), missing);
+        code.release(first + Math.min(i, resultCount));
         code.reserve(missing);
         return first;
       }
-      into(values.get(i), code.reserve(1));
-      if (i >= wanted) {
-        code.release(first + wanted);
+      toRegister(values.get(i), code.reserve(1));
+      if (i >= resultCount) {
+        code.release(first + resultCount);
       }
     }
-    int missing = wanted - values.size();
+    int missing = resultCount - values.size();
     if (missing > 0) {
-      code.add(Op.NIL, code.reserve(missing), missing - 1, 0);
+      code.emit(Op.LOAD_NIL, code.reserve(missing), missing - 1, 0);
     }
     return first;
   }
 
-  void giveBack(List<Tree.Expression> values) {
+  void returnStatement(List<Tree.Expression> values) {
     if (values.size() == 1 && values.getFirst() instanceof Tree.Call call) {
       int slot = suffixed(call, -1, -1);
       code.makeTailCall();
-      code.add(Op.RETURN, slot, 0, 0);
-    } else if (values.size() == 1 && !isMany(values.getFirst())) {
-      code.add(Op.RETURN, ready(operand(values.getFirst())), 2, 0);
+      code.emit(Op.RETURN, slot, 0, 0);
+    } else if (values.size() == 1 && !isMultiValued(values.getFirst())) {
+      code.emit(Op.RETURN, discharge(operand(values.getFirst())), 2, 0);
     } else {
-      int first = code.free();
+      int first = code.firstFree();
       int count = arguments(values);
-      code.add(Op.RETURN, first, count + 1, 0);
+      code.emit(Op.RETURN, first, count + 1, 0);
     }
   }
 
   // ---- operators
 
-  private void binary(Tree.Binary whole, int target) {
+  private void binary(Tree.Binary root, int target) {
     List<Tree.Binary> chain = new ArrayList<>();
-    Tree.Expression inner = whole;
+    Tree.Expression inner = root;
     while (inner instanceof Tree.Binary binary) {
       chain.add(binary);
       inner = binary.left();
     }
-    int scratch = code.free();
+    int scratch = code.firstFree();
     int left = operand(inner);
     for (int i = chain.size() - 1; i >= 0; i--) {
       Tree.Binary binary = chain.get(i);
@@ -320,11 +340,11 @@ final class ExpressionWriter {
         int jump = compare(binary, left, true);
         code.release(scratch);
         target(to);
-        code.add(Op.TRUTH, to, 0, 0);
-        int over = code.jump();
-        code.land(jump);
-        code.add(Op.TRUTH, to, 1, 0);
-        code.land(over);
+        code.emit(Op.LOAD_BOOLEAN, to, 0, 0);
+        int skip = code.jump();
+        code.patchToHere(jump);
+        code.emit(Op.LOAD_BOOLEAN, to, 1, 0);
+        code.patchToHere(skip);
       } else {
         arithmetic(binary, left, scratch, to);
       }
@@ -337,58 +357,58 @@ final class ExpressionWriter {
   }
 
   private void arithmetic(Tree.Binary binary, int left, int scratch, int target) {
-    int operation =
+    int opcode =
         switch (binary.operator()) {
           case PLUS -> Op.ADD;
           case MINUS -> Op.SUB;
           case TIMES -> Op.MUL;
-          case OVER -> Op.DIV;
+          case DIVIDE -> Op.DIV;
           case MODULO -> Op.MOD;
           default -> Op.POW;
         };
     int x;
     int y;
-    if (binary.right() instanceof Tree.Number number) {
-      x = ready(left);
+    if (binary.right() instanceof Tree.NumberLiteral number) {
+      x = discharge(left);
       y = code.number(number.value());
-      operation += Op.ADD_NUMBER - Op.ADD;
+      opcode += Op.ADD_NUMBER - Op.ADD;
     } else {
       int right = operand(binary.right());
-      x = ready(left);
-      y = ready(right);
+      x = discharge(left);
+      y = discharge(right);
     }
     code.release(scratch);
     target(target);
     code.line(binary.line());
     name(0, binary.left());
     name(1, binary.right());
-    code.add(operation, target, x, y);
+    code.emit(opcode, target, x, y);
   }
 
   private static boolean isComparison(Token operator) {
     return switch (operator) {
-      case EQUAL, UNEQUAL, LESS, GREATER, AT_MOST, AT_LEAST -> true;
+      case EQUAL, NOT_EQUAL, LESS, GREATER, LESS_EQUAL, GREATER_EQUAL -> true;
       default -> false;
     };
   }
 
-  /** A jump that is taken if the comparison has this outcome. */
+  /** Emits a jump that is taken if the comparison has the given outcome. */
   private int compare(Tree.Binary binary, int left, boolean when) {
     Token operator = binary.operator();
-    if (operator == Token.EQUAL || operator == Token.UNEQUAL) {
+    if (operator == Token.EQUAL || operator == Token.NOT_EQUAL) {
       return equality(binary.right(), left, when == (operator == Token.EQUAL), binary.line());
     }
-    if (binary.right() instanceof Tree.Number number) {
+    if (binary.right() instanceof Tree.NumberLiteral number) {
       int constant = code.number(number.value());
-      if (constant <= CodeBuffer.LARGEST_B) {
-        int x = ready(left);
+      if (constant <= CodeBuffer.MAX_B) {
+        int x = discharge(left);
         code.line(binary.line());
-        return code.condition(
+        return code.conditionalJump(
             switch (operator) {
               case LESS -> Op.LESS_NUMBER;
-              case AT_MOST -> Op.AT_MOST_NUMBER;
-              case GREATER -> Op.MORE_NUMBER;
-              default -> Op.AT_LEAST_NUMBER;
+              case LESS_EQUAL -> Op.LESS_EQUAL_NUMBER;
+              case GREATER -> Op.GREATER_NUMBER;
+              default -> Op.GREATER_EQUAL_NUMBER;
             },
             x,
             constant,
@@ -396,77 +416,77 @@ final class ExpressionWriter {
       }
     }
     int right = operand(binary.right());
-    int x = ready(left);
-    int y = ready(right);
+    int x = discharge(left);
+    int y = discharge(right);
     code.line(binary.line());
     return switch (operator) {
-      case LESS -> code.condition(Op.LESS, x, y, when);
-      case AT_MOST -> code.condition(Op.AT_MOST, x, y, when);
-      case GREATER -> code.condition(Op.LESS, y, x, when);
-      default -> code.condition(Op.AT_MOST, y, x, when);
+      case LESS -> code.conditionalJump(Op.LESS, x, y, when);
+      case LESS_EQUAL -> code.conditionalJump(Op.LESS_EQUAL, x, y, when);
+      case GREATER -> code.conditionalJump(Op.LESS, y, x, when);
+      default -> code.conditionalJump(Op.LESS_EQUAL, y, x, when);
     };
   }
 
   private int equality(Tree.Expression right, int left, boolean when, int line) {
     if (right instanceof Tree.Nil) {
-      return code.condition(Op.IS_NIL, ready(left), 0, when);
+      return code.conditionalJump(Op.IS_NIL, discharge(left), 0, when);
     }
-    if (right instanceof Tree.Number number) {
+    if (right instanceof Tree.NumberLiteral number) {
       int constant = code.number(number.value());
-      if (constant <= CodeBuffer.LARGEST_B) {
-        return code.condition(Op.EQUAL_NUMBER, ready(left), constant, when);
+      if (constant <= CodeBuffer.MAX_B) {
+        return code.conditionalJump(Op.EQUAL_NUMBER, discharge(left), constant, when);
       }
     }
-    if (right instanceof Tree.Text text) {
+    if (right instanceof Tree.StringLiteral text) {
       int constant = code.string(text.value());
-      if (constant <= CodeBuffer.LARGEST_B) {
-        return code.condition(Op.EQUAL_STRING, ready(left), constant, when);
+      if (constant <= CodeBuffer.MAX_B) {
+        return code.conditionalJump(Op.EQUAL_STRING, discharge(left), constant, when);
       }
     }
     int other = operand(right);
-    int x = ready(left);
-    int y = ready(other);
+    int x = discharge(left);
+    int y = discharge(other);
     code.line(line);
-    return code.condition(Op.EQUAL, x, y, when);
+    return code.conditionalJump(Op.EQUAL, x, y, when);
   }
 
-  private void concat(Tree.Concat whole, int target) {
-    int first = code.free();
+  private void concat(Tree.Concat root, int target) {
+    int first = code.firstFree();
     List<Tree.Expression> parts = new ArrayList<>();
-    Tree.Expression rest = whole;
+    Tree.Expression rest = root;
     while (rest instanceof Tree.Concat concat) {
       parts.add(concat.left());
       rest = concat.right();
     }
     parts.add(rest);
-    parts.forEach(part -> into(part, code.reserve(1)));
-    code.line(whole.line());
+    parts.forEach(part -> toRegister(part, code.reserve(1)));
+    code.line(root.line());
     for (int i = 0; i < parts.size(); i++) {
       name(i, parts.get(i));
     }
-    code.add(Op.CONCAT, target, first, parts.size());
+    code.emit(Op.CONCAT, target, first, parts.size());
   }
 
-  /** {@code and} and {@code or} as a value: the first operand that decides it. */
-  private void logic(Tree.Logic whole, int target) {
-    int result = isOurs(target) ? target : code.reserve(1);
-    List<Tree.Expression> operands = operands(whole);
-    List<Integer> decided = new ArrayList<>();
+  /** Compiles {@code and} or {@code or} as a value, with short-circuit evaluation. */
+  private void logic(Tree.Logical root, int target) {
+    int result = isTemporary(target) ? target : code.reserve(1);
+    List<Tree.Expression> operands = operands(root);
+    List<Integer> exitJumps = new ArrayList<>();
     for (int i = 0; i < operands.size(); i++) {
-      into(operands.get(i), result);
+      toRegister(operands.get(i), result);
       if (i < operands.size() - 1) {
-        decided.add(code.condition(Op.TEST, result, 0, !whole.isAnd()));
+        exitJumps.add(code.conditionalJump(Op.TEST, result, 0, !root.isAnd()));
       }
     }
-    code.land(decided);
+    code.patchToHere(exitJumps);
     move(result, target);
   }
 
-  /** The operands of one {@code and} behind the other, or of one {@code or}, in order. */
-  private static List<Tree.Expression> operands(Tree.Logic whole) {
+  /** Flattens a chain of {@code and}, or of {@code or}, into its operands in source order. */
+  private static List<Tree.Expression> operands(Tree.Logical root) {
     List<Tree.Expression> operands = new ArrayList<>();
-    Tree.Expression left = whole;
-    while (left instanceof Tree.Logic logic && logic.isAnd() == whole.isAnd()) {
+    Tree.Expression left = root;
+    while (left instanceof Tree.Logical logic && logic.isAnd() == root.isAnd()) {
       operands.add(logic.right());
       left = logic.left();
     }
@@ -474,44 +494,44 @@ final class ExpressionWriter {
     return operands.reversed();
   }
 
-  /** Writes jumps that are taken if an expression is true, or if it is false. */
+  /** Emits jumps that are taken if the expression has the given truth value. */
   void branch(Tree.Expression expression, boolean when, List<Integer> jumps) {
-    int before = code.free();
+    int before = code.firstFree();
     switch (expression) {
-      case Tree.Enclosed enclosed -> branch(enclosed.inner(), when, jumps);
+      case Tree.Parenthesized parenthesized -> branch(parenthesized.inner(), when, jumps);
       case Tree.Unary unary when unary.operator() == Token.NOT ->
           branch(unary.operand(), !when, jumps);
-      case Tree.Truth truth when truth.value() != when -> {
-        // never
+      case Tree.BooleanLiteral bool when bool.value() != when -> {
+        // never taken
       }
       case Tree.Nil nil when when -> {
-        // never
+        // never taken
       }
-      case Tree.Number number when !when -> {
-        // never
+      case Tree.NumberLiteral number when !when -> {
+        // never taken
       }
-      case Tree.Text text when !when -> {
-        // never
+      case Tree.StringLiteral text when !when -> {
+        // never taken
       }
-      case Tree.Truth truth -> jumps.add(code.jump());
+      case Tree.BooleanLiteral bool -> jumps.add(code.jump());
       case Tree.Nil nil -> jumps.add(code.jump());
-      case Tree.Number number -> jumps.add(code.jump());
-      case Tree.Text text -> jumps.add(code.jump());
+      case Tree.NumberLiteral number -> jumps.add(code.jump());
+      case Tree.StringLiteral text -> jumps.add(code.jump());
       case Tree.Binary binary when isComparison(binary.operator()) ->
           jumps.add(compare(binary, operand(binary.left()), when));
-      case Tree.Logic logic -> {
+      case Tree.Logical logic -> {
         List<Tree.Expression> operands = operands(logic);
-        boolean deciding = !logic.isAnd();
-        List<Integer> decided = when == deciding ? jumps : new ArrayList<>();
+        boolean shortCircuitValue = !logic.isAnd();
+        List<Integer> exitJumps = when == shortCircuitValue ? jumps : new ArrayList<>();
         for (int i = 0; i < operands.size() - 1; i++) {
-          branch(operands.get(i), deciding, decided);
+          branch(operands.get(i), shortCircuitValue, exitJumps);
         }
         branch(operands.getLast(), when, jumps);
-        if (when != deciding) {
-          code.land(decided);
+        if (when != shortCircuitValue) {
+          code.patchToHere(exitJumps);
         }
       }
-      default -> jumps.add(code.condition(Op.TEST, ready(operand(expression)), 0, when));
+      default -> jumps.add(code.conditionalJump(Op.TEST, discharge(operand(expression)), 0, when));
     }
     code.release(before);
   }
@@ -519,57 +539,61 @@ final class ExpressionWriter {
   // ---- tables
 
   private void table(Tree.Table table, int target) {
-    boolean isOnTop = isOurs(target) && target == code.free() - 1;
-    int made = isOnTop ? target : code.reserve(1);
-    int listed = 0;
-    for (Tree.Item item : table.items()) {
-      listed += item.key() == null ? 1 : 0;
+    boolean isOnTop = isTemporary(target) && target == code.firstFree() - 1;
+    int tableRegister = isOnTop ? target : code.reserve(1);
+    int arrayCount = 0;
+    for (Tree.Field item : table.fields()) {
+      arrayCount += item.key() == null ? 1 : 0;
     }
-    int keyed = table.items().size() - listed;
-    if (listed > 0
-        && table.items().getLast().key() == null
-        && isMany(table.items().getLast().value())) {
-      listed--;
+    int hashCount = table.fields().size() - arrayCount;
+    if (arrayCount > 0
+        && table.fields().getLast().key() == null
+        && isMultiValued(table.fields().getLast().value())) {
+      arrayCount--;
     }
     code.line(table.line());
-    code.add(Op.TABLE, made, Math.min(rounded(keyed), CodeBuffer.LARGEST_B), rounded(listed));
-    int done = 0;
+    code.emit(
+        Op.NEW_TABLE,
+        tableRegister,
+        Math.min(roundSizeHint(hashCount), CodeBuffer.MAX_B),
+        roundSizeHint(arrayCount));
+    int flushed = 0;
     int pending = 0;
-    for (int i = 0; i < table.items().size(); i++) {
-      Tree.Item item = table.items().get(i);
+    for (int i = 0; i < table.fields().size(); i++) {
+      Tree.Field item = table.fields().get(i);
       if (item.key() != null) {
-        int before = code.free();
-        LuaString name = shortName(item.key());
+        int before = code.firstFree();
+        LuaString name = constantKey(item.key());
         int key = name == null ? operand(item.key()) : 0;
-        int value = ready(operand(item.value()));
-        set(made, ready(key), name, value);
+        int value = discharge(operand(item.value()));
+        set(tableRegister, discharge(key), name, value);
         code.release(before);
         continue;
       }
-      if (i == table.items().size() - 1 && isMany(item.value())) {
-        spread(item.value(), -1);
-        code.add(Op.LIST, made, 0, done);
+      if (i == table.fields().size() - 1 && isMultiValued(item.value())) {
+        expand(item.value(), -1);
+        code.emit(Op.SET_LIST, tableRegister, 0, flushed);
         pending = 0;
         break;
       }
-      into(item.value(), code.reserve(1));
+      toRegister(item.value(), code.reserve(1));
       pending++;
-      if (pending == ITEMS_AT_ONCE) {
-        code.add(Op.LIST, made, pending + 1, done);
-        code.release(made + 1);
-        done += pending;
+      if (pending == FIELDS_PER_FLUSH) {
+        code.emit(Op.SET_LIST, tableRegister, pending + 1, flushed);
+        code.release(tableRegister + 1);
+        flushed += pending;
         pending = 0;
       }
     }
     if (pending > 0) {
-      code.add(Op.LIST, made, pending + 1, done);
+      code.emit(Op.SET_LIST, tableRegister, pending + 1, flushed);
     }
-    code.release(made + 1);
-    move(made, target);
+    code.release(tableRegister + 1);
+    move(tableRegister, target);
   }
 
-  /** From 16 up Redis keeps four binary digits of a size, and rounds it up. */
-  static int rounded(int size) {
+  /** Rounds a size of 16 or more up to four significant bits, as Redis does. */
+  static int roundSizeHint(int size) {
     int unit = (1 << Math.max(0, 28 - Integer.numberOfLeadingZeros(size))) - 1;
     return (size + unit) & ~unit;
   }
@@ -577,9 +601,9 @@ final class ExpressionWriter {
   // ---- assignments
 
   /**
-   * Where a value goes. The parts of {@code object[key]} are evaluated before the value is.
+   * An assignment target. The parts of {@code object[key]} are evaluated before the value.
    *
-   * @param name the key, where it is a name that stands in the instruction
+   * @param name the key, if it is a constant operand
    */
   private record Target(Tree.Expression tree, int object, int key, @Nullable LuaString name) {}
 
@@ -588,14 +612,14 @@ final class ExpressionWriter {
       assignOne(targets.getFirst(), values.getFirst());
       return;
     }
-    List<Target> places = new ArrayList<>();
-    boolean copies = assignsVariables(targets);
+    List<Target> evaluated = new ArrayList<>();
+    boolean needsCopy = assignsVariables(targets);
     for (Tree.Expression tree : targets) {
-      places.add(target(tree, copies));
+      evaluated.add(target(tree, needsCopy));
     }
     int first = list(values, targets.size());
     for (int i = targets.size() - 1; i >= 0; i--) {
-      assign(places.get(i), first + i);
+      assign(evaluated.get(i), first + i);
     }
   }
 
@@ -603,7 +627,7 @@ final class ExpressionWriter {
     if (tree instanceof Tree.Local local
         && function.owns(local.variable())
         && !local.variable().captured) {
-      into(value, local.variable().register);
+      toRegister(value, local.variable().register);
       return;
     }
     Target target = target(tree, false);
@@ -615,52 +639,52 @@ final class ExpressionWriter {
   }
 
   /**
-   * Evaluates the parts of a target.
+   * Evaluates the object and key of a target.
    *
-   * @param copies whether the statement may change variables that occur in them
+   * @param needsCopy whether the statement may modify variables that they use
    */
-  private Target target(Tree.Expression tree, boolean copies) {
+  private Target target(Tree.Expression tree, boolean needsCopy) {
     if (!(tree instanceof Tree.Index index)) {
       return new Target(tree, 0, 0, null);
     }
-    int object = copies ? copied(index.object()) : operand(index.object());
-    LuaString name = shortName(index.key());
-    int key = name != null ? 0 : copies ? copied(index.key()) : operand(index.key());
+    int object = needsCopy ? toTemporary(index.object()) : operand(index.object());
+    LuaString name = constantKey(index.key());
+    int key = name != null ? 0 : needsCopy ? toTemporary(index.key()) : operand(index.key());
     return new Target(tree, object, key, name);
   }
 
-  private int copied(Tree.Expression expression) {
+  private int toTemporary(Tree.Expression expression) {
     int register = code.reserve(1);
-    into(expression, register);
+    toRegister(expression, register);
     return register;
   }
 
   private void assign(Target target, int value) {
     switch (target.tree()) {
       case Tree.Local local when !function.owns(local.variable()) ->
-          code.add(Op.TO_CAPTURE, ready(value), function.capture(local.variable()), 0);
+          code.emit(Op.SET_UPVALUE, discharge(value), function.upvalueIndex(local.variable()), 0);
       case Tree.Local local when local.variable().captured ->
-          code.add(Op.TO_CELL, local.variable().register, ready(value), 0);
-      case Tree.Local local -> move(ready(value), local.variable().register);
+          code.emit(Op.SET_CELL, local.variable().register, discharge(value), 0);
+      case Tree.Local local -> move(discharge(value), local.variable().register);
       case Tree.Global global ->
-          code.add(Op.SET_GLOBAL, ready(value), 0, code.string(global.name()));
+          code.emit(Op.SET_GLOBAL, discharge(value), 0, code.string(global.name()));
       case Tree.Index index -> {
-        int from = ready(value);
-        int object = ready(target.object());
-        int key = ready(target.key());
+        int from = discharge(value);
+        int object = discharge(target.object());
+        int key = discharge(target.key());
         code.line(index.line());
         name(0, index.object());
         set(object, key, target.name(), from);
       }
-      default -> throw new IllegalStateException("nothing else can be assigned to");
+      default -> throw new IllegalStateException("invalid assignment target");
     }
   }
 
   private void set(int object, int key, @Nullable LuaString name, int value) {
     if (name == null) {
-      code.add(Op.SET_INDEX, object, key, value);
+      code.emit(Op.SET_INDEX, object, key, value);
     } else {
-      code.add(Op.SET_FIELD, object, value, code.string(name));
+      code.emit(Op.SET_FIELD, object, value, code.string(name));
     }
   }
 }

@@ -7,8 +7,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A compiled function: register code and what it refers to. It never changes, and is shared by all
- * who run it. {@link Op} tells the instructions.
+ * A function prototype: bytecode with its constants and nested functions. Immutable and shared by
+ * all invocations. {@link Op} defines the instructions.
  */
 public final class FunctionCode {
   /** The object and the headers of its arrays. */
@@ -16,43 +16,43 @@ public final class FunctionCode {
 
   private static final int NAME_BYTES = 28;
 
-  /** The name of the chunk, as errors show it. */
+  /** The chunk name, as shown in error messages. */
   public final String source;
 
-  /** What the chunk costs that it is a part of. */
+  /** The memory cost of the enclosing chunk. */
   public final ChunkCost cost;
 
-  /** The line where the function begins; 0 for a chunk as a whole. */
+  /** The line where the function is defined; 0 for the main chunk. */
   public final int firstLine;
 
   /** The instructions. */
   public final long[] code;
 
-  /** For each instruction its line. */
+  /** The source line of each instruction. */
   final int[] lines;
 
-  /** Strings. */
+  /** String constants. */
   public final LuaString[] strings;
 
-  /** Numbers. */
+  /** Number constants. */
   public final double[] numbers;
 
-  /** The functions that are written within this one. */
+  /** Nested function prototypes. */
   public final FunctionCode[] functions;
 
   /**
-   * Where a closure finds the variables that it captures: from 0 on, in that register of the
-   * function around it; below, at {@code -1 - n} among the captured ones of that function.
+   * Upvalue descriptors. A nonnegative value is a register of the enclosing function; a negative
+   * value {@code n} refers to that function's upvalue {@code -1 - n}.
    */
-  public final int[] captures;
+  public final int[] upvalues;
 
   /** The number of named parameters. */
   public final int parameters;
 
-  /** Whether it takes more arguments than it names. */
-  public final boolean takesMore;
+  /** Whether this is a vararg function. */
+  public final boolean isVararg;
 
-  /** How many registers it uses. */
+  /** The number of registers used. */
   public final int registers;
 
   private final OperandName[] names;
@@ -67,9 +67,9 @@ public final class FunctionCode {
       LuaString[] strings,
       double[] numbers,
       FunctionCode[] functions,
-      int[] captures,
+      int[] upvalues,
       int parameters,
-      boolean takesMore,
+      boolean isVararg,
       int registers,
       List<OperandName> names) {
     this.source = source;
@@ -80,20 +80,22 @@ public final class FunctionCode {
     this.strings = strings;
     this.numbers = numbers;
     this.functions = functions;
-    this.captures = captures;
+    this.upvalues = upvalues;
     this.parameters = parameters;
-    this.takesMore = takesMore;
+    this.isVararg = isVararg;
     this.registers = registers;
     this.names = names.toArray(new OperandName[0]);
   }
 
-  /** The approximate heap size of this function and those within it, computed from the code. */
+  /**
+   * The approximate heap size of this function and its nested functions, computed from the code.
+   */
   public long footprint() {
     long bytes =
         OVERHEAD_BYTES
             + (long) (Long.BYTES + Integer.BYTES) * code.length
             + (long) Double.BYTES * numbers.length
-            + (long) Integer.BYTES * captures.length;
+            + (long) Integer.BYTES * upvalues.length;
     for (LuaString text : strings) {
       bytes += LuaString.OVERHEAD_BYTES + text.length();
     }
@@ -113,7 +115,7 @@ public final class FunctionCode {
     return lines[instruction];
   }
 
-  /** What the script calls an operand, or null if it has no name. */
+  /** Returns the source name of an operand, or null if it has none. */
   public @Nullable OperandName name(int instruction, int operand) {
     int low = 0;
     int high = names.length - 1;

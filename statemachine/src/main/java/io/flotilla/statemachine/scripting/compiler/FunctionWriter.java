@@ -6,13 +6,13 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the code of one function: its statements here, its expressions in {@link
+ * Generates code for one function. Statements are compiled here, expressions in {@link
  * ExpressionWriter}.
  *
- * <p>Registers are a stack. Local variables take the next ones as they come into scope; above them
- * values that are needed for a moment only. A variable that a function within this one uses too
- * lives in a cell, which its register holds: the parser has found out which ones do, so the others
- * cost nothing.
+ * <p>Registers are allocated as a stack: local variables take the next ones as they come into
+ * scope, with temporaries above them. A variable captured by a nested function is stored in a cell,
+ * which its register references. The parser identifies captured variables, so the others have no
+ * overhead.
  *
  * <pre>
  *   local a, b = 1, f(x)      R[0] = 1          a
@@ -22,26 +22,26 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 final class FunctionWriter {
-  private static final int MOST_CAPTURES = 60;
+  private static final int MAX_UPVALUES = 60;
 
   final CodeBuffer code;
   final ExpressionWriter expressions;
   private final String source;
   private final ChunkCost cost;
   private final Tree.Function tree;
-  private final @Nullable FunctionWriter around;
-  private final List<Variable> captures = new ArrayList<>();
+  private final @Nullable FunctionWriter enclosing;
+  private final List<Variable> upvalues = new ArrayList<>();
   private final List<FunctionCode> functions = new ArrayList<>();
 
-  /** For each loop that is being written, the jumps that leave it. */
+  /** For each enclosing loop, its unpatched exit jumps. */
   private final List<List<Integer>> breaks = new ArrayList<>();
 
   FunctionWriter(
-      String source, ChunkCost cost, Tree.Function tree, @Nullable FunctionWriter around) {
+      String source, ChunkCost cost, Tree.Function tree, @Nullable FunctionWriter enclosing) {
     this.source = source;
     this.cost = cost;
     this.tree = tree;
-    this.around = around;
+    this.enclosing = enclosing;
     code = new CodeBuffer(source);
     expressions = new ExpressionWriter(this);
   }
@@ -51,77 +51,77 @@ final class FunctionWriter {
     for (Variable parameter : tree.parameters) {
       parameter.register = code.reserve(1);
     }
-    Variable more = tree.moreTable;
-    if (more != null) {
-      more.register = code.reserve(1);
-      code.add(tree.usesMore ? Op.NIL : Op.MORE_TABLE, more.register, 0, 0);
-      wrap(more);
+    Variable argTable = tree.argTable;
+    if (argTable != null) {
+      argTable.register = code.reserve(1);
+      code.emit(tree.usesVararg ? Op.LOAD_NIL : Op.VARARG_TABLE, argTable.register, 0, 0);
+      boxIfCaptured(argTable);
     }
-    tree.parameters.forEach(this::wrap);
-    code.keep();
+    tree.parameters.forEach(this::boxIfCaptured);
+    code.activateLocals();
     block(tree.body);
     code.line(tree.lastLine);
-    code.add(Op.RETURN, 0, 1, 0);
+    code.emit(Op.RETURN, 0, 1, 0);
     return code.finish(
         tree,
         cost,
         functions.toArray(new FunctionCode[0]),
-        captures.stream().mapToInt(this::foundAround).toArray());
+        upvalues.stream().mapToInt(this::upvalueDescriptor).toArray());
   }
 
-  private int foundAround(Variable variable) {
-    FunctionWriter outer = Objects.requireNonNull(around);
-    return variable.owner == outer.tree ? variable.register : -1 - outer.capture(variable);
+  private int upvalueDescriptor(Variable variable) {
+    FunctionWriter outer = Objects.requireNonNull(enclosing);
+    return variable.owner == outer.tree ? variable.register : -1 - outer.upvalueIndex(variable);
   }
 
-  /** Whether a variable is one of this function. */
+  /** Whether the variable is a local of this function. */
   boolean owns(Variable variable) {
     return variable.owner == tree;
   }
 
-  /** The place of a variable of a function around this one among those that it captures. */
-  int capture(Variable variable) {
-    int place = captures.indexOf(variable);
-    if (place >= 0) {
-      return place;
+  /** Returns the upvalue index of a variable of an enclosing function, adding it if needed. */
+  int upvalueIndex(Variable variable) {
+    int index = upvalues.indexOf(variable);
+    if (index >= 0) {
+      return index;
     }
-    if (captures.size() == MOST_CAPTURES) {
+    if (upvalues.size() == MAX_UPVALUES) {
       throw code.error(
-          "function at line " + tree.firstLine + " has more than " + MOST_CAPTURES + " upvalues");
+          "function at line " + tree.firstLine + " has more than " + MAX_UPVALUES + " upvalues");
     }
-    if (around != null && !around.owns(variable)) {
-      around.capture(variable);
+    if (enclosing != null && !enclosing.owns(variable)) {
+      enclosing.upvalueIndex(variable);
     }
-    captures.add(variable);
-    return captures.size() - 1;
+    upvalues.add(variable);
+    return upvalues.size() - 1;
   }
 
-  /** Writes a function within this one, and answers its place. */
+  /** Compiles a nested function and returns its index. */
   int function(Tree.Function inner) {
     functions.add(new FunctionWriter(source, cost, inner, this).write());
     return functions.size() - 1;
   }
 
-  /** Puts the value of a variable that others capture into a cell. */
-  private void wrap(Variable variable) {
+  /** Moves the value of a captured variable into a cell. */
+  private void boxIfCaptured(Variable variable) {
     if (variable.captured) {
-      code.add(Op.CELL, variable.register, 0, 0);
+      code.emit(Op.NEW_CELL, variable.register, 0, 0);
     }
   }
 
   // ---- statements
 
   private void block(Tree.Block block) {
-    int before = code.kept();
+    int before = code.activeLocals();
     openBlock(block);
     code.release(before);
   }
 
-  /** A block whose variables stay in their registers until the caller releases them. */
+  /** Compiles a block whose variables keep their registers until the caller releases them. */
   private void openBlock(Tree.Block block) {
     for (Tree.Statement statement : block.statements()) {
       statement(statement);
-      code.release(code.kept());
+      code.release(code.activeLocals());
     }
   }
 
@@ -144,131 +144,134 @@ final class FunctionWriter {
       }
       case Tree.While loop -> whileLoop(loop);
       case Tree.Repeat loop -> repeatLoop(loop);
-      case Tree.If choice -> choice(choice);
+      case Tree.If ifStatement -> ifStatement(ifStatement);
       case Tree.NumericFor loop -> numericFor(loop);
       case Tree.GenericFor loop -> genericFor(loop);
-      case Tree.Return back -> {
-        code.line(back.line());
-        expressions.giveBack(back.values());
+      case Tree.Return returnStatement -> {
+        code.line(returnStatement.line());
+        expressions.returnStatement(returnStatement.values());
       }
-      case Tree.Break leave -> {
-        code.line(leave.line());
+      case Tree.Break breakStatement -> {
+        code.line(breakStatement.line());
         breaks.getLast().add(code.jump());
       }
     }
   }
 
-  /** Brings variables into scope whose values lie in registers from here on. */
+  /**
+   * Brings variables into scope; their values are in consecutive registers starting at {@code
+   * first}.
+   */
   private void declare(List<Variable> variables, int first) {
     int register = first;
     for (Variable variable : variables) {
       variable.register = register++;
     }
     code.release(register);
-    code.keep();
-    variables.forEach(this::wrap);
+    code.activateLocals();
+    variables.forEach(this::boxIfCaptured);
   }
 
   private void localFunction(Tree.LocalFunction local) {
     Variable variable = local.variable();
     code.line(local.line());
     variable.register = code.reserve(1);
-    code.keep();
+    code.activateLocals();
     if (variable.captured) {
-      code.add(Op.NIL, variable.register, 0, 0);
-      wrap(variable);
-      int made = code.reserve(1);
-      code.add(Op.CLOSURE, made, 0, function(local.function()));
-      code.add(Op.TO_CELL, variable.register, made, 0);
+      code.emit(Op.LOAD_NIL, variable.register, 0, 0);
+      boxIfCaptured(variable);
+      int closureRegister = code.reserve(1);
+      code.emit(Op.CLOSURE, closureRegister, 0, function(local.function()));
+      code.emit(Op.SET_CELL, variable.register, closureRegister, 0);
     } else {
-      code.add(Op.CLOSURE, variable.register, 0, function(local.function()));
+      code.emit(Op.CLOSURE, variable.register, 0, function(local.function()));
     }
   }
 
-  private void choice(Tree.If choice) {
-    code.line(choice.line());
-    List<Integer> done = new ArrayList<>();
-    int count = choice.conditions().size();
+  private void ifStatement(Tree.If ifStatement) {
+    code.line(ifStatement.line());
+    List<Integer> endJumps = new ArrayList<>();
+    int count = ifStatement.conditions().size();
     for (int i = 0; i < count; i++) {
-      List<Integer> otherwise = new ArrayList<>();
-      expressions.branch(choice.conditions().get(i), false, otherwise);
-      code.release(code.kept());
-      block(choice.blocks().get(i));
-      if (i < choice.blocks().size() - 1) {
-        done.add(code.jump());
+      List<Integer> elseJumps = new ArrayList<>();
+      expressions.branch(ifStatement.conditions().get(i), false, elseJumps);
+      code.release(code.activeLocals());
+      block(ifStatement.blocks().get(i));
+      if (i < ifStatement.blocks().size() - 1) {
+        endJumps.add(code.jump());
       }
-      code.land(otherwise);
+      code.patchToHere(elseJumps);
     }
-    if (choice.blocks().size() > count) {
-      block(choice.blocks().getLast());
+    if (ifStatement.blocks().size() > count) {
+      block(ifStatement.blocks().getLast());
     }
-    code.land(done);
+    code.patchToHere(endJumps);
   }
 
   private void whileLoop(Tree.While loop) {
     code.line(loop.line());
     breaks.add(new ArrayList<>());
-    int start = code.here();
+    int start = code.pc();
     expressions.branch(loop.condition(), false, breaks.getLast());
-    code.release(code.kept());
+    code.release(code.activeLocals());
     block(loop.body());
-    code.jumpBack(Op.REPEAT, 0, 0, start);
-    code.land(breaks.removeLast());
+    code.jumpBack(Op.JUMP_BACK, 0, 0, start);
+    code.patchToHere(breaks.removeLast());
   }
 
   private void repeatLoop(Tree.Repeat loop) {
     code.line(loop.line());
     breaks.add(new ArrayList<>());
-    int start = code.here();
-    int before = code.kept();
+    int start = code.pc();
+    int before = code.activeLocals();
     openBlock(loop.body());
-    List<Integer> leave = breaks.removeLast();
-    expressions.branch(loop.condition(), true, leave);
+    List<Integer> exitJumps = breaks.removeLast();
+    expressions.branch(loop.condition(), true, exitJumps);
     code.release(before);
-    code.jumpBack(Op.REPEAT, 0, 0, start);
-    code.land(leave);
+    code.jumpBack(Op.JUMP_BACK, 0, 0, start);
+    code.patchToHere(exitJumps);
   }
 
   private void numericFor(Tree.NumericFor loop) {
     code.line(loop.line());
-    int before = code.kept();
+    int before = code.activeLocals();
     int counter = code.reserve(1);
-    expressions.into(loop.first(), counter);
-    expressions.into(loop.last(), code.reserve(1));
+    expressions.toRegister(loop.first(), counter);
+    expressions.toRegister(loop.last(), code.reserve(1));
     Tree.Expression step = loop.step();
-    expressions.into(step == null ? new Tree.Number(1) : step, code.reserve(1));
-    code.keep();
-    int prepare = code.here();
-    code.add(Op.FOR, counter, 0, 0);
+    expressions.toRegister(step == null ? new Tree.NumberLiteral(1) : step, code.reserve(1));
+    code.activateLocals();
+    int prepare = code.pc();
+    code.emit(Op.FOR_PREP, counter, 0, 0);
     breaks.add(new ArrayList<>());
-    int start = code.here();
+    int start = code.pc();
     declare(List.of(loop.variable()), code.reserve(1));
     block(loop.body());
-    code.land(prepare);
+    code.patchToHere(prepare);
     code.line(loop.line());
-    code.jumpBack(Op.FOR_NEXT, counter, 0, start);
-    code.land(breaks.removeLast());
+    code.jumpBack(Op.FOR_LOOP, counter, 0, start);
+    code.patchToHere(breaks.removeLast());
     code.release(before);
   }
 
   private void genericFor(Tree.GenericFor loop) {
     code.line(loop.line());
-    int before = code.kept();
+    int before = code.activeLocals();
     int iterator = expressions.list(loop.values(), 3);
     code.release(iterator + 3);
-    code.keep();
+    code.activateLocals();
     int toTest = code.jump();
     breaks.add(new ArrayList<>());
-    int start = code.here();
+    int start = code.pc();
     int count = loop.variables().size();
     int first = code.reserve(Math.max(3, count));
     declare(loop.variables(), first);
     block(loop.body());
-    code.land(List.of(toTest));
+    code.patchToHere(List.of(toTest));
     code.line(loop.line());
-    code.add(Op.EACH, iterator, count, 0);
-    code.jumpBack(Op.EACH_NEXT, iterator, 0, start);
-    code.land(breaks.removeLast());
+    code.emit(Op.GENERIC_FOR_CALL, iterator, count, 0);
+    code.jumpBack(Op.GENERIC_FOR_LOOP, iterator, 0, start);
+    code.patchToHere(breaks.removeLast());
     code.release(before);
   }
 }

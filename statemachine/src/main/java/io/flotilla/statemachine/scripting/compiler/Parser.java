@@ -8,39 +8,39 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a script by recursive descent, as the grammar at the end of the Lua 5.1 manual has it, and
- * finds out which variable each name means. Errors are in Lua's words.
+ * Recursive descent parser for the grammar in the Lua 5.1 reference manual. Also resolves names to
+ * variables. Error messages match Lua's.
  */
 final class Parser {
-  /** How deep blocks, brackets and right-hand operators may nest. Source: seen on Redis. */
-  private static final int DEEPEST = 199;
+  /** Maximum nesting of blocks, parentheses and right operands. Source: observed on Redis. */
+  private static final int MAX_SYNTAX_DEPTH = 199;
 
-  /** Source: the manual's limits, seen on Redis. */
-  private static final int MOST_VARIABLES = 200;
+  /** Source: the manual's limits, observed on Redis. */
+  private static final int MAX_LOCALS = 200;
 
-  private static final int MOST_TARGETS = 198;
+  private static final int MAX_ASSIGNMENT_TARGETS = 198;
 
-  /** How tightly the operators before a sign bind. */
-  private static final int UNARY_PRIORITY = 8;
+  /** Precedence of unary operators. */
+  private static final int UNARY_PRECEDENCE = 8;
 
   private final Scanner scanner;
   private Tree.Function function;
   private int depth;
-  private int loops;
+  private int loopDepth;
 
   private Parser(Scanner scanner) {
     this.scanner = scanner;
     function = new Tree.Function(null, 0);
   }
 
-  /** The tree of a script. */
+  /** Parses a chunk into a syntax tree. */
   static Tree.Function parse(Scanner scanner) {
     Parser parser = new Parser(scanner);
-    parser.function.takesMore = true;
+    parser.function.isVararg = true;
     scanner.advance();
     parser.function.body = parser.block();
-    if (scanner.token != Token.END_OF_TEXT) {
-      throw parser.expected(Token.END_OF_TEXT);
+    if (scanner.token != Token.EOF) {
+      throw parser.expected(Token.EOF);
     }
     parser.function.lastLine = scanner.line;
     return parser.function;
@@ -49,10 +49,10 @@ final class Parser {
   // ---- tokens
 
   private LuaError expected(Token token) {
-    return scanner.errorHere("'" + token.word + "' expected");
+    return scanner.syntaxError("'" + token.spelling + "' expected");
   }
 
-  private boolean takes(Token token) {
+  private boolean accept(Token token) {
     if (scanner.token == token) {
       scanner.advance();
       return true;
@@ -60,29 +60,35 @@ final class Parser {
     return false;
   }
 
-  private void take(Token token) {
-    if (!takes(token)) {
+  private void expect(Token token) {
+    if (!accept(token)) {
       throw expected(token);
     }
   }
 
-  /** Takes what closes something that was opened on a line. */
-  private void close(Token token, Token opening, int line) {
+  /** Consumes the token that closes a construct opened on the given line. */
+  private void expectClosing(Token token, Token opening, int line) {
     if (scanner.token != token && line != scanner.line) {
-      throw scanner.errorHere(
-          "'" + token.word + "' expected (to close '" + opening.word + "' at line " + line + ")");
+      throw scanner.syntaxError(
+          "'"
+              + token.spelling
+              + "' expected (to close '"
+              + opening.spelling
+              + "' at line "
+              + line
+              + ")");
     }
-    take(token);
+    expect(token);
   }
 
   private LuaString name() {
     LuaString name = scanner.content;
-    take(Token.NAME);
+    expect(Token.NAME);
     return name;
   }
 
-  private void enter() {
-    if (++depth > DEEPEST) {
+  private void enterLevel() {
+    if (++depth > MAX_SYNTAX_DEPTH) {
       throw scanner.errorAtLine("chunk has too many syntax levels", scanner.line);
     }
   }
@@ -90,37 +96,37 @@ final class Parser {
   // ---- variables
 
   private Variable declare(LuaString name) {
-    if (++function.variables > MOST_VARIABLES) {
-      throw tooMany(MOST_VARIABLES, "local variables");
+    if (++function.variables > MAX_LOCALS) {
+      throw tooMany(MAX_LOCALS, "local variables");
     }
     Variable variable = new Variable(name, function, function.scope.get(name));
     function.scope.put(name, variable);
     return variable;
   }
 
-  private LuaError tooMany(int limit, String things) {
+  private LuaError tooMany(int limit, String what) {
     String where =
         function.firstLine == 0 ? "main function" : "function at line " + function.firstLine;
-    return scanner.errorAtLine(where + " has more than " + limit + " " + things, scanner.line);
+    return scanner.errorAtLine(where + " has more than " + limit + " " + what, scanner.line);
   }
 
-  private void forget(List<Variable> variables) {
+  private void removeFromScope(List<Variable> variables) {
     for (int i = variables.size() - 1; i >= 0; i--) {
       Variable variable = variables.get(i);
       function.variables--;
-      if (variable.hidden == null) {
+      if (variable.shadowed == null) {
         function.scope.remove(variable.name);
       } else {
-        function.scope.put(variable.name, variable.hidden);
+        function.scope.put(variable.name, variable.shadowed);
       }
     }
   }
 
-  private Tree.Expression named(LuaString name) {
-    for (Tree.Function at = function; at != null; at = at.around) {
-      Variable variable = at.scope.get(name);
+  private Tree.Expression resolve(LuaString name) {
+    for (Tree.Function current = function; current != null; current = current.enclosing) {
+      Variable variable = current.scope.get(name);
       if (variable != null) {
-        variable.captured |= at != function;
+        variable.captured |= current != function;
         return new Tree.Local(variable);
       }
     }
@@ -132,19 +138,19 @@ final class Parser {
   private Tree.Block block() {
     List<Variable> declared = new ArrayList<>();
     Tree.Block block = openBlock(declared);
-    forget(declared);
+    removeFromScope(declared);
     return block;
   }
 
-  /** A block whose variables stay in scope until the caller forgets them. */
+  /** Parses a block whose variables stay in scope until the caller removes them. */
   private Tree.Block openBlock(List<Variable> declared) {
-    enter();
+    enterLevel();
     List<Tree.Statement> statements = new ArrayList<>();
     boolean last = false;
     while (!last && !endsBlock()) {
       last = scanner.token == Token.RETURN || scanner.token == Token.BREAK;
       statements.add(statement(declared));
-      takes(Token.SEMICOLON);
+      accept(Token.SEMICOLON);
     }
     depth--;
     return new Tree.Block(statements);
@@ -152,7 +158,7 @@ final class Parser {
 
   private boolean endsBlock() {
     return switch (scanner.token) {
-      case ELSE, ELSEIF, END, UNTIL, END_OF_TEXT -> true;
+      case ELSE, ELSEIF, END, UNTIL, EOF -> true;
       default -> false;
     };
   }
@@ -164,15 +170,15 @@ final class Parser {
       case WHILE -> {
         scanner.advance();
         Tree.Expression condition = expression();
-        take(Token.DO);
+        expect(Token.DO);
         Tree.Block body = loopBody();
-        close(Token.END, Token.WHILE, line);
+        expectClosing(Token.END, Token.WHILE, line);
         yield new Tree.While(condition, body, line);
       }
       case DO -> {
         scanner.advance();
         Tree.Block body = block();
-        close(Token.END, Token.DO, line);
+        expectClosing(Token.END, Token.DO, line);
         yield body;
       }
       case FOR -> forStatement(line);
@@ -180,7 +186,7 @@ final class Parser {
       case FUNCTION -> functionStatement(line);
       case LOCAL -> {
         scanner.advance();
-        yield takes(Token.FUNCTION)
+        yield accept(Token.FUNCTION)
             ? localFunction(declared, line)
             : localStatement(declared, line);
       }
@@ -191,8 +197,8 @@ final class Parser {
       }
       case BREAK -> {
         scanner.advance();
-        if (loops == 0) {
-          throw scanner.errorHere("no loop to break");
+        if (loopDepth == 0) {
+          throw scanner.syntaxError("no loop to break");
         }
         yield new Tree.Break(line);
       }
@@ -201,9 +207,9 @@ final class Parser {
   }
 
   private Tree.Block loopBody() {
-    loops++;
+    loopDepth++;
     Tree.Block body = block();
-    loops--;
+    loopDepth--;
     return body;
   }
 
@@ -213,71 +219,71 @@ final class Parser {
     do {
       scanner.advance();
       conditions.add(expression());
-      take(Token.THEN);
+      expect(Token.THEN);
       blocks.add(block());
     } while (scanner.token == Token.ELSEIF);
-    if (takes(Token.ELSE)) {
+    if (accept(Token.ELSE)) {
       blocks.add(block());
     }
-    close(Token.END, Token.IF, line);
+    expectClosing(Token.END, Token.IF, line);
     return new Tree.If(conditions, blocks, line);
   }
 
   private Tree.Statement repeatStatement(int line) {
     scanner.advance();
     List<Variable> declared = new ArrayList<>();
-    loops++;
+    loopDepth++;
     Tree.Block body = openBlock(declared);
-    loops--;
-    close(Token.UNTIL, Token.REPEAT, line);
+    loopDepth--;
+    expectClosing(Token.UNTIL, Token.REPEAT, line);
     Tree.Expression condition = expression();
-    forget(declared);
+    removeFromScope(declared);
     return new Tree.Repeat(body, condition, line);
   }
 
   private Tree.Statement forStatement(int line) {
     scanner.advance();
     LuaString first = name();
-    // a loop keeps three values of its own beside its variables
+    // a for loop has three hidden control variables
     function.variables += 3;
     Tree.Statement loop;
     switch (scanner.token) {
       case ASSIGN -> {
         scanner.advance();
         Tree.Expression from = expression();
-        take(Token.COMMA);
+        expect(Token.COMMA);
         Tree.Expression to = expression();
-        Tree.Expression step = takes(Token.COMMA) ? expression() : null;
-        take(Token.DO);
+        Tree.Expression step = accept(Token.COMMA) ? expression() : null;
+        expect(Token.DO);
         List<Variable> variables = List.of(declare(first));
         Tree.Block body = loopBody();
-        forget(variables);
+        removeFromScope(variables);
         loop = new Tree.NumericFor(variables.getFirst(), from, to, step, body, line);
       }
       case COMMA, IN -> {
         List<LuaString> names = new ArrayList<>(List.of(first));
-        while (takes(Token.COMMA)) {
+        while (accept(Token.COMMA)) {
           names.add(name());
         }
-        take(Token.IN);
+        expect(Token.IN);
         List<Tree.Expression> values = expressions();
-        take(Token.DO);
+        expect(Token.DO);
         List<Variable> variables = new ArrayList<>();
         names.forEach(name -> variables.add(declare(name)));
         Tree.Block body = loopBody();
-        forget(variables);
+        removeFromScope(variables);
         loop = new Tree.GenericFor(variables, values, body, line);
       }
-      default -> throw scanner.errorHere("'=' or 'in' expected");
+      default -> throw scanner.syntaxError("'=' or 'in' expected");
     }
     function.variables -= 3;
-    close(Token.END, Token.FOR, line);
+    expectClosing(Token.END, Token.FOR, line);
     return loop;
   }
 
   private Tree.Statement functionStatement(int line) {
     scanner.advance();
-    Tree.Expression target = named(name());
+    Tree.Expression target = resolve(name());
     while (scanner.token == Token.DOT) {
       target = field(target);
     }
@@ -299,11 +305,11 @@ final class Parser {
     List<LuaString> names = new ArrayList<>();
     do {
       names.add(name());
-      if (function.variables + names.size() > MOST_VARIABLES) {
-        throw tooMany(MOST_VARIABLES, "local variables");
+      if (function.variables + names.size() > MAX_LOCALS) {
+        throw tooMany(MAX_LOCALS, "local variables");
       }
-    } while (takes(Token.COMMA));
-    List<Tree.Expression> values = takes(Token.ASSIGN) ? expressions() : List.of();
+    } while (accept(Token.COMMA));
+    List<Tree.Expression> values = accept(Token.ASSIGN) ? expressions() : List.of();
     List<Variable> variables = new ArrayList<>();
     names.forEach(name -> variables.add(declare(name)));
     declared.addAll(variables);
@@ -317,13 +323,13 @@ final class Parser {
     }
     List<Tree.Expression> targets = new ArrayList<>();
     targets.add(assignable(first));
-    while (takes(Token.COMMA)) {
+    while (accept(Token.COMMA)) {
       targets.add(assignable(suffixed()));
-      if (targets.size() > MOST_TARGETS) {
-        throw tooMany(MOST_TARGETS, "variables in assignment");
+      if (targets.size() > MAX_ASSIGNMENT_TARGETS) {
+        throw tooMany(MAX_ASSIGNMENT_TARGETS, "variables in assignment");
       }
     }
-    take(Token.ASSIGN);
+    expect(Token.ASSIGN);
     return new Tree.Assignment(targets, expressions(), line);
   }
 
@@ -333,40 +339,40 @@ final class Parser {
         || target instanceof Tree.Index) {
       return target;
     }
-    throw scanner.errorHere("syntax error");
+    throw scanner.syntaxError("syntax error");
   }
 
   // ---- functions
 
   private Tree.Function body(boolean method, int line) {
     Tree.Function outer = function;
-    int outerLoops = loops;
-    loops = 0;
+    int outerLoopDepth = loopDepth;
+    loopDepth = 0;
     function = new Tree.Function(outer, line);
     if (method) {
       function.parameters.add(declare(LuaString.constant("self")));
     }
-    take(Token.OPEN);
-    if (scanner.token != Token.CLOSE) {
+    expect(Token.LEFT_PAREN);
+    if (scanner.token != Token.RIGHT_PAREN) {
       do {
-        if (takes(Token.MORE)) {
-          function.takesMore = true;
-          function.moreTable = declare(LuaString.constant("arg"));
+        if (accept(Token.ELLIPSIS)) {
+          function.isVararg = true;
+          function.argTable = declare(LuaString.constant("arg"));
         } else if (scanner.token == Token.NAME) {
           function.parameters.add(declare(name()));
         } else {
-          throw scanner.errorHere("<name> or '...' expected");
+          throw scanner.syntaxError("<name> or '...' expected");
         }
-      } while (!function.takesMore && takes(Token.COMMA));
+      } while (!function.isVararg && accept(Token.COMMA));
     }
-    take(Token.CLOSE);
+    expect(Token.RIGHT_PAREN);
     function.body = block();
     function.lastLine = scanner.line;
-    close(Token.END, Token.FUNCTION, line);
-    Tree.Function done = function;
+    expectClosing(Token.END, Token.FUNCTION, line);
+    Tree.Function parsed = function;
     function = outer;
-    loops = outerLoops;
-    return done;
+    loopDepth = outerLoopDepth;
+    return parsed;
   }
 
   // ---- expressions
@@ -375,7 +381,7 @@ final class Parser {
     List<Tree.Expression> all = new ArrayList<>();
     do {
       all.add(expression());
-    } while (takes(Token.COMMA));
+    } while (accept(Token.COMMA));
     return all;
   }
 
@@ -383,29 +389,29 @@ final class Parser {
     return expression(0);
   }
 
-  /** How tightly an operator binds to the left, or 0 for what is none. */
-  private static int priority(Token token) {
+  /** The left precedence of a binary operator, or 0 for any other token. */
+  private static int precedence(Token token) {
     return switch (token) {
       case OR -> 1;
       case AND -> 2;
-      case LESS, GREATER, AT_MOST, AT_LEAST, UNEQUAL, EQUAL -> 3;
+      case LESS, GREATER, LESS_EQUAL, GREATER_EQUAL, NOT_EQUAL, EQUAL -> 3;
       case CONCAT -> 5;
       case PLUS, MINUS -> 6;
-      case TIMES, OVER, MODULO -> 7;
+      case TIMES, DIVIDE, MODULO -> 7;
       case POWER -> 10;
       default -> 0;
     };
   }
 
-  /** Reads operators that bind more tightly than a limit. */
+  /** Parses a subexpression whose operators have a precedence above the limit. */
   private Tree.Expression expression(int limit) {
-    enter();
+    enterLevel();
     Tree.Expression left = unary();
     Token operator = scanner.token;
-    while (priority(operator) > limit) {
+    while (precedence(operator) > limit) {
       scanner.advance();
-      boolean toTheRight = operator == Token.CONCAT || operator == Token.POWER;
-      Tree.Expression right = expression(priority(operator) - (toTheRight ? 1 : 0));
+      boolean rightAssociative = operator == Token.CONCAT || operator == Token.POWER;
+      Tree.Expression right = expression(precedence(operator) - (rightAssociative ? 1 : 0));
       left = combine(operator, left, right);
       operator = scanner.token;
     }
@@ -419,22 +425,22 @@ final class Parser {
       return simple();
     }
     scanner.advance();
-    Tree.Expression operand = expression(UNARY_PRIORITY);
-    Tree.Number number = operator == Token.MINUS ? number(operand) : null;
+    Tree.Expression operand = expression(UNARY_PRECEDENCE);
+    Tree.NumberLiteral number = operator == Token.MINUS ? number(operand) : null;
     return number != null
-        ? new Tree.Number(-number.value())
-        : new Tree.Unary(operator, operand, scanner.lineBefore);
+        ? new Tree.NumberLiteral(-number.value())
+        : new Tree.Unary(operator, operand, scanner.previousLine);
   }
 
   private Tree.Expression combine(Token operator, Tree.Expression left, Tree.Expression right) {
-    int line = scanner.lineBefore;
+    int line = scanner.previousLine;
     return switch (operator) {
       case AND, OR -> {
-        Boolean known = truth(left);
+        Boolean known = constantTruthValue(left);
         boolean isAnd = operator == Token.AND;
         yield known != null && known == isAnd
-            ? new Tree.Enclosed(right)
-            : new Tree.Logic(isAnd, left, right);
+            ? new Tree.Parenthesized(right)
+            : new Tree.Logical(isAnd, left, right);
       }
       case CONCAT -> new Tree.Concat(left, right, line);
       default -> {
@@ -444,28 +450,28 @@ final class Parser {
     };
   }
 
-  /** Whether a constant is true; null for what is known at run time only. */
-  private static @Nullable Boolean truth(Tree.Expression expression) {
+  /** The truth value of a constant; null if it is known only at run time. */
+  private static @Nullable Boolean constantTruthValue(Tree.Expression expression) {
     return switch (expression) {
       case Tree.Nil nil -> false;
-      case Tree.Truth truth -> truth.value();
-      case Tree.Number number -> true;
-      case Tree.Text text -> true;
+      case Tree.BooleanLiteral bool -> bool.value();
+      case Tree.NumberLiteral number -> true;
+      case Tree.StringLiteral text -> true;
       default -> null;
     };
   }
 
-  private static Tree.@Nullable Number number(Tree.Expression expression) {
+  private static Tree.@Nullable NumberLiteral number(Tree.Expression expression) {
     Tree.Expression inner = expression;
-    while (inner instanceof Tree.Enclosed enclosed) {
-      inner = enclosed.inner();
+    while (inner instanceof Tree.Parenthesized parenthesized) {
+      inner = parenthesized.inner();
     }
-    return inner instanceof Tree.Number number ? number : null;
+    return inner instanceof Tree.NumberLiteral number ? number : null;
   }
 
-  /** Computes what is known now, if it is a number. */
+  /** Constant folding; returns null unless the result is a number known at compile time. */
   private static Tree.@Nullable Expression fold(
-      Token operator, Tree.@Nullable Number left, Tree.@Nullable Number right) {
+      Token operator, Tree.@Nullable NumberLiteral left, Tree.@Nullable NumberLiteral right) {
     if (left == null || right == null) {
       return null;
     }
@@ -476,31 +482,31 @@ final class Parser {
           case PLUS -> x + y;
           case MINUS -> x - y;
           case TIMES -> x * y;
-          case OVER -> y == 0 ? Double.NaN : x / y;
+          case DIVIDE -> y == 0 ? Double.NaN : x / y;
           case MODULO -> y == 0 ? Double.NaN : Values.modulo(x, y);
           case POWER -> Values.power(x, y);
           default -> Double.NaN;
         };
-    return Double.isNaN(result) ? null : new Tree.Number(result);
+    return Double.isNaN(result) ? null : new Tree.NumberLiteral(result);
   }
 
   private Tree.Expression simple() {
     int line = scanner.line;
     Tree.Expression value;
     switch (scanner.token) {
-      case NUMBER -> value = new Tree.Number(scanner.number);
-      case STRING -> value = new Tree.Text(scanner.content);
+      case NUMBER -> value = new Tree.NumberLiteral(scanner.number);
+      case STRING -> value = new Tree.StringLiteral(scanner.content);
       case NIL -> value = new Tree.Nil();
-      case TRUE -> value = new Tree.Truth(true);
-      case FALSE -> value = new Tree.Truth(false);
-      case MORE -> {
-        if (!function.takesMore) {
-          throw scanner.errorHere("cannot use '...' outside a vararg function");
+      case TRUE -> value = new Tree.BooleanLiteral(true);
+      case FALSE -> value = new Tree.BooleanLiteral(false);
+      case ELLIPSIS -> {
+        if (!function.isVararg) {
+          throw scanner.syntaxError("cannot use '...' outside a vararg function");
         }
-        function.usesMore = true;
-        value = new Tree.More();
+        function.usesVararg = true;
+        value = new Tree.Vararg();
       }
-      case OPEN_TABLE -> {
+      case LEFT_BRACE -> {
         return table();
       }
       case FUNCTION -> {
@@ -519,27 +525,27 @@ final class Parser {
     Tree.Expression value;
     int line = scanner.line;
     if (scanner.token == Token.NAME) {
-      value = named(name());
-    } else if (takes(Token.OPEN)) {
-      value = new Tree.Enclosed(expression());
-      close(Token.CLOSE, Token.OPEN, line);
+      value = resolve(name());
+    } else if (accept(Token.LEFT_PAREN)) {
+      value = new Tree.Parenthesized(expression());
+      expectClosing(Token.RIGHT_PAREN, Token.LEFT_PAREN, line);
     } else {
-      throw scanner.errorHere("unexpected symbol");
+      throw scanner.syntaxError("unexpected symbol");
     }
     while (true) {
       switch (scanner.token) {
         case DOT -> value = field(value);
-        case OPEN_INDEX -> {
+        case LEFT_BRACKET -> {
           scanner.advance();
           Tree.Expression key = expression();
-          take(Token.CLOSE_INDEX);
-          value = new Tree.Index(value, key, scanner.lineBefore);
+          expect(Token.RIGHT_BRACKET);
+          value = new Tree.Index(value, key, scanner.previousLine);
         }
         case COLON -> {
           scanner.advance();
           value = call(value, name());
         }
-        case OPEN, STRING, OPEN_TABLE -> value = call(value, null);
+        case LEFT_PAREN, STRING, LEFT_BRACE -> value = call(value, null);
         default -> {
           return value;
         }
@@ -550,55 +556,55 @@ final class Parser {
   private Tree.Expression field(Tree.Expression object) {
     scanner.advance();
     LuaString name = name();
-    return new Tree.Index(object, new Tree.Text(name), scanner.lineBefore);
+    return new Tree.Index(object, new Tree.StringLiteral(name), scanner.previousLine);
   }
 
-  private Tree.Expression call(Tree.Expression called, @Nullable LuaString method) {
+  private Tree.Expression call(Tree.Expression callee, @Nullable LuaString method) {
     int line = scanner.line;
     List<Tree.Expression> arguments;
     switch (scanner.token) {
       case STRING -> {
-        arguments = List.of(new Tree.Text(scanner.content));
+        arguments = List.of(new Tree.StringLiteral(scanner.content));
         scanner.advance();
       }
-      case OPEN_TABLE -> arguments = List.of(table());
-      case OPEN -> {
-        if (line != scanner.lineBefore) {
-          throw scanner.errorHere("ambiguous syntax (function call x new statement)");
+      case LEFT_BRACE -> arguments = List.of(table());
+      case LEFT_PAREN -> {
+        if (line != scanner.previousLine) {
+          throw scanner.syntaxError("ambiguous syntax (function call x new statement)");
         }
         scanner.advance();
-        arguments = scanner.token == Token.CLOSE ? List.of() : expressions();
-        close(Token.CLOSE, Token.OPEN, line);
+        arguments = scanner.token == Token.RIGHT_PAREN ? List.of() : expressions();
+        expectClosing(Token.RIGHT_PAREN, Token.LEFT_PAREN, line);
       }
-      default -> throw scanner.errorHere("function arguments expected");
+      default -> throw scanner.syntaxError("function arguments expected");
     }
-    return new Tree.Call(called, method, arguments, line);
+    return new Tree.Call(callee, method, arguments, line);
   }
 
   private Tree.Expression table() {
     int line = scanner.line;
-    take(Token.OPEN_TABLE);
-    List<Tree.Item> items = new ArrayList<>();
-    while (scanner.token != Token.CLOSE_TABLE) {
-      items.add(item());
-      if (!takes(Token.COMMA) && !takes(Token.SEMICOLON)) {
+    expect(Token.LEFT_BRACE);
+    List<Tree.Field> fields = new ArrayList<>();
+    while (scanner.token != Token.RIGHT_BRACE) {
+      fields.add(tableField());
+      if (!accept(Token.COMMA) && !accept(Token.SEMICOLON)) {
         break;
       }
     }
-    close(Token.CLOSE_TABLE, Token.OPEN_TABLE, line);
-    return new Tree.Table(items, line);
+    expectClosing(Token.RIGHT_BRACE, Token.LEFT_BRACE, line);
+    return new Tree.Table(fields, line);
   }
 
-  private Tree.Item item() {
+  private Tree.Field tableField() {
     Tree.Expression key = null;
     if (scanner.token == Token.NAME && scanner.isBeforeAssignment()) {
-      key = new Tree.Text(name());
-      take(Token.ASSIGN);
-    } else if (takes(Token.OPEN_INDEX)) {
+      key = new Tree.StringLiteral(name());
+      expect(Token.ASSIGN);
+    } else if (accept(Token.LEFT_BRACKET)) {
       key = expression();
-      take(Token.CLOSE_INDEX);
-      take(Token.ASSIGN);
+      expect(Token.RIGHT_BRACKET);
+      expect(Token.ASSIGN);
     }
-    return new Tree.Item(key, expression());
+    return new Tree.Field(key, expression());
   }
 }

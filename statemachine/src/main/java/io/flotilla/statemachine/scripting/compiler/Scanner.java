@@ -8,92 +8,92 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Cuts the text of a script into tokens, and says where it stands when something is wrong. */
+/** Lexer: splits source text into tokens and creates syntax errors that include the position. */
 final class Scanner {
   private static final Map<LuaString, Token> RESERVED = new LinkedHashMap<>();
 
   static {
     for (Token token : Token.values()) {
       if (token.isReserved()) {
-        RESERVED.put(LuaString.constant(token.word), token);
+        RESERVED.put(LuaString.constant(token.spelling), token);
       }
     }
   }
 
   private final String source;
   private final byte[] text;
-  private int at;
+  private int position;
   private int start;
 
-  /** What stands here. */
-  Token token = Token.END_OF_TEXT;
+  /** The current token. */
+  Token token = Token.EOF;
 
-  /** The name, or the content of the string, that stands here. */
+  /** The current token's name or string value. */
   LuaString content = LuaString.EMPTY;
 
-  /** The number that stands here. */
+  /** The current token's numeric value. */
   double number;
 
-  /** The line of what stands here. */
+  /** The line of the current token. */
   int line = 1;
 
-  /** The line of what stood before it. */
-  int lineBefore = 1;
+  /** The line of the previous token. */
+  int previousLine = 1;
 
   Scanner(String source, byte[] text) {
     this.source = source;
     this.text = text;
   }
 
-  /** Goes on to the next token. */
+  /** Advances to the next token. */
   void advance() {
-    lineBefore = line;
+    previousLine = line;
     token = scan();
   }
 
-  /** Whether what follows this token is {@code =}, and no comparison. */
+  /** Whether the lookahead token is {@code =} (not {@code ==}). */
   boolean isBeforeAssignment() {
-    int place = at;
-    int lineHere = line;
-    int startHere = start;
-    LuaString contentHere = content;
-    double numberHere = number;
-    boolean yes = scan() == Token.ASSIGN;
-    at = place;
-    line = lineHere;
-    start = startHere;
-    content = contentHere;
-    number = numberHere;
-    return yes;
+    int savedPosition = position;
+    int savedLine = line;
+    int savedStart = start;
+    LuaString savedContent = content;
+    double savedNumber = number;
+    boolean isAssign = scan() == Token.ASSIGN;
+    position = savedPosition;
+    line = savedLine;
+    start = savedStart;
+    content = savedContent;
+    number = savedNumber;
+    return isAssign;
   }
 
-  /** An error at what stands here. */
-  LuaError errorHere(String words) {
-    return error(words, token == Token.END_OF_TEXT ? Token.END_OF_TEXT.word : written());
+  /** Creates a syntax error at the current token. */
+  LuaError syntaxError(String message) {
+    return error(message, token == Token.EOF ? Token.EOF.spelling : lexeme());
   }
 
-  private String written() {
-    String shown = LuaString.of(Arrays.copyOfRange(text, start, at)).toString();
-    boolean control = shown.length() == 1 && shown.charAt(0) < ' ';
-    return control ? "char(" + (int) shown.charAt(0) + ")" : shown;
+  private String lexeme() {
+    String raw = LuaString.of(Arrays.copyOfRange(text, start, position)).toString();
+    boolean control = raw.length() == 1 && raw.charAt(0) < ' ';
+    return control ? "char(" + (int) raw.charAt(0) + ")" : raw;
   }
 
-  private LuaError error(String words, String near) {
-    return errorAtLine(words + " near '" + near + "'", line);
+  private LuaError error(String message, String near) {
+    return errorAtLine(message + " near '" + near + "'", line);
   }
 
-  /** An error that has nothing to do with a token. */
-  LuaError errorAtLine(String words, int number) {
-    return new LuaError(source + ":" + number + ": " + words);
+  /** Creates a syntax error that does not refer to a token. */
+  LuaError errorAtLine(String message, int number) {
+    return new LuaError(source + ":" + number + ": " + message);
   }
 
   private int peek(int ahead) {
-    return at + ahead < text.length ? text[at + ahead] & 0xff : -1;
+    return position + ahead < text.length ? text[position + ahead] & 0xff : -1;
   }
 
-  private boolean takes(int expected) {
+  private boolean accept(int expected) {
     if (peek(0) == expected) {
-      at++;
+      position++;
       return true;
     }
     return false;
@@ -101,33 +101,33 @@ final class Scanner {
 
   private Token scan() {
     while (true) {
-      start = at;
+      start = position;
       int c = peek(0);
       switch (c) {
         case -1 -> {
-          return Token.END_OF_TEXT;
+          return Token.EOF;
         }
         case '\n', '\r' -> newLine();
-        case ' ', '\t', 0x0b, '\f' -> at++;
+        case ' ', '\t', 0x0b, '\f' -> position++;
         case '-' -> {
-          at++;
-          if (!takes('-')) {
+          position++;
+          if (!accept('-')) {
             return Token.MINUS;
           }
           comment();
         }
         default -> {
-          return scanWord(c);
+          return scanToken(c);
         }
       }
     }
   }
 
   private void newLine() {
-    int first = text[at++];
+    int first = text[position++];
     int second = peek(0);
     if ((second == '\n' || second == '\r') && second != first) {
-      at++;
+      position++;
     }
     line++;
   }
@@ -136,56 +136,56 @@ final class Scanner {
     if (peek(0) == '[') {
       int level = bracketLevel();
       if (level >= 0) {
-        longText(level, "unfinished long comment");
+        longString(level, "unfinished long comment");
         return;
       }
     }
     while (peek(0) >= 0 && peek(0) != '\n' && peek(0) != '\r') {
-      at++;
+      position++;
     }
   }
 
-  private Token scanWord(int c) {
-    at++;
+  private Token scanToken(int c) {
+    position++;
     return switch (c) {
-      case '=' -> takes('=') ? Token.EQUAL : Token.ASSIGN;
-      case '<' -> takes('=') ? Token.AT_MOST : Token.LESS;
-      case '>' -> takes('=') ? Token.AT_LEAST : Token.GREATER;
-      case '~' -> takes('=') ? Token.UNEQUAL : Token.OTHER;
+      case '=' -> accept('=') ? Token.EQUAL : Token.ASSIGN;
+      case '<' -> accept('=') ? Token.LESS_EQUAL : Token.LESS;
+      case '>' -> accept('=') ? Token.GREATER_EQUAL : Token.GREATER;
+      case '~' -> accept('=') ? Token.NOT_EQUAL : Token.OTHER;
       case '+' -> Token.PLUS;
       case '*' -> Token.TIMES;
-      case '/' -> Token.OVER;
+      case '/' -> Token.DIVIDE;
       case '%' -> Token.MODULO;
       case '^' -> Token.POWER;
       case '#' -> Token.LENGTH;
-      case '(' -> Token.OPEN;
-      case ')' -> Token.CLOSE;
-      case '{' -> Token.OPEN_TABLE;
-      case '}' -> Token.CLOSE_TABLE;
-      case ']' -> Token.CLOSE_INDEX;
+      case '(' -> Token.LEFT_PAREN;
+      case ')' -> Token.RIGHT_PAREN;
+      case '{' -> Token.LEFT_BRACE;
+      case '}' -> Token.RIGHT_BRACE;
+      case ']' -> Token.RIGHT_BRACKET;
       case ';' -> Token.SEMICOLON;
       case ':' -> Token.COLON;
       case ',' -> Token.COMMA;
       case '"', '\'' -> string(c);
       case '[' -> {
-        at--;
+        position--;
         int level = bracketLevel();
         if (level >= 0) {
-          content = longText(level, "unfinished long string");
+          content = longString(level, "unfinished long string");
           yield Token.STRING;
         }
-        at++;
+        position++;
         if (level == NO_LEVEL) {
-          yield Token.OPEN_INDEX;
+          yield Token.LEFT_BRACKET;
         }
-        while (takes('=')) {
-          // the delimiter that was begun
+        while (accept('=')) {
+          // skip the rest of the incomplete delimiter
         }
-        throw error("invalid long string delimiter", written());
+        throw error("invalid long string delimiter", lexeme());
       }
       case '.' -> {
-        if (takes('.')) {
-          yield takes('.') ? Token.MORE : Token.CONCAT;
+        if (accept('.')) {
+          yield accept('.') ? Token.ELLIPSIS : Token.CONCAT;
         }
         yield isDigit(peek(0)) ? number() : Token.DOT;
       }
@@ -197,9 +197,9 @@ final class Scanner {
           yield Token.OTHER;
         }
         while (isLetter(peek(0)) || isDigit(peek(0))) {
-          at++;
+          position++;
         }
-        content = LuaString.constant(Arrays.copyOfRange(text, start, at));
+        content = LuaString.constant(Arrays.copyOfRange(text, start, position));
         Token reserved = RESERVED.get(content);
         yield reserved == null ? Token.NAME : reserved;
       }
@@ -216,20 +216,20 @@ final class Scanner {
 
   private Token number() {
     while (isDigit(peek(0)) || peek(0) == '.') {
-      at++;
+      position++;
     }
     if ((peek(0) | 0x20) == 'e') {
-      at++;
+      position++;
       if (peek(0) == '+' || peek(0) == '-') {
-        at++;
+        position++;
       }
     }
     while (isLetter(peek(0)) || isDigit(peek(0))) {
-      at++;
+      position++;
     }
-    Double value = NumberText.parse(Arrays.copyOfRange(text, start, at));
+    Double value = NumberText.parse(Arrays.copyOfRange(text, start, position));
     if (value == null) {
-      throw error("malformed number", written());
+      throw error("malformed number", lexeme());
     }
     number = value;
     return Token.NUMBER;
@@ -237,23 +237,23 @@ final class Scanner {
 
   // ---- strings
 
-  /** Not the beginning of a long string. */
+  /** Not an opening long bracket. */
   private static final int NO_LEVEL = -1;
 
-  /** One that ends before its second bracket. */
-  private static final int BROKEN = -2;
+  /** An opening long bracket without its second {@code [}. */
+  private static final int MALFORMED_BRACKET = -2;
 
-  /** The number of equals signs between two opening brackets. */
+  /** The level of a long bracket: the number of equals signs between its two opening brackets. */
   private int bracketLevel() {
     int level = 0;
     while (peek(1 + level) == '=') {
       level++;
     }
-    return peek(1 + level) == '[' ? level : level == 0 ? NO_LEVEL : BROKEN;
+    return peek(1 + level) == '[' ? level : level == 0 ? NO_LEVEL : MALFORMED_BRACKET;
   }
 
-  private LuaString longText(int level, String unfinished) {
-    at += level + 2;
+  private LuaString longString(int level, String unfinishedMessage) {
+    position += level + 2;
     if (peek(0) == '\n' || peek(0) == '\r') {
       newLine();
     }
@@ -261,17 +261,17 @@ final class Scanner {
     while (true) {
       int c = peek(0);
       if (c == -1) {
-        throw error(unfinished, Token.END_OF_TEXT.word);
+        throw error(unfinishedMessage, Token.EOF.spelling);
       }
       if (c == ']' && closes(level)) {
-        at += level + 2;
+        position += level + 2;
         return LuaString.constant(bytes.toByteArray());
       }
       if (c == '\n' || c == '\r') {
         newLine();
         bytes.write('\n');
       } else {
-        at++;
+        position++;
         bytes.write(c);
       }
     }
@@ -288,15 +288,15 @@ final class Scanner {
 
   private Token string(int quote) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    while (!takes(quote)) {
+    while (!accept(quote)) {
       int c = peek(0);
       if (c == -1) {
-        throw error("unfinished string", Token.END_OF_TEXT.word);
+        throw error("unfinished string", Token.EOF.spelling);
       }
       if (c == '\n' || c == '\r') {
-        throw error("unfinished string", written());
+        throw error("unfinished string", lexeme());
       }
-      at++;
+      position++;
       if (c == '\\') {
         escape(bytes);
       } else {
@@ -312,10 +312,10 @@ final class Scanner {
     if (isDigit(c)) {
       int value = 0;
       for (int i = 0; i < 3 && isDigit(peek(0)); i++) {
-        value = value * 10 + text[at++] - '0';
+        value = value * 10 + text[position++] - '0';
       }
       if (value > 255) {
-        throw error("escape sequence too large", written());
+        throw error("escape sequence too large", lexeme());
       }
       bytes.write(value);
       return;
@@ -326,9 +326,9 @@ final class Scanner {
       return;
     }
     if (c == -1) {
-      return; // the string is unfinished, which is told next
+      return; // the caller reports the unfinished string
     }
-    at++;
+    position++;
     bytes.write(
         switch (c) {
           case 'a' -> 7;

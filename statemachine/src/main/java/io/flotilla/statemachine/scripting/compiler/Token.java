@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.scripting.compiler;
 
-/** The kinds of words of the language. */
+/** Token types of the Lua language. */
 enum Token {
   AND("and"),
   BREAK("break"),
@@ -24,27 +24,27 @@ enum Token {
   UNTIL("until"),
   WHILE("while"),
   CONCAT(".."),
-  MORE("..."),
+  ELLIPSIS("..."),
   EQUAL("=="),
-  AT_LEAST(">="),
-  AT_MOST("<="),
-  UNEQUAL("~="),
+  GREATER_EQUAL(">="),
+  LESS_EQUAL("<="),
+  NOT_EQUAL("~="),
   LESS("<"),
   GREATER(">"),
   ASSIGN("="),
   PLUS("+"),
   MINUS("-"),
   TIMES("*"),
-  OVER("/"),
+  DIVIDE("/"),
   MODULO("%"),
   POWER("^"),
   LENGTH("#"),
-  OPEN("("),
-  CLOSE(")"),
-  OPEN_TABLE("{"),
-  CLOSE_TABLE("}"),
-  OPEN_INDEX("["),
-  CLOSE_INDEX("]"),
+  LEFT_PAREN("("),
+  RIGHT_PAREN(")"),
+  LEFT_BRACE("{"),
+  RIGHT_BRACE("}"),
+  LEFT_BRACKET("["),
+  RIGHT_BRACKET("]"),
   SEMICOLON(";"),
   COLON(":"),
   COMMA(","),
@@ -52,18 +52,18 @@ enum Token {
   NUMBER("<number>"),
   NAME("<name>"),
   STRING("<string>"),
-  /** A character that the language has no use for. */
+  /** A character that starts no valid token. */
   OTHER("?"),
-  END_OF_TEXT("<eof>");
+  EOF("<eof>");
 
-  /** How it is written, and how errors name it. */
-  final String word;
+  /** The token's spelling in source code and error messages. */
+  final String spelling;
 
-  Token(String word) {
-    this.word = word;
+  Token(String spelling) {
+    this.spelling = spelling;
   }
 
-  /** Whether it is a word that cannot be a name. */
+  /** Whether the token is a reserved keyword. */
   boolean isReserved() {
     return compareTo(WHILE) <= 0;
   }

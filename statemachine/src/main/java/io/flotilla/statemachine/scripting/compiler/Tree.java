@@ -8,32 +8,32 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A script as the parser has understood it.
+ * Abstract syntax tree of a script.
  *
- * <p>Brackets nest 199 deep at most, so most of a tree may be walked by recursion. Not so what is
- * written one behind the other: {@code a + b + c …}, {@code a.b.c …}, {@code f()()() …}, {@code a
- * and b and c …}. These grow to the left without a limit, and whoever walks them does so in a loop.
+ * <p>Nesting is limited to 199 levels, so most of a tree can be traversed recursively. The
+ * exceptions are left-associative chains: {@code a + b + c …}, {@code a.b.c …}, {@code f()()() …},
+ * {@code a and b and c …}. Their depth is unlimited, so they must be traversed iteratively.
  */
 final class Tree {
   private Tree() {}
 
-  /** What has a value. */
+  /** An expression node. */
   sealed interface Expression {}
 
   record Nil() implements Expression {}
 
-  record Truth(boolean value) implements Expression {}
+  record BooleanLiteral(boolean value) implements Expression {}
 
-  record Number(double value) implements Expression {}
+  record NumberLiteral(double value) implements Expression {}
 
-  record Text(LuaString value) implements Expression {}
+  record StringLiteral(LuaString value) implements Expression {}
 
-  /** {@code ...}. */
-  record More() implements Expression {}
+  /** The vararg expression {@code ...}. */
+  record Vararg() implements Expression {}
 
   record FunctionValue(Function function) implements Expression {}
 
-  /** A local variable, of the function in which it is used or of one around it. */
+  /** A local variable of the current function or an enclosing one. */
   record Local(Variable variable) implements Expression {}
 
   record Global(LuaString name) implements Expression {}
@@ -53,21 +53,21 @@ final class Tree {
   record Concat(Expression left, Expression right, int line) implements Expression {}
 
   /** {@code and}, {@code or}. */
-  record Logic(boolean isAnd, Expression left, Expression right) implements Expression {}
+  record Logical(boolean isAnd, Expression left, Expression right) implements Expression {}
 
   /** {@code not}, {@code -}, {@code #}. */
   record Unary(Token operator, Expression operand, int line) implements Expression {}
 
-  /** {@code (inner)}: one value, where the inner may have many. */
-  record Enclosed(Expression inner) implements Expression {}
+  /** {@code (inner)}: adjusts a multi-valued expression to one value. */
+  record Parenthesized(Expression inner) implements Expression {}
 
-  /** {@code {key = value, value}}. */
-  record Table(List<Item> items, int line) implements Expression {}
+  /** A table constructor: {@code {key = value, value}}. */
+  record Table(List<Field> fields, int line) implements Expression {}
 
-  /** An item of a table; without a key it is the next of 1, 2, 3 …. */
-  record Item(@Nullable Expression key, Expression value) {}
+  /** A field of a table constructor; without a key it gets the next index 1, 2, 3 …. */
+  record Field(@Nullable Expression key, Expression value) {}
 
-  /** What is done. */
+  /** A statement node. */
   sealed interface Statement {}
 
   record Block(List<Statement> statements) implements Statement {}
@@ -86,7 +86,7 @@ final class Tree {
 
   record Repeat(Block body, Expression condition, int line) implements Statement {}
 
-  /** Conditions, each with its block; one block more if there is an {@code else}. */
+  /** Conditions with their blocks, plus one more block if there is an {@code else}. */
   record If(List<Expression> conditions, List<Block> blocks, int line) implements Statement {}
 
   record NumericFor(
@@ -105,29 +105,29 @@ final class Tree {
 
   record Break(int line) implements Statement {}
 
-  /** A function, or a whole script. */
+  /** A function or the main chunk. */
   static final class Function {
-    final @Nullable Function around;
+    final @Nullable Function enclosing;
     final int firstLine;
     final List<Variable> parameters = new ArrayList<>();
-    boolean takesMore;
+    boolean isVararg;
 
-    /** Whether {@code ...} occurs in it. */
-    boolean usesMore;
+    /** Whether the body uses {@code ...}. */
+    boolean usesVararg;
 
-    /** {@code arg}, which a function with {@code ...} has if it does not use that. */
-    @Nullable Variable moreTable;
+    /** The implicit {@code arg} table of a vararg function that does not use {@code ...}. */
+    @Nullable Variable argTable;
 
     Block body = new Block(List.of());
     int lastLine;
 
-    /** The variables in scope, while it is being parsed. */
+    /** The variables in scope during parsing. */
     final Map<LuaString, Variable> scope = new LinkedHashMap<>();
 
     int variables;
 
-    Function(@Nullable Function around, int firstLine) {
-      this.around = around;
+    Function(@Nullable Function enclosing, int firstLine) {
+      this.enclosing = enclosing;
       this.firstLine = firstLine;
     }
   }

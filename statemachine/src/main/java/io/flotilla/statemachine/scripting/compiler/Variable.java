@@ -8,18 +8,18 @@ final class Variable {
   final LuaString name;
   final Tree.Function owner;
 
-  /** The one of the same name that it hides. */
-  final @Nullable Variable hidden;
+  /** The variable of the same name that this one shadows. */
+  final @Nullable Variable shadowed;
 
-  /** Whether a function within its own uses it too: then it lives in a cell. */
+  /** Whether a nested function captures it as an upvalue; if so, it is stored in a cell. */
   boolean captured;
 
-  /** Its register, while its scope is being written. */
+  /** Its register, while code for its scope is being generated. */
   int register = -1;
 
-  Variable(LuaString name, Tree.Function owner, @Nullable Variable hidden) {
+  Variable(LuaString name, Tree.Function owner, @Nullable Variable shadowed) {
     this.name = name;
     this.owner = owner;
-    this.hidden = hidden;
+    this.shadowed = shadowed;
   }
 }

@@ -1,4 +1,4 @@
-/** Turns the text of a script into register code. */
+/** Compiles Lua source to register-based bytecode. */
 @NullMarked
 package io.flotilla.statemachine.scripting.compiler;
 

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.scripting.functions;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.command.Dice;
+import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
@@ -17,38 +17,38 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A library's text, compiled, and the functions that it registers. Immutable; any thread.
+ * A compiled function library and the functions that it registers. Immutable and thread-safe.
  *
- * <p><b>No Lua value outlives a call.</b> Redis runs a library's top level once and keeps its
- * closures, so a function can leave something in a local of the library for the next. Here a
- * replica that was restored from a snapshot, or one that has answered an FCALL_RO, would then
- * differ from the others. So each call runs the top level again. That reaches nothing but {@code
- * redis.register_function} and a few constants, as in Redis, and so always comes to the same.
+ * <p><b>No Lua value outlives an invocation.</b> Redis runs a library's top level once and keeps
+ * its closures, so a function can pass state to the next call through a local of the library. Here
+ * that would make a replica diverge after it was restored from a snapshot or served an FCALL_RO.
+ * Each invocation therefore reruns the top level. As in Redis, the top level can access only {@code
+ * redis.register_function} and a few constants, so its outcome is always the same.
  */
 public final class FunctionLibrary {
   /**
-   * Of the top level, which each call pays for again. Part of what replicas agree on, as is the
-   * next.
+   * Step limit of the top level, which each invocation is charged for again. Must be equal on all
+   * replicas, like the memory limit below.
    */
-  private static final long MOST_STEPS = 1_000_000;
+  private static final long MAX_STEPS = 1_000_000;
 
-  private static final long MOST_BYTES = 16L << 20;
+  private static final long MAX_BYTES = 16L << 20;
 
-  /** All that a top level sees. */
+  /** The globals visible to a library's top level. */
   private static final Globals TOP_LEVEL =
-      LuaEngine.OF_REDIS.only(
+      LuaEngine.REDIS.restrictedTo(
           RedisLibrary.withoutCommands().function("register_function", Registrations::register));
 
   private static final Host UNREACHABLE =
       new Host() {
         @Override
         public Reply call(byte[][] arguments) {
-          throw new IllegalStateException("a library's top level has called a command");
+          throw new IllegalStateException("the top level of a function library called a command");
         }
 
         @Override
-        public Dice dice() {
-          throw new IllegalStateException("a library's top level has thrown dice");
+        public DeterministicRandom random() {
+          throw new IllegalStateException("the top level of a function library used the PRNG");
         }
       };
 
@@ -60,7 +60,7 @@ public final class FunctionLibrary {
   /**
    * Compiles a library and runs its top level.
    *
-   * @throws CommandException in Redis's words if the text is no library
+   * @throws CommandException with Redis's message if the source is not a valid library
    */
   public FunctionLibrary(ByteString text) {
     byte[] bytes = text.toByteArray();
@@ -75,50 +75,52 @@ public final class FunctionLibrary {
 
   private static FunctionCode compile(byte[] lua) {
     try {
-      return LuaEngine.OF_REDIS.compile("user_function", lua);
-    } catch (LuaError wrong) {
-      throw new CommandException("ERR Error compiling function: " + wrong.getMessage());
+      return LuaEngine.REDIS.compile("user_function", lua);
+    } catch (LuaError error) {
+      throw new CommandException("ERR Error compiling function: " + error.getMessage());
     }
   }
 
   private static List<RegisteredFunction> register(FunctionCode code) {
-    String failed = "ERR Error registering functions: ";
-    Budget budget = new Budget(MOST_STEPS, MOST_BYTES);
+    String errorPrefix = "ERR Error registering functions: ";
+    Budget budget = new Budget(MAX_STEPS, MAX_BYTES);
     try {
       return Registrations.all(TOP_LEVEL.start(budget, UNREACHABLE), code);
     } catch (LuaError error) {
-      throw new CommandException(failed + RedisLibrary.errorWords(error));
+      throw new CommandException(errorPrefix + RedisLibrary.errorMessage(error));
     } catch (Overrun overrun) {
       throw new CommandException(
-          failed + "ERR " + (budget.stepsLeft() < 0 ? "FUNCTION LOAD timeout" : overrun.words()));
+          errorPrefix
+              + "ERR "
+              + (budget.stepsLeft() < 0 ? "FUNCTION LOAD timeout" : overrun.message()));
     }
   }
 
-  /** As it was loaded. */
+  /** The source code, as loaded. */
   public ByteString text() {
     return text;
   }
 
-  /** The heap that its compiled code takes. */
+  /** The heap size of the compiled code. */
   public long codeBytes() {
     return code.footprint();
   }
 
-  /** By its first line. */
+  /** The library name from the shebang. */
   public String name() {
     return name;
   }
 
-  /** In the order in which it registers them. */
+  /** The functions in registration order. */
   public List<RegisteredFunction> functions() {
     return functions;
   }
 
   /**
-   * Calls one of its functions.
+   * Calls one of the library's functions.
    *
-   * @throws LuaError if it fails
-   * @throws Overrun if the budget is used up
+   * @throws LuaError if the function fails
+   * @throws Overrun if the budget is exhausted
    */
   public Reply call(
       RegisteredFunction function,
@@ -128,7 +130,7 @@ public final class FunctionLibrary {
       List<byte[]> arguments) {
     Interpreter lua = TOP_LEVEL.start(budget, host);
     Object callback = Registrations.callback(lua, code, function);
-    LuaEngine.OF_REDIS.showAll(lua);
+    LuaEngine.REDIS.exposeAllGlobals(lua);
     @Nullable Object[] results =
         lua.run(callback, RedisLibrary.table(budget, keys), RedisLibrary.table(budget, arguments));
     return RedisLibrary.reply(lua, results.length == 0 ? null : results[0]);

@@ -11,12 +11,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Libraries among which no name of a function occurs twice. Immutable; any thread. */
+/** A set of function libraries in which function names are unique. Immutable and thread-safe. */
 public final class LibrarySet {
   /** No libraries. */
   public static final LibrarySet EMPTY = new LibrarySet(List.of());
 
-  /** A function, and the library that has it. */
+  /** A function and its library. */
   public record Found(FunctionLibrary library, RegisteredFunction function) {}
 
   private final SortedMap<String, FunctionLibrary> libraries = new TreeMap<>();
@@ -35,54 +35,54 @@ public final class LibrarySet {
   }
 
   /**
-   * The set of these texts; those that this one has are not compiled again.
+   * Returns the set for these sources, reusing libraries that are already compiled.
    *
-   * @throws CommandException if one is no library, or two have a function of one name
+   * @throws CommandException if a source is not a valid library, or a function name is duplicated
    */
-  public LibrarySet changedTo(List<ByteString> texts) {
-    Map<ByteString, FunctionLibrary> known = new LinkedHashMap<>();
-    libraries.values().forEach(library -> known.put(library.text(), library));
+  public LibrarySet withSources(List<ByteString> texts) {
+    Map<ByteString, FunctionLibrary> compiled = new LinkedHashMap<>();
+    libraries.values().forEach(library -> compiled.put(library.text(), library));
     return new LibrarySet(
-        texts.stream().map(text -> known.computeIfAbsent(text, FunctionLibrary::new)).toList());
+        texts.stream().map(text -> compiled.computeIfAbsent(text, FunctionLibrary::new)).toList());
   }
 
   /**
-   * With these, in the place of any of their names.
+   * Returns a set with these libraries added, replacing any with the same name.
    *
-   * @throws CommandException if two would have a function of one name
+   * @throws CommandException if a function name would be duplicated
    */
-  public LibrarySet with(List<FunctionLibrary> more) {
+  public LibrarySet with(List<FunctionLibrary> added) {
     List<FunctionLibrary> all = new ArrayList<>(libraries.values());
-    all.addAll(more);
+    all.addAll(added);
     return new LibrarySet(all);
   }
 
-  /** Without the library of this name. */
+  /** Returns a set without the named library. */
   public LibrarySet without(String name) {
     return new LibrarySet(all().stream().filter(library -> !library.name().equals(name)).toList());
   }
 
-  /** In the order of their names. */
+  /** All libraries, sorted by name. */
   public List<FunctionLibrary> all() {
     return List.copyOf(libraries.values());
   }
 
-  /** Their texts, in the same order. */
+  /** The source code of all libraries, sorted by library name. */
   public List<ByteString> texts() {
     return all().stream().map(FunctionLibrary::text).toList();
   }
 
-  /** The library of this name, or null. */
+  /** Returns the named library, or null. */
   public @Nullable FunctionLibrary library(String name) {
     return libraries.get(name);
   }
 
-  /** The function of this name in any case, or null. */
+  /** Returns the named function, ignoring case, or null. */
   public @Nullable Found function(byte[] name) {
     return functions.get(RegisteredFunction.key(Ascii.text(name)));
   }
 
-  /** How many functions all have. */
+  /** The total number of functions. */
   public int functionCount() {
     return functions.size();
   }

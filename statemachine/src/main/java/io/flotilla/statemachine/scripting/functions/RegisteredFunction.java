@@ -5,13 +5,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a library has said of one of its functions.
+ * Metadata of a function, as registered by its library.
  *
- * @param place how many the library had registered before it
+ * @param index the zero-based position in registration order
  */
 public record RegisteredFunction(
-    String name, @Nullable String description, Set<ScriptFlag> flags, int place) {
-  /** What a function is found by: its name in any case. */
+    String name, @Nullable String description, Set<ScriptFlag> flags, int index) {
+  /** The lookup key of a function: its name in lower case. */
   static String key(String name) {
     return name.toLowerCase(Locale.ROOT);
   }

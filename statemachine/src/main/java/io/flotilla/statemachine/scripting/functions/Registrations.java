@@ -17,22 +17,26 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** {@code redis.register_function}, and what it has been told while a library's top level ran. */
+/**
+ * Implements {@code redis.register_function} and collects the registrations made by a library's top
+ * level.
+ */
 final class Registrations {
-  /** Redis says "Library" of the names of functions, too. */
+  /** Redis uses "Library" in this message for function names too. */
   static final String BAD_NAME =
       "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
   /**
-   * Of the names and descriptions in one library: they are kept, and a loop could make any amount.
+   * Limit on the names and descriptions of one library: they are retained, and a loop could
+   * generate any amount.
    */
-  private static final int MOST_TEXT_BYTES = 64 << 10;
+  private static final int MAX_TEXT_BYTES = 64 << 10;
 
-  /** Of one library: each call of one makes all again. */
-  private static final int MOST_FUNCTIONS = 1000;
+  /** Limit per library, because each invocation recreates all of its functions. */
+  private static final int MAX_FUNCTIONS = 1000;
 
   private static final int NONE = -1;
-  private static final String IT = "redis.register_function";
+  private static final String REGISTER_FUNCTION = "redis.register_function";
   private static final LuaString NAME = LuaString.constant("function_name");
   private static final LuaString CALLBACK = LuaString.constant("callback");
   private static final LuaString DESCRIPTION = LuaString.constant("description");
@@ -42,98 +46,110 @@ final class Registrations {
   private final Map<String, RegisteredFunction> functions = new LinkedHashMap<>();
   private long textBytes;
   private int count;
-  private int wantedPlace = NONE;
-  private @Nullable Object wanted;
-  private boolean over;
+  private int targetIndex = NONE;
+  private @Nullable Object targetCallback;
+  private boolean finished;
 
-  /** Runs a library's top level for the first time; its functions, checked. */
+  /** Runs a library's top level for the first time and returns its validated functions. */
   static List<RegisteredFunction> all(Interpreter lua, FunctionCode library) {
     return List.copyOf(run(lua, library, NONE).functions.values());
   }
 
-  /** Runs it again, with the same outcome and so without checks; one function as a Lua value. */
+  /**
+   * Reruns the top level and returns one function as a Lua value. Skips validation because the
+   * outcome is the same.
+   */
   static Object callback(Interpreter lua, FunctionCode library, RegisteredFunction function) {
-    return Objects.requireNonNull(run(lua, library, function.place()).wanted, function.name());
+    return Objects.requireNonNull(
+        run(lua, library, function.index()).targetCallback, function.name());
   }
 
-  private static Registrations run(Interpreter lua, FunctionCode library, int wantedPlace) {
-    Registrations told = lua.state(Registrations.class, Registrations::new);
-    told.wantedPlace = wantedPlace;
+  private static Registrations run(Interpreter lua, FunctionCode library, int targetIndex) {
+    Registrations registrations = lua.state(Registrations.class, Registrations::new);
+    registrations.targetIndex = targetIndex;
     lua.run(lua.load(library));
-    told.over = true;
-    return told;
+    registrations.finished = true;
+    return registrations;
   }
 
-  /** Takes a name and a function, or one table of named arguments. */
+  /** Accepts a name and a function, or one table of named arguments. */
   static void register(Call call) {
-    Registrations told = call.state(Registrations.class, Registrations::new);
-    if (told.over) {
-      throw RedisLibrary.refusal(call, IT + " can only be called on FUNCTION LOAD command");
+    Registrations registrations = call.state(Registrations.class, Registrations::new);
+    if (registrations.finished) {
+      throw RedisLibrary.redisError(
+          call, REGISTER_FUNCTION + " can only be called on FUNCTION LOAD command");
     }
-    if (told.wantedPlace == NONE) {
-      told.add(call, call.count() == 1 ? told.byNames(call) : told.byPlaces(call));
-    } else if (told.wantedPlace == told.count) {
-      told.wanted = call.count() == 1 ? call.table(1).get(CALLBACK) : call.value(2);
+    if (registrations.targetIndex == NONE) {
+      registrations.add(
+          call,
+          call.count() == 1
+              ? registrations.fromNamedArguments(call)
+              : registrations.fromPositionalArguments(call));
+    } else if (registrations.targetIndex == registrations.count) {
+      registrations.targetCallback =
+          call.count() == 1 ? call.table(1).get(CALLBACK) : call.value(2);
     }
-    told.count++;
+    registrations.count++;
   }
 
   private void add(Call call, RegisteredFunction function) {
     textBytes += function.name().length() + Objects.toString(function.description(), "").length();
-    if (count == MOST_FUNCTIONS || textBytes > MOST_TEXT_BYTES) {
-      throw RedisLibrary.refusal(
+    if (count == MAX_FUNCTIONS || textBytes > MAX_TEXT_BYTES) {
+      throw RedisLibrary.redisError(
           call,
           "a library has at most "
-              + MOST_FUNCTIONS
+              + MAX_FUNCTIONS
               + " functions, with "
-              + MOST_TEXT_BYTES
+              + MAX_TEXT_BYTES
               + " bytes of names and descriptions");
     }
-    if (!isName(function.name())) {
-      throw RedisLibrary.refusal(call, BAD_NAME);
+    if (!isValidName(function.name())) {
+      throw RedisLibrary.redisError(call, BAD_NAME);
     }
     if (functions.putIfAbsent(RegisteredFunction.key(function.name()), function) != null) {
-      throw RedisLibrary.refusal(call, "Function already exists in the library");
+      throw RedisLibrary.redisError(call, "Function already exists in the library");
     }
   }
 
-  /** Whether a library or a function may be called so. */
-  static boolean isName(String name) {
+  /** Whether this is a valid library or function name. */
+  static boolean isValidName(String name) {
     return name.matches("[A-Za-z0-9_]+");
   }
 
-  private RegisteredFunction byPlaces(Call call) {
+  private RegisteredFunction fromPositionalArguments(Call call) {
     if (call.count() != 2) {
-      throw RedisLibrary.refusal(call, "wrong number of arguments to " + IT);
+      throw RedisLibrary.redisError(call, "wrong number of arguments to " + REGISTER_FUNCTION);
     }
     String name = text(call, call.value(1), "first argument");
     if (!(call.value(2) instanceof LuaFunction)) {
-      throw RedisLibrary.refusal(call, "second argument to " + IT + " must be a function");
+      throw RedisLibrary.redisError(
+          call, "second argument to " + REGISTER_FUNCTION + " must be a function");
     }
     return new RegisteredFunction(name, null, EnumSet.noneOf(ScriptFlag.class), count);
   }
 
-  private RegisteredFunction byNames(Call call) {
+  private RegisteredFunction fromNamedArguments(Call call) {
     if (!(call.value(1) instanceof LuaTable named)) {
-      throw RedisLibrary.refusal(
+      throw RedisLibrary.redisError(
           call,
           "calling "
-              + IT
+              + REGISTER_FUNCTION
               + " with a single argument is only applicable to Lua table (representing named arguments).");
     }
-    for (int at = named.next(-1); at >= 0; at = named.next(at)) {
-      if (!ARGUMENTS.contains(named.keyAt(at))) {
-        throw RedisLibrary.refusal(call, "unknown argument given to " + IT);
+    for (int position = named.next(-1); position >= 0; position = named.next(position)) {
+      if (!ARGUMENTS.contains(named.keyAt(position))) {
+        throw RedisLibrary.redisError(call, "unknown argument given to " + REGISTER_FUNCTION);
       }
     }
     if (named.get(NAME) == null) {
-      throw RedisLibrary.refusal(call, IT + " must get a function name argument");
+      throw RedisLibrary.redisError(call, REGISTER_FUNCTION + " must get a function name argument");
     }
     if (named.get(CALLBACK) == null) {
-      throw RedisLibrary.refusal(call, IT + " must get a callback argument");
+      throw RedisLibrary.redisError(call, REGISTER_FUNCTION + " must get a callback argument");
     }
     if (!(named.get(CALLBACK) instanceof LuaFunction)) {
-      throw RedisLibrary.refusal(call, "callback argument given to " + IT + " must be a function");
+      throw RedisLibrary.redisError(
+          call, "callback argument given to " + REGISTER_FUNCTION + " must be a function");
     }
     Object description = named.get(DESCRIPTION);
     return new RegisteredFunction(
@@ -143,31 +159,35 @@ final class Registrations {
         count);
   }
 
-  private static String text(Call call, @Nullable Object value, String which) {
-    LuaString text = Values.toText(value);
+  private static String text(Call call, @Nullable Object value, String argumentName) {
+    LuaString text = Values.toLuaString(value);
     if (text == null) {
-      throw RedisLibrary.refusal(call, which + " to " + IT + " must be a string");
+      throw RedisLibrary.redisError(
+          call, argumentName + " to " + REGISTER_FUNCTION + " must be a string");
     }
     return text.toString();
   }
 
-  private static Set<ScriptFlag> flags(Call call, @Nullable Object given) {
+  private static Set<ScriptFlag> flags(Call call, @Nullable Object argument) {
     Set<ScriptFlag> flags = EnumSet.noneOf(ScriptFlag.class);
-    if (given == null) {
+    if (argument == null) {
       return flags;
     }
-    if (!(given instanceof LuaTable words)) {
-      throw RedisLibrary.refusal(
-          call, "flags argument to " + IT + " must be a table representing function flags");
+    if (!(argument instanceof LuaTable flagNames)) {
+      throw RedisLibrary.redisError(
+          call,
+          "flags argument to "
+              + REGISTER_FUNCTION
+              + " must be a table representing function flags");
     }
-    for (int i = 1; words.get(i) != null; i++) {
-      call.steps(ScriptFlag.values().length);
+    for (int i = 1; flagNames.get(i) != null; i++) {
+      call.chargeSteps(ScriptFlag.values().length);
       ScriptFlag flag =
-          words.get(i) instanceof LuaString word
-              ? ScriptFlag.of(word.toString().toLowerCase(Locale.ROOT))
+          flagNames.get(i) instanceof LuaString flagName
+              ? ScriptFlag.of(flagName.toString().toLowerCase(Locale.ROOT))
               : null;
       if (flag == null) {
-        throw RedisLibrary.refusal(call, "unknown flag given");
+        throw RedisLibrary.redisError(call, "unknown flag given");
       }
       flags.add(flag);
     }

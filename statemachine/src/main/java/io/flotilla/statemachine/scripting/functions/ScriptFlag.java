@@ -4,7 +4,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a function, or a script in its first line, says of itself. In the order of Redis's lists.
+ * Flags declared by a function or in a script's shebang, in the order in which Redis lists them.
  */
 public enum ScriptFlag {
   NO_WRITES,
@@ -13,17 +13,17 @@ public enum ScriptFlag {
   NO_CLUSTER,
   ALLOW_CROSS_SLOT_KEYS;
 
-  private final String word = name().toLowerCase(Locale.ROOT).replace('_', '-');
+  private final String flagName = name().toLowerCase(Locale.ROOT).replace('_', '-');
 
-  /** As scripts spell it. */
-  public String word() {
-    return word;
+  /** The flag's name as written in scripts. */
+  public String flagName() {
+    return flagName;
   }
 
-  /** The flag that is spelled so, or null. */
-  static @Nullable ScriptFlag of(String word) {
+  /** Returns the flag with this name, or null. */
+  static @Nullable ScriptFlag of(String flagName) {
     for (ScriptFlag flag : values()) {
-      if (flag.word.equals(word)) {
+      if (flag.flagName.equals(flagName)) {
         return flag;
       }
     }

@@ -10,100 +10,105 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The first line of a library, {@code #!lua name=queues}, or of a script, {@code #!lua
- * flags=no-writes}. What is wrong with one is thrown as a {@link CommandException} in Redis's
- * words.
+ * Parses the first line of a library, {@code #!lua name=queues}, or of a script, {@code #!lua
+ * flags=no-writes}. Throws a {@link CommandException} with Redis's message if the line is invalid.
  */
 public final class Shebang {
-  /** Many times what all options take: the line is read on threads that serve many clients. */
-  private static final int MOST_BYTES = 4096;
+  /**
+   * Far more than all options need. Limited because the line is parsed on threads that serve many
+   * clients.
+   */
+  private static final int MAX_BYTES = 4096;
 
   private static final String NAME = "name=";
   private static final String FLAGS = "flags=";
 
   private Shebang() {}
 
-  /** The flags of a script; null if it has no such line, which is not the same as no flags. */
+  /**
+   * Returns the flags of a script, or null if it has no shebang, which differs from having no
+   * flags.
+   */
   public static @Nullable Set<ScriptFlag> flags(byte[] script) {
-    if (!begins(script)) {
+    if (!hasShebang(script)) {
       return null;
     }
-    List<String> words = words(script, "ERR Invalid script shebang");
-    if (!words.getFirst().equals("#!lua")) {
-      throw new CommandException("ERR Unexpected engine in script shebang: " + words.getFirst());
+    List<String> tokens = tokens(script, "ERR Invalid script shebang");
+    if (!tokens.getFirst().equals("#!lua")) {
+      throw new CommandException("ERR Unexpected engine in script shebang: " + tokens.getFirst());
     }
     Set<ScriptFlag> flags = EnumSet.noneOf(ScriptFlag.class);
-    for (String word : words.subList(1, words.size())) {
-      if (!word.startsWith(FLAGS)) {
-        throw new CommandException("ERR Unknown lua shebang option: " + word);
+    for (String token : tokens.subList(1, tokens.size())) {
+      if (!token.startsWith(FLAGS)) {
+        throw new CommandException("ERR Unknown lua shebang option: " + token);
       }
-      for (String spelled : word.substring(FLAGS.length()).split(",", -1)) {
-        ScriptFlag flag = ScriptFlag.of(spelled);
+      for (String flagName : token.substring(FLAGS.length()).split(",", -1)) {
+        ScriptFlag flag = ScriptFlag.of(flagName);
         if (flag != null) {
           flags.add(flag);
-        } else if (!word.equals(FLAGS)) {
-          throw new CommandException("ERR Unexpected flag in script shebang: " + spelled);
+        } else if (!token.equals(FLAGS)) {
+          throw new CommandException("ERR Unexpected flag in script shebang: " + flagName);
         }
       }
     }
     return flags;
   }
 
-  /** The name that a library gives itself. */
+  /** Returns the name that a library declares. */
   static String libraryName(byte[] library) {
-    if (!begins(library)) {
+    if (!hasShebang(library)) {
       throw new CommandException("ERR Missing library metadata");
     }
-    List<String> words = words(library, "ERR Invalid library metadata");
+    List<String> tokens = tokens(library, "ERR Invalid library metadata");
     String name = null;
-    for (String word : words.subList(1, words.size())) {
-      if (!word.toLowerCase(Locale.ROOT).startsWith(NAME)) {
-        throw new CommandException("ERR Invalid metadata value given: " + word);
+    for (String token : tokens.subList(1, tokens.size())) {
+      if (!token.toLowerCase(Locale.ROOT).startsWith(NAME)) {
+        throw new CommandException("ERR Invalid metadata value given: " + token);
       }
       if (name != null) {
         throw new CommandException(
             "ERR Invalid metadata value, name argument was given multiple times");
       }
-      name = word.substring(NAME.length());
+      name = token.substring(NAME.length());
     }
     if (name == null) {
       throw new CommandException("ERR Library name was not given");
     }
-    if (!Registrations.isName(name)) {
+    if (!Registrations.isValidName(name)) {
       throw new CommandException("ERR " + Registrations.BAD_NAME);
     }
-    String engine = words.getFirst().substring(2);
+    String engine = tokens.getFirst().substring(2);
     if (!engine.equalsIgnoreCase("lua")) {
       throw new CommandException("ERR Engine '" + engine + "' not found");
     }
     return name;
   }
 
-  /** The text with an empty line in the place of such a one, so that lines keep their numbers. */
+  /** Replaces the shebang, if any, with an empty line, which preserves line numbers. */
   public static byte[] strip(byte[] text) {
-    return begins(text) ? Arrays.copyOfRange(text, end(text), text.length) : text;
+    return hasShebang(text) ? Arrays.copyOfRange(text, lineEnd(text), text.length) : text;
   }
 
-  private static boolean begins(byte[] text) {
+  private static boolean hasShebang(byte[] text) {
     return text.length >= 2 && text[0] == '#' && text[1] == '!';
   }
 
-  private static int end(byte[] text) {
-    int end = 0;
-    while (end < text.length && end < MOST_BYTES && text[end] != '\n') {
-      end++;
+  private static int lineEnd(byte[] text) {
+    int lineEnd = 0;
+    while (lineEnd < text.length && lineEnd < MAX_BYTES && text[lineEnd] != '\n') {
+      lineEnd++;
     }
-    return end;
+    return lineEnd;
   }
 
-  /** The line's words, at least one, without the quotes that a value may stand in. */
-  private static List<String> words(byte[] text, String ifEndless) {
-    int end = end(text);
-    if (end == text.length || end == MOST_BYTES) {
-      throw new CommandException(ifEndless);
+  /** Splits the line into at least one token and removes quotes around values. */
+  private static List<String> tokens(byte[] text, String unterminatedError) {
+    int lineEnd = lineEnd(text);
+    if (lineEnd == text.length || lineEnd == MAX_BYTES) {
+      throw new CommandException(unterminatedError);
     }
-    return Arrays.stream(Ascii.text(Arrays.copyOf(text, end)).trim().split("\\s+", -1))
-        .map(word -> word.replaceFirst("^(\\w+=)([\"'])(.*)\\2$", "$1$3"))
+    return Arrays.stream(Ascii.text(Arrays.copyOf(text, lineEnd)).trim().split("\\s+", -1))
+        .map(token -> token.replaceFirst("^(\\w+=)([\"'])(.*)\\2$", "$1$3"))
         .toList();
   }
 }

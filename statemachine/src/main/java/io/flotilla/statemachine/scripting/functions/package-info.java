@@ -1,6 +1,4 @@
-/**
- * Libraries of functions, as FUNCTION LOAD takes them, and the flags that they share with scripts.
- */
+/** Function libraries as loaded by FUNCTION LOAD, and the flags that they share with scripts. */
 @NullMarked
 package io.flotilla.statemachine.scripting.functions;
 

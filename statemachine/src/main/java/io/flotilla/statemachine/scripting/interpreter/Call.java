@@ -10,22 +10,22 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One call of a library's function: its arguments, its results, what it pays, and how it fails.
- * {@link Library} tells how all of it is used.
+ * Context of one library function call: arguments, results, budget charges and errors. See {@link
+ * Library} for usage.
  *
- * <p>Arguments lie on the stack of the coroutine; results are put behind them. The object is valid
+ * <p>Arguments are on the coroutine's stack, and results are pushed after them. The object is valid
  * until the function returns.
  */
-@SuppressWarnings("ReferenceEquality") // a mark, and what is equal to nothing but itself
+@SuppressWarnings("ReferenceEquality") // sentinel and identity comparisons
 public final class Call {
   private final Interpreter interpreter;
   private final Budget budget;
   private Coroutine coroutine;
   private int first;
   private int count;
-  private int given;
+  private int resultCount;
 
-  /** Whether Lua code called, and not a library such as {@code pcall}. */
+  /** Whether the caller is Lua code rather than a library function such as {@code pcall}. */
   private boolean fromLua;
 
   Call(Interpreter interpreter, Coroutine coroutine) {
@@ -34,25 +34,25 @@ public final class Call {
     budget = interpreter.budget();
   }
 
-  /** Begins a call whose arguments lie at these places. */
-  Call begin(Coroutine on, int firstArgument, int arguments, boolean calledFromLua) {
-    coroutine = on;
+  /** Starts a call whose arguments are at these stack indexes. */
+  Call begin(Coroutine thread, int firstArgument, int arguments, boolean calledFromLua) {
+    coroutine = thread;
     first = firstArgument;
     count = arguments;
-    given = 0;
+    resultCount = 0;
     fromLua = calledFromLua;
-    on.top = firstArgument + arguments;
+    thread.top = firstArgument + arguments;
     return this;
   }
 
-  /** Where the results lie. */
-  int results() {
+  /** The stack index of the first result. */
+  int firstResult() {
     return first + count;
   }
 
-  /** How many results there are. */
-  int given() {
-    return given;
+  /** The number of results. */
+  int resultCount() {
+    return resultCount;
   }
 
   boolean isFromLua() {
@@ -66,37 +66,37 @@ public final class Call {
     return count;
   }
 
-  /** An argument as it is; nil if there are fewer. */
+  /** Returns an argument unconverted; nil if it is absent. */
   public @Nullable Object value(int index) {
     return index <= count ? coroutine.get(first + index - 1) : null;
   }
 
-  /** An argument that may be nil, but must be there. */
-  public @Nullable Object any(int index) {
+  /** Returns an argument that may be nil but must be present. */
+  public @Nullable Object checkAny(int index) {
     if (index > count) {
       throw badArgument(index, "value expected");
     }
     return value(index);
   }
 
-  /** Whether an argument is nil or not there. */
+  /** Whether an argument is nil or absent. */
   public boolean isNil(int index) {
     return index > count || coroutine.values[first + index - 1] == null;
   }
 
-  /** Whether a condition would take an argument for true. */
+  /** Whether an argument is true in a condition. */
   public boolean isTrue(int index) {
     return Values.isTrue(value(index));
   }
 
-  /** A number, or text that spells one. */
+  /** Returns a number argument, coercing a numeric string. */
   public double number(int index) {
     if (index <= count && coroutine.values[first + index - 1] == Coroutine.NUMBER) {
       return coroutine.numbers[first + index - 1];
     }
     Object value = value(index);
     if (value instanceof LuaString text) {
-      budget.stepsForBytes(text.length());
+      budget.chargeStepsForBytes(text.length());
     }
     Double number = Values.toNumber(value);
     if (number == null) {
@@ -105,36 +105,36 @@ public final class Call {
     return number;
   }
 
-  /** A number, or this one for nil. */
-  public double number(int index, double otherwise) {
-    return isNil(index) ? otherwise : number(index);
+  /** Returns a number argument, or the default for nil. */
+  public double number(int index, double defaultValue) {
+    return isNil(index) ? defaultValue : number(index);
   }
 
-  /** A number cut to 64 bits. */
+  /** Returns a number argument truncated to a 64-bit integer. */
   public long integer(int index) {
     return Values.toLong(number(index));
   }
 
-  /** A number cut to 64 bits, or this one for nil. */
-  public long integer(int index, long otherwise) {
-    return isNil(index) ? otherwise : integer(index);
+  /** Returns a number argument truncated to a 64-bit integer, or the default for nil. */
+  public long integer(int index, long defaultValue) {
+    return isNil(index) ? defaultValue : integer(index);
   }
 
-  /** A string, or a number as text. */
+  /** Returns a string argument, coercing a number. */
   public LuaString string(int index) {
-    LuaString text = Values.toText(value(index));
+    LuaString text = Values.toLuaString(value(index));
     if (text == null) {
       throw wrongType(index, "string");
     }
     return text;
   }
 
-  /** A string or a number as text, or this one for nil. */
-  public LuaString string(int index, LuaString otherwise) {
-    return isNil(index) ? otherwise : string(index);
+  /** Returns a string argument, coercing a number, or the default for nil. */
+  public LuaString string(int index, LuaString defaultValue) {
+    return isNil(index) ? defaultValue : string(index);
   }
 
-  /** A table. */
+  /** Returns a table argument. */
   public LuaTable table(int index) {
     if (value(index) instanceof LuaTable table) {
       return table;
@@ -142,7 +142,7 @@ public final class Call {
     throw wrongType(index, "table");
   }
 
-  /** A function. */
+  /** Returns a function argument. */
   public LuaFunction function(int index) {
     if (value(index) instanceof LuaFunction function) {
       return function;
@@ -150,8 +150,11 @@ public final class Call {
     throw wrongType(index, "function");
   }
 
-  /** The table, if scripts may change it: each function that writes to a given table asks. */
-  public LuaTable changeable(LuaTable table) {
+  /**
+   * Returns the table, or throws if it is read-only. Required before writing to a table passed by a
+   * script.
+   */
+  public LuaTable checkWritable(LuaTable table) {
     if (table.isReadOnly()) {
       throw new LuaError("Attempt to modify a readonly table");
     }
@@ -160,54 +163,56 @@ public final class Call {
 
   // ---- results
 
-  /** One more result. */
-  public void give(@Nullable Object value) {
-    int place = next();
-    coroutine.set(place, value);
+  /** Pushes a result. */
+  public void push(@Nullable Object value) {
+    int slot = nextResultSlot();
+    coroutine.set(slot, value);
   }
 
-  /** One more result, a number. */
-  public void give(double number) {
-    int place = next();
-    coroutine.values[place] = Coroutine.NUMBER;
-    coroutine.numbers[place] = number;
+  /** Pushes a number result. */
+  public void push(double number) {
+    int slot = nextResultSlot();
+    coroutine.values[slot] = Coroutine.NUMBER;
+    coroutine.numbers[slot] = number;
   }
 
-  /** One more result, a truth value. */
-  public void give(boolean truth) {
-    coroutine.values[next()] = truth;
+  /** Pushes a boolean result. */
+  public void push(boolean value) {
+    coroutine.values[nextResultSlot()] = value;
   }
 
-  /** One more result, a string that is finished now. */
-  public void give(Text text) {
-    give((Object) text.toLuaString());
+  /** Finishes the buffer and pushes it as a string result. */
+  public void push(LuaBuffer buffer) {
+    push((Object) buffer.toLuaString());
   }
 
-  private int next() {
-    int place = first + count + given;
-    if (place >= coroutine.values.length) {
-      coroutine.room(place + 1);
+  private int nextResultSlot() {
+    int slot = first + count + resultCount;
+    if (slot >= coroutine.values.length) {
+      coroutine.ensureStack(slot + 1);
     }
-    given++;
-    coroutine.top = place + 1;
-    return place;
+    resultCount++;
+    coroutine.top = slot + 1;
+    return slot;
   }
 
   // ---- errors
 
-  /** An error in these words, with the place of the script in front. */
-  public LuaError error(String words) {
-    return new LuaError(where(1) + words);
+  /** Creates an error with this message, prefixed with the script position. */
+  public LuaError error(String message) {
+    return new LuaError(where(1) + message);
   }
 
-  /** The same with words that a script has given. */
-  public LuaError error(LuaString words) {
-    return new LuaError(text(words.length() + 64L).add(where(1)).add(words).toLuaString());
+  /** Creates an error with a message supplied by the script, prefixed with the script position. */
+  public LuaError error(LuaString message) {
+    return new LuaError(newBuffer(message.length() + 64L).add(where(1)).add(message).toLuaString());
   }
 
-  /** {@code bad argument #2 to 'rep' (words)}: the name is the one by which it was called. */
-  public LuaError badArgument(int index, String words) {
-    return interpreter.badArgument(this, index, words);
+  /**
+   * {@code bad argument #2 to 'rep' (message)}, using the name by which the function was called.
+   */
+  public LuaError badArgument(int index, String message) {
+    return interpreter.badArgument(this, index, message);
   }
 
   /** {@code bad argument #2 to 'rep' (number expected, got nil)}. */
@@ -218,114 +223,118 @@ public final class Call {
   }
 
   /**
-   * The place in the script, such as {@code user_script:3: }, or nothing where there is none.
+   * Returns the script position, such as {@code user_script:3: }, or an empty string if there is
+   * none.
    *
-   * @param level 1 for whoever called this function, 2 for whoever called him
+   * @param level 1 for the caller of this function, 2 for its caller
    */
   public String where(int level) {
     return interpreter.where(level, fromLua);
   }
 
-  // ---- paying and making
+  // ---- charging and allocation
 
   /**
-   * Calls an argument with those behind it, and gives its results.
+   * Calls an argument with the remaining arguments and pushes its results.
    *
-   * @return how many there are
+   * @return the number of results
    */
-  int forward(int index) {
-    int slot = first + count + given;
+  int callArgument(int index) {
+    int slot = first + count + resultCount;
     int arguments = Math.max(0, count - index);
-    coroutine.room(slot + arguments + 1);
+    coroutine.ensureStack(slot + arguments + 1);
     if (index <= count) {
       coroutine.move(first + index - 1, slot, arguments + 1);
     } else {
       coroutine.values[slot] = null;
     }
-    int results = interpreter.call(coroutine, slot, arguments, true);
-    given += results;
-    return results;
+    int returned = interpreter.call(coroutine, slot, arguments, true);
+    resultCount += returned;
+    return returned;
   }
 
-  /** Calls an argument without any, and gives its results. */
-  void forwardAlone(int index) {
-    int slot = first + count + given;
-    coroutine.room(slot + 1);
+  /** Calls an argument with no arguments and pushes its results. */
+  void callWithoutArguments(int index) {
+    int slot = first + count + resultCount;
+    coroutine.ensureStack(slot + 1);
     coroutine.move(first + index - 1, slot, 1);
-    given += interpreter.call(coroutine, slot, 0, true);
+    resultCount += interpreter.call(coroutine, slot, 0, true);
   }
 
-  /** Resumes a coroutine with the arguments from one on, and gives what it answers. */
-  void giveResumed(Coroutine on, int from) {
-    int slot = first + count + given;
+  /**
+   * Resumes a coroutine with the arguments starting at {@code from} and pushes what it yields or
+   * returns.
+   */
+  void pushResumeResults(Coroutine thread, int from) {
+    int slot = first + count + resultCount;
     int arguments = Math.max(0, count - from + 1);
-    coroutine.room(slot + arguments);
+    coroutine.ensureStack(slot + arguments);
     coroutine.move(first + from - 1, slot, arguments);
-    given += interpreter.resume(on, slot, arguments);
+    resultCount += interpreter.resume(thread, slot, arguments);
   }
 
-  /** Takes back all results. */
-  void giveNothing() {
-    given = 0;
+  /** Discards all results. */
+  void clearResults() {
+    resultCount = 0;
     coroutine.top = first + count;
   }
 
-  /** Pays for so many small pieces of work, before they are done. */
-  public void steps(long number) {
-    budget.steps(number);
+  /** Charges steps. Call before doing the work. */
+  public void chargeSteps(long number) {
+    budget.chargeSteps(number);
   }
 
-  /** Pays for copying or comparing so many bytes, before it is done. */
-  public void stepsForBytes(long number) {
-    budget.stepsForBytes(number);
+  /** Charges steps for copying or comparing this many bytes. Call before doing the work. */
+  public void chargeStepsForBytes(long number) {
+    budget.chargeStepsForBytes(number);
   }
 
-  /** Pays for memory that neither a table nor a {@link Text} pays for, before it is allocated. */
-  public void bytes(long number) {
-    budget.bytesOfLibrary(number);
+  /** Charges memory that no table or {@link LuaBuffer} accounts for. Call before allocating it. */
+  public void chargeBytes(long number) {
+    budget.chargeLibraryBytes(number);
   }
 
-  /** What the script may still use. */
+  /** The script's remaining budget. */
   public Budget budget() {
     return budget;
   }
 
-  /** A new table with room for so many keys 1, 2, 3 … and so many others. */
-  public LuaTable newTable(int arraySize, int otherKeys) {
-    return new LuaTable(budget, arraySize, otherKeys);
+  /** Creates a table with the given array and hash sizes. */
+  public LuaTable newTable(int arraySize, int hashSize) {
+    return new LuaTable(budget, arraySize, hashSize);
   }
 
-  /** A string to be written, with room for so many bytes at first. */
-  public Text text(long capacity) {
-    return new Text(budget, capacity);
+  /** Creates a string buffer with the given initial capacity in bytes. */
+  public LuaBuffer newBuffer(long capacity) {
+    return new LuaBuffer(budget, capacity);
   }
 
-  // ---- the rest of the world
+  // ---- interpreter and host access
 
   /**
-   * Calls a function, or a value with {@code __call}, and waits for it. A function can neither
-   * yield from there nor recurse for ever: 200 such calls may lie within each other.
+   * Calls a function, or a value with {@code __call}, synchronously. The callee cannot yield, and
+   * such calls nest at most 200 deep.
    *
-   * @return its first result
+   * @return the first result
    */
   public @Nullable Object invoke(@Nullable Object function, @Nullable Object... arguments) {
     return interpreter.invoke(function, arguments);
   }
 
-  /** Like {@link #invoke}, with all results. */
+  /** Like {@link #invoke}, but returns all results. */
   public @Nullable Object[] invokeForAll(@Nullable Object function, @Nullable Object... arguments) {
     return interpreter.invokeForAll(function, arguments);
   }
 
-  /** {@code object[key]}, by {@code __index} where there is one. */
+  /** {@code object[key]}, honoring the {@code __index} metamethod. */
   public @Nullable Object index(@Nullable Object object, @Nullable Object key) {
     return interpreter.semantics().index(object, key);
   }
 
-  /** Whether one value comes before another: by {@code <}, or by a function that says so. */
+  /** Whether one value sorts before another, using the order function or else {@code <}. */
   public boolean isLess(@Nullable LuaFunction order, @Nullable Object one, @Nullable Object other) {
     if (order != null) {
-      return interpreter.test(order, one, other);
+      return interpreter.callComparator(order, one, other);
     }
     if (one instanceof Double a && other instanceof Double b) {
       return a < b;
@@ -333,9 +342,9 @@ public final class Call {
     return interpreter.semantics().less(one, other, false);
   }
 
-  /** What {@code tostring} answers, by {@code __tostring} where there is one. */
-  public @Nullable Object show(@Nullable Object value) {
-    return interpreter.show(value);
+  /** The result of {@code tostring}, honoring the {@code __tostring} metamethod. */
+  public @Nullable Object tostring(@Nullable Object value) {
+    return interpreter.tostring(value);
   }
 
   /** The metatable of any value, or null. */
@@ -349,14 +358,14 @@ public final class Call {
     return metatable == null ? null : metatable.get(event);
   }
 
-  /** The commands and the chance that this script was given. */
+  /** The host, which provides Redis commands and the PRNG. */
   public Host host() {
     return interpreter.host();
   }
 
-  /** What a library keeps for the time of one call of a script; made when first asked for. */
-  public <T> T state(Class<T> kind, Supplier<T> first) {
-    return interpreter.state(kind, first);
+  /** Returns a library's state for this script invocation, creating it on first use. */
+  public <T> T state(Class<T> type, Supplier<T> initializer) {
+    return interpreter.state(type, initializer);
   }
 
   Interpreter interpreter() {

@@ -3,8 +3,8 @@ package io.flotilla.statemachine.scripting.interpreter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A local variable that a function within its function uses too. The compiler knows which ones are;
- * all others live in registers. A loop makes a new cell in each round.
+ * Heap storage for a local variable that a nested function captures as an upvalue. The compiler
+ * identifies these; all other locals stay in registers. Each loop iteration creates a new cell.
  */
 final class Cell {
   static final int FOOTPRINT_BYTES = 32;
@@ -12,10 +12,10 @@ final class Cell {
   @Nullable Object value;
   double number;
 
-  /** The last census that counted it. */
-  int census;
+  /** The last mark epoch that counted it. */
+  int markEpoch;
 
-  /** A variable that begins with what a register holds. */
+  /** Creates a cell with the contents of a register. */
   Cell(@Nullable Object value, double number) {
     this.value = value;
     this.number = number;

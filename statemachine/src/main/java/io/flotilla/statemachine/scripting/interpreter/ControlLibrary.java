@@ -11,26 +11,29 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The functions that steer the interpreter itself: errors and who catches them, coroutines, code
- * that is compiled on the way. Other libraries need none of what these know.
+ * Library functions that need interpreter internals: raising and catching errors, coroutines, and
+ * loading chunks at run time. Other libraries do not need this access.
  */
 final class ControlLibrary {
-  /** {@code next}: loops over a table recognise it, and do without the call. */
+  /** {@code next}. The generic for recognizes it and iterates without a call. */
   static final LibraryFunction.Body NEXT = ControlLibrary::next;
 
-  /** {@code coroutine.yield}: the loop that calls it ends. It is never run. */
+  /**
+   * {@code coroutine.yield}. The dispatch loop exits when it meets this function, instead of
+   * running it.
+   */
   static final LibraryFunction.Body YIELD =
       call -> {
         throw new LuaError("attempt to yield across metamethod/C-call boundary");
       };
 
-  private static final LuaString FAILED_TWICE = LuaString.constant("error in error handling");
+  private static final LuaString ERROR_IN_HANDLER = LuaString.constant("error in error handling");
   private static final LibraryFunction NEXT_OF_PAIRS = LibraryFunction.shared("next", NEXT);
 
-  /** How much of a chunk's name is kept from feature level 3 on; Lua's own limit is 60 bytes. */
+  /** Maximum retained length of a chunk name since feature level 3. Lua's own limit is 60 bytes. */
   private static final int MAX_NAME_BYTES = 128;
 
-  private static final int SHOWN_SOURCE = 63;
+  private static final int MAX_CHUNK_ID_LENGTH = 63;
 
   private static final LuaString ERR = LuaString.constant("err");
 
@@ -49,7 +52,7 @@ final class ControlLibrary {
 
   static Library coroutines() {
     return Library.named("coroutine")
-        .function("create", call -> call.give(create(call)))
+        .function("create", call -> call.push(create(call)))
         .function("resume", ControlLibrary::resume)
         .function("running", ControlLibrary::running)
         .function("status", ControlLibrary::status)
@@ -59,19 +62,19 @@ final class ControlLibrary {
 
   private static void pairs(Call call) {
     LuaTable table = call.table(1);
-    call.give(NEXT_OF_PAIRS);
-    call.give(table);
-    call.give((Object) null);
+    call.push(NEXT_OF_PAIRS);
+    call.push(table);
+    call.push((Object) null);
   }
 
   private static void next(Call call) {
     LuaTable table = call.table(1);
-    int place = table.next(table.placeOf(call.value(2)));
-    if (place < 0) {
-      call.give((Object) null);
+    int position = table.next(table.positionOf(call.value(2)));
+    if (position < 0) {
+      call.push((Object) null);
     } else {
-      call.give(table.keyAt(place));
-      call.give(table.valueAt(place));
+      call.push(table.keyAt(position));
+      call.push(table.valueAt(position));
     }
   }
 
@@ -80,47 +83,51 @@ final class ControlLibrary {
   private static void error(Call call) {
     Object value = call.value(1);
     int level = (int) call.integer(2, 1);
-    LuaString words = Values.toText(value);
-    if (words == null || level <= 0) {
+    LuaString message = Values.toLuaString(value);
+    if (message == null || level <= 0) {
       throw new LuaError(value);
     }
-    throw new LuaError(call.text(0).add(call.where(level)).add(words).toLuaString());
+    throw new LuaError(call.newBuffer(0).add(call.where(level)).add(message).toLuaString());
   }
 
   private static void pcall(Call call) {
-    call.any(1);
-    call.give(true);
-    LuaError error = call.interpreter().attempt(() -> call.forward(1));
+    call.checkAny(1);
+    call.push(true);
+    LuaError error = call.interpreter().protectedCall(() -> call.callArgument(1));
     if (error != null) {
-      call.giveNothing();
-      call.give(false);
-      call.give(caught(error.value()));
+      call.clearResults();
+      call.push(false);
+      call.push(caught(error.value()));
     }
   }
 
-  /** What {@code pcall} shows of an error: of a table such as redis.call raises, its words. */
+  /**
+   * The error value that {@code pcall} returns. For an error table such as redis.call raises, this
+   * is its message.
+   */
   private static @Nullable Object caught(@Nullable Object value) {
-    return value instanceof LuaTable table && table.get(ERR) instanceof LuaString words
-        ? words
+    return value instanceof LuaTable table && table.get(ERR) instanceof LuaString message
+        ? message
         : value;
   }
 
   private static void xpcall(Call call) {
-    call.any(2);
-    call.give(true);
-    LuaError error = call.interpreter().attempt(() -> call.forwardAlone(1));
+    call.checkAny(2);
+    call.push(true);
+    LuaError error = call.interpreter().protectedCall(() -> call.callWithoutArguments(1));
     if (error == null) {
       return;
     }
-    call.giveNothing();
-    call.give(false);
-    @Nullable Object[] answer = new Object[1];
-    LuaError second =
-        call.interpreter().attempt(() -> answer[0] = call.invoke(call.value(2), error.value()));
-    call.give(second == null ? answer[0] : FAILED_TWICE);
+    call.clearResults();
+    call.push(false);
+    @Nullable Object[] handlerResult = new Object[1];
+    LuaError handlerError =
+        call.interpreter()
+            .protectedCall(() -> handlerResult[0] = call.invoke(call.value(2), error.value()));
+    call.push(handlerError == null ? handlerResult[0] : ERROR_IN_HANDLER);
   }
 
-  // ---- code
+  // ---- loading chunks
 
   private static void loadstring(Call call) {
     LuaString text = call.string(1);
@@ -129,45 +136,49 @@ final class ControlLibrary {
 
   private static void load(Call call) {
     Object reader = call.function(1);
-    Text text = call.text(64);
-    while (call.invoke(reader) instanceof LuaString piece && piece.length() > 0) {
-      text.add(piece);
+    LuaBuffer text = call.newBuffer(64);
+    while (call.invoke(reader) instanceof LuaString fragment && fragment.length() > 0) {
+      text.add(fragment);
     }
     compile(call, text.toLuaString(), call.string(2, LuaString.constant("=(load)")));
   }
 
   private static void compile(Call call, LuaString text, LuaString name) {
     boolean metered = call.budget().isMetered();
-    call.steps(text.length() * (long) Compiler.STEPS_A_BYTE);
+    call.chargeSteps(text.length() * (long) Compiler.STEPS_PER_SOURCE_BYTE);
     if (metered && Compiler.isTooLong(text.bytes())) {
-      call.give((Object) null);
-      call.give(LuaString.of(Compiler.TEXT_TOO_LONG));
+      call.push((Object) null);
+      call.push(LuaString.of(Compiler.TEXT_TOO_LONG));
       return;
     }
-    long codeBytes = text.length() * (long) Compiler.BYTES_A_BYTE;
-    call.bytes(metered ? Math.max(codeBytes, Compiler.workingBytes(text.bytes())) : codeBytes);
-    // The code keeps its name, and no census counts that.
+    long codeBytes = text.length() * (long) Compiler.CODE_BYTES_PER_SOURCE_BYTE;
+    call.chargeBytes(
+        metered ? Math.max(codeBytes, Compiler.workingBytes(text.bytes())) : codeBytes);
+    // The code retains its chunk name, which is not counted as live memory.
     int nameLength = metered ? Math.min(name.length(), MAX_NAME_BYTES) : name.length();
-    String source = shown(Ascii.text(Arrays.copyOf(name.bytes(), nameLength)));
+    String source = chunkId(Ascii.text(Arrays.copyOf(name.bytes(), nameLength)));
     try {
-      call.give(call.interpreter().load(Compiler.compileForCall(source, text.bytes())));
+      call.push(call.interpreter().load(Compiler.compileForInvocation(source, text.bytes())));
     } catch (LuaError error) {
-      call.give((Object) null);
-      call.give(error.value());
+      call.push((Object) null);
+      call.push(error.value());
     }
   }
 
-  /** A chunk's name in errors: {@code =name} and {@code @file} as they are, else its first line. */
-  private static String shown(String name) {
+  /**
+   * Formats a chunk name for errors: {@code =name} and {@code @file} without their prefix, anything
+   * else by its first line.
+   */
+  private static String chunkId(String name) {
     if (name.startsWith("=") || name.startsWith("@")) {
       return name.substring(1);
     }
     int end = name.indexOf('\n');
     String line = end < 0 ? name : name.substring(0, end);
-    boolean cut = end >= 0 || line.length() > SHOWN_SOURCE;
+    boolean truncated = end >= 0 || line.length() > MAX_CHUNK_ID_LENGTH;
     return "[string \""
-        + line.substring(0, Math.min(SHOWN_SOURCE, line.length()))
-        + (cut ? "..." : "")
+        + line.substring(0, Math.min(MAX_CHUNK_ID_LENGTH, line.length()))
+        + (truncated ? "..." : "")
         + "\"]";
   }
 
@@ -188,40 +199,40 @@ final class ControlLibrary {
   }
 
   private static void resume(Call call) {
-    Coroutine on = coroutine(call);
-    call.give(true);
+    Coroutine thread = coroutine(call);
+    call.push(true);
     try {
-      call.giveResumed(on, 2);
+      call.pushResumeResults(thread, 2);
     } catch (LuaError error) {
-      call.giveNothing();
-      call.give(false);
-      call.give(error.value());
+      call.clearResults();
+      call.push(false);
+      call.push(error.value());
     }
   }
 
   private static void running(Call call) {
-    Coroutine on = call.interpreter().running();
-    call.give(on.resumer == null ? null : on);
+    Coroutine thread = call.interpreter().running();
+    call.push(thread.resumer == null ? null : thread);
   }
 
   private static void status(Call call) {
-    call.give(coroutine(call).state.word);
+    call.push(coroutine(call).state.statusName);
   }
 
   private static void wrap(Call call) {
-    Coroutine on = create(call);
+    Coroutine thread = create(call);
     Budget budget = call.budget();
-    call.give(new LibraryFunction("wrap", budget, inner -> resumeWrapped(inner, on), on));
+    call.push(new LibraryFunction("wrap", budget, inner -> resumeWrapped(inner, thread), thread));
   }
 
-  private static void resumeWrapped(Call call, Coroutine on) {
+  private static void resumeWrapped(Call call, Coroutine thread) {
     try {
-      call.giveResumed(on, 1);
+      call.pushResumeResults(thread, 1);
     } catch (LuaError error) {
-      LuaString words = Values.toText(error.value());
-      throw words == null
+      LuaString message = Values.toLuaString(error.value());
+      throw message == null
           ? error
-          : new LuaError(call.text(0).add(call.where(1)).add(words).toLuaString());
+          : new LuaError(call.newBuffer(0).add(call.where(1)).add(message).toLuaString());
     }
   }
 }

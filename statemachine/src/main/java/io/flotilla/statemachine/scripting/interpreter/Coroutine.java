@@ -1,61 +1,62 @@
 package io.flotilla.statemachine.scripting.interpreter;
 
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.LuaObject;
 import io.flotilla.statemachine.scripting.values.LuaString;
-import io.flotilla.statemachine.scripting.values.Named;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stack of registers and one of frames: what a script's main part runs on, and each coroutine.
+ * A Lua thread: a register stack and a frame stack. The main chunk and each coroutine run on one.
  *
- * <p>A register is a place in two arrays. {@link #values} holds the value, or, for a number, the
- * mark {@link #NUMBER}; then {@link #numbers} has it. So arithmetic makes no objects.
+ * <p>A register is an index into two parallel arrays. {@link #values} holds the value or, for a
+ * number, the sentinel {@link #NUMBER}, with the number itself in {@link #numbers}. Arithmetic
+ * therefore allocates nothing.
  *
  * <pre>
- *   values   … [function] [arg 1] [arg 2] [local] [temporary] … | registers of what it calls …
+ *   values   … [function] [arg 1] [arg 2] [local] [temporary] … | registers of the callee …
  *   numbers  …            [     ] [     ] [     ] [         ] … |
  *                          ^ base of the frame                  ^ top, as seen by a library
  * </pre>
  *
- * <p>A called function's registers begin at its arguments, where the caller has put them: nothing
- * is copied. Its results go where the function was.
+ * <p>A callee's registers start at its arguments, where the caller stored them, so nothing is
+ * copied. Its results overwrite the function's slot.
  */
-@SuppressWarnings("ReferenceEquality") // a mark, and what is equal to nothing but itself
-public final class Coroutine implements Named {
-  /** In {@link #values}: look into {@link #numbers}. */
+@SuppressWarnings("ReferenceEquality") // sentinel and identity comparisons
+public final class Coroutine implements LuaObject {
+  /** Sentinel in {@link #values}: the value is in {@link #numbers}. */
   static final Object NUMBER = new Object();
 
-  /** As deep as Lua functions may call each other. Source: seen on Redis. */
-  private static final int DEEPEST = 16_382;
+  /** Maximum depth of Lua calls. Source: observed on Redis. */
+  private static final int MAX_CALL_DEPTH = 16_382;
 
-  private static final int FIRST_REGISTERS = 24;
+  private static final int INITIAL_REGISTERS = 24;
   private static final int REGISTER_BYTES = 16;
   private static final int FRAME_BYTES = 64;
 
-  /** Where it stands. */
-  @SuppressWarnings("ImmutableEnumChecker") // a constant's bytes are never changed
+  /** Coroutine status. */
+  @SuppressWarnings("ImmutableEnumChecker") // the bytes of a constant are never modified
   enum State {
-    /** Not begun, or it has yielded. */
+    /** Not started, or yielded. */
     SUSPENDED("suspended"),
-    /** It runs. */
+    /** Running. */
     RUNNING("running"),
-    /** It waits for one that it has resumed. */
+    /** Waiting for a coroutine that it resumed. */
     NORMAL("normal"),
-    /** It has returned or failed. */
+    /** Returned or failed. */
     DEAD("dead");
 
-    final LuaString word;
+    final LuaString statusName;
 
-    State(String word) {
-      this.word = LuaString.constant(word);
+    State(String statusName) {
+      this.statusName = LuaString.constant(statusName);
     }
   }
 
   private final Budget budget;
-  private final int name;
+  private final int objectId;
   @Nullable Object[] values;
   double[] numbers;
   Frame[] frames = {new Frame(), new Frame(), new Frame(), new Frame()};
@@ -63,97 +64,97 @@ public final class Coroutine implements Named {
   /** The number of frames in use. */
   int depth;
 
-  /** The first place that is free for whoever calls from Java. */
+  /** The first free stack slot for calls from Java. */
   int top;
 
   State state = State.SUSPENDED;
 
-  /** Who has resumed it. */
+  /** The coroutine that resumed this one. */
   @Nullable Coroutine resumer;
 
-  /** How many loops of the interpreter are under way on it: it can yield from the first only. */
-  int loops;
+  /** The number of nested dispatch loops running on this thread. Only the outermost can yield. */
+  int loopNesting;
 
-  /** Whether it leaves the loop in order to yield; what it yields lies below {@link #top}. */
+  /** Whether the dispatch loop is exiting to yield; the yielded values end at {@link #top}. */
   boolean yielding;
 
-  /** Where what it yields begins. */
-  int yielded;
+  /** The stack index of the first yielded value. */
+  int yieldBase;
 
-  /** The last census that counted it. */
-  int census;
+  /** The last mark epoch that counted it. */
+  int markEpoch;
 
   Coroutine(Budget budget) {
     this.budget = budget;
-    name = budget.nextName();
-    budget.bytes(FIRST_REGISTERS * REGISTER_BYTES + 4 * FRAME_BYTES);
-    values = new Object[FIRST_REGISTERS];
-    numbers = new double[FIRST_REGISTERS];
+    objectId = budget.nextObjectId();
+    budget.chargeBytes(INITIAL_REGISTERS * REGISTER_BYTES + 4 * FRAME_BYTES);
+    values = new Object[INITIAL_REGISTERS];
+    numbers = new double[INITIAL_REGISTERS];
   }
 
   @Override
-  public int name() {
-    return name;
+  public int objectId() {
+    return objectId;
   }
 
-  /** The value at a place, a number as an object. */
-  @Nullable Object get(int place) {
-    Object value = values[place];
-    return value == NUMBER ? Values.box(numbers[place]) : value;
+  /** Returns the value in a slot, boxing numbers. */
+  @Nullable Object get(int slot) {
+    Object value = values[slot];
+    return value == NUMBER ? Values.box(numbers[slot]) : value;
   }
 
-  /** The library function at a place, where the caller knows that there is one. */
-  LibraryFunction libraryFunction(int place) {
-    return (LibraryFunction) Objects.requireNonNull(values[place]);
+  /** Returns the value in a slot that is known to hold a library function. */
+  LibraryFunction libraryFunction(int slot) {
+    return (LibraryFunction) Objects.requireNonNull(values[slot]);
   }
 
-  /** The string at a place, where the caller knows that there is one. */
-  LuaString text(int place) {
-    return (LuaString) Objects.requireNonNull(values[place]);
+  /** Returns the value in a slot that is known to hold a string. */
+  LuaString string(int slot) {
+    return (LuaString) Objects.requireNonNull(values[slot]);
   }
 
-  /** The cell in a register: the compiler knows that there is one. */
+  /** Casts a register value that the compiler guarantees to be a cell. */
   static Cell cell(@Nullable Object value) {
     return (Cell) Objects.requireNonNull(value);
   }
 
-  /** Puts a value at a place. */
-  void set(int place, @Nullable Object value) {
+  /** Stores a value in a slot. */
+  void set(int slot, @Nullable Object value) {
     if (value instanceof Double number) {
-      values[place] = NUMBER;
-      numbers[place] = number;
+      values[slot] = NUMBER;
+      numbers[slot] = number;
     } else {
-      values[place] = value;
+      values[slot] = value;
     }
   }
 
-  /** Copies places downwards or upwards. */
+  /** Copies slots; the ranges may overlap. */
   void move(int from, int to, int count) {
     System.arraycopy(values, from, values, to, count);
     System.arraycopy(numbers, from, numbers, to, count);
   }
 
-  /** Makes room for so many places. */
-  void room(int places) {
-    if (places > values.length) {
-      int size = Math.max(places, values.length * 2);
-      budget.stepsForBytes((long) size * REGISTER_BYTES);
-      budget.bytes((long) (size - values.length) * REGISTER_BYTES);
+  /** Grows the stack to at least this many slots. */
+  void ensureStack(int slots) {
+    if (slots > values.length) {
+      int size = Math.max(slots, values.length * 2);
+      budget.chargeStepsForBytes((long) size * REGISTER_BYTES);
+      budget.chargeBytes((long) (size - values.length) * REGISTER_BYTES);
       values = Arrays.copyOf(values, size);
       numbers = Arrays.copyOf(numbers, size);
     }
   }
 
-  /** Whether it can take no more frames. */
+  /** Whether the frame stack is full. */
   boolean isFull() {
-    return depth >= DEEPEST;
+    return depth >= MAX_CALL_DEPTH;
   }
 
-  /** The next frame, to be filled in by who calls. */
+  /** Pushes a frame for the caller to initialize. */
   Frame push() {
     if (depth == frames.length) {
-      int size = Math.min(DEEPEST, depth * 2);
-      budget.bytes((long) (size - depth) * FRAME_BYTES);
+      int size = Math.min(MAX_CALL_DEPTH, depth * 2);
+      budget.chargeBytes((long) (size - depth) * FRAME_BYTES);
       frames = Arrays.copyOf(frames, size);
       for (int i = depth; i < size; i++) {
         frames[i] = new Frame();
@@ -162,13 +163,13 @@ public final class Coroutine implements Named {
     return frames[depth++];
   }
 
-  /** What its stacks cost, for the census. */
+  /** The size of both stacks, for live memory accounting. */
   long footprint() {
     return (long) values.length * REGISTER_BYTES + (long) frames.length * FRAME_BYTES;
   }
 
   @Override
   public String toString() {
-    return Values.show(this).toString();
+    return Values.tostring(this).toString();
   }
 }

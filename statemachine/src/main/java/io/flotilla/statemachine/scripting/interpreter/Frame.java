@@ -4,41 +4,41 @@ import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** One call of a Lua function that is under way. Frames are used again and again. */
+/** Activation record of a Lua function call. Frames are reused. */
 final class Frame {
-  /** What runs; null in a frame that was never used. */
+  /** The running closure; null in a frame that was never used. */
   @Nullable Closure closure;
 
-  /** The place in the stack of the function that was called: its results go there. */
+  /** The stack index of the called function, where its results are stored. */
   int function;
 
-  /** The place of the first register. */
+  /** The stack index of the first register. */
   int base;
 
-  /** The next instruction, as of the last time that the loop left the function. */
+  /** The next instruction, saved when the dispatch loop last left this function. */
   int pc;
 
-  /** How many results the caller takes, or -1 for all. */
-  int wanted;
+  /** The number of results that the caller expects, or -1 for all. */
+  int expectedResults;
 
-  /** How many arguments there are beyond the named ones; they lie below {@link #base}. */
-  int extra;
+  /** The number of varargs, which are stored below {@link #base}. */
+  int varargCount;
 
-  /** How many frames this one has taken over by tail calls. */
+  /** The number of frames that this one replaced through tail calls. */
   int tailCalls;
 
-  /** Whether Java called: the loop returns to it when the function returns. */
-  boolean entry;
+  /** Whether the function was called from Java; if so, the dispatch loop exits when it returns. */
+  boolean calledFromJava;
 
-  /** Whether a library function called, such as {@code pcall}. */
-  boolean byLibrary;
+  /** Whether the caller is a library function such as {@code pcall}. */
+  boolean calledByLibrary;
 
-  /** The code that runs. */
+  /** The running function's bytecode. */
   FunctionCode code() {
     return Objects.requireNonNull(closure).code;
   }
 
-  /** The variables that the function has captured. */
+  /** The running function's upvalues. */
   Cell[] cells() {
     return Objects.requireNonNull(closure).cells;
   }

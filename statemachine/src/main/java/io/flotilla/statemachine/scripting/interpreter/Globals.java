@@ -7,88 +7,90 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The globals that each call of a script begins with. The libraries' tables are shared by all
- * calls, and no script can change them; the table of globals itself is copied for each, since a
- * call has its own {@code KEYS} and {@code ARGV}.
+ * The initial global environment of a script invocation. Library tables are read-only and shared by
+ * all invocations. The globals table itself is copied for each, because each has its own {@code
+ * KEYS} and {@code ARGV}.
  */
 public final class Globals {
-  /** Names of tables and functions up to here belong to what is shared. */
-  private static final int SHARED_NAMES = 1 << 12;
+  /** Object IDs up to this value are reserved for shared tables and functions. */
+  private static final int SHARED_OBJECT_IDS = 1 << 12;
 
   /** The global that holds a script's keys. */
   public static final LuaString KEYS = LuaString.constant("KEYS");
 
-  /** The global that holds its other arguments. */
+  /** The global that holds a script's other arguments. */
   public static final LuaString ARGV = LuaString.constant("ARGV");
 
-  private static final LuaString ITSELF = LuaString.constant("_G");
+  private static final LuaString GLOBALS_NAME = LuaString.constant("_G");
 
   private final LuaTable prototype;
   private final LuaTable stringMetatable;
-  private final int lastName;
+  private final int lastObjectId;
 
-  /** Builds the libraries' tables. */
+  /** Builds the library tables. */
   public Globals(List<Library> libraries) {
     Budget budget = Budget.unlimited();
     prototype = new LuaTable(budget);
     ControlLibrary.globals().addTo(prototype, budget);
     ControlLibrary.coroutines().addTo(prototype, budget);
     libraries.forEach(library -> library.addTo(prototype, budget));
-    // A key that was removed keeps its place: without these, each call would lay its copy out anew.
-    List<LuaString> ofEachCall = List.of(ITSELF, KEYS, ARGV);
-    ofEachCall.forEach(name -> prototype.put(name, true));
-    ofEachCall.forEach(name -> prototype.put(name, null));
+    // A removed key keeps its node. Reserving these avoids a rehash of each invocation's copy.
+    List<LuaString> perInvocationNames = List.of(GLOBALS_NAME, KEYS, ARGV);
+    perInvocationNames.forEach(name -> prototype.put(name, true));
+    perInvocationNames.forEach(name -> prototype.put(name, null));
     stringMetatable = new LuaTable(budget);
     stringMetatable.put(Metafields.INDEX, prototype.get(LuaString.constant("string")));
     stringMetatable.readOnly(true);
     LuaTable strict = new LuaTable(budget);
-    strict.put(Metafields.INDEX, new LibraryFunction("__index", budget, Globals::refuseUnknown));
+    strict.put(
+        Metafields.INDEX, new LibraryFunction("__index", budget, Globals::rejectUnknownGlobal));
     prototype.metatable(strict.readOnly(true));
-    lastName = lastName(budget);
+    lastObjectId = lastObjectId(budget);
   }
 
-  private Globals(Globals all, Library only) {
+  private Globals(Globals all, Library library) {
     Budget budget = Budget.unlimited();
-    budget.nameFrom(all.lastName);
+    budget.startObjectIdsAfter(all.lastObjectId);
     prototype = new LuaTable(budget);
     LuaTable strict = all.prototype.metatable();
-    only.addTo(prototype, budget).metatable(strict);
+    library.addTo(prototype, budget).metatable(strict);
     prototype.metatable(strict);
     stringMetatable = all.stringMetatable;
-    lastName = lastName(budget);
+    lastObjectId = lastObjectId(budget);
   }
 
-  private static int lastName(Budget budget) {
-    int name = budget.nextName();
-    if (name > SHARED_NAMES) {
-      throw new IllegalStateException("there are more functions than names for them");
+  private static int lastObjectId(Budget budget) {
+    int id = budget.nextObjectId();
+    if (id > SHARED_OBJECT_IDS) {
+      throw new IllegalStateException("too many shared functions for the reserved object IDs");
     }
-    return name;
+    return id;
   }
 
   /**
-   * Globals with this library alone, in which an unknown field is an error as an unknown global is.
+   * Returns globals with only this library. Reading an unknown field of it is an error, like
+   * reading an unknown global.
    */
-  public Globals only(Library library) {
+  public Globals restrictedTo(Library library) {
     return new Globals(this, library);
   }
 
-  /** Puts these in the place of the globals that a call has begun with. */
-  public void showTo(Interpreter call) {
-    call.globals().become(prototype);
-    call.globals().put(ITSELF, call.globals());
+  /** Replaces the globals of a running invocation with these. */
+  public void installIn(Interpreter interpreter) {
+    interpreter.globals().replaceWith(prototype);
+    interpreter.globals().put(GLOBALS_NAME, interpreter.globals());
   }
 
-  private static void refuseUnknown(Call call) {
+  private static void rejectUnknownGlobal(Call call) {
     @Nullable Object name = call.value(2);
     throw call.error("Script attempted to access nonexistent global variable '" + name + "'");
   }
 
-  /** Begins a call. */
+  /** Starts a script invocation. */
   public Interpreter start(Budget budget, Host host) {
-    budget.nameFrom(SHARED_NAMES);
+    budget.startObjectIdsAfter(SHARED_OBJECT_IDS);
     LuaTable globals = prototype.copy(budget);
-    globals.put(ITSELF, globals);
+    globals.put(GLOBALS_NAME, globals);
     globals.readOnly(true);
     return new Interpreter(budget, globals, stringMetatable, host);
   }

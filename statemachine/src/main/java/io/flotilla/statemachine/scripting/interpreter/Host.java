@@ -1,18 +1,21 @@
 package io.flotilla.statemachine.scripting.interpreter;
 
-import io.flotilla.statemachine.command.Dice;
+import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
 
-/** All that a script can reach outside of itself, for one call. */
+/** A script's only interface to the outside, for one invocation. */
 public interface Host {
-  /** Runs a Redis command, with the same checks as one from a client. */
+  /** Runs a Redis command, with the same checks as for a client's command. */
   Reply call(byte[][] arguments);
 
-  /** Whether the caller's rights allow a command, as a boolean; an error for what is none. */
-  default Reply mayCall(byte[][] arguments) {
+  /**
+   * Returns whether the caller's ACL permissions allow a command, as a boolean; an error if it is
+   * not a command.
+   */
+  default Reply checkPermission(byte[][] arguments) {
     return new Reply.Bool(false);
   }
 
-  /** Chance that every replica throws alike. */
-  Dice dice();
+  /** The PRNG, which yields the same sequence on every replica. */
+  DeterministicRandom random();
 }

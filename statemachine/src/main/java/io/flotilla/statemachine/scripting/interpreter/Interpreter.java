@@ -16,32 +16,32 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One call of a script, from its first instruction to its result: its globals, its budget, its
- * coroutines, and the ways in which Java calls Lua.
+ * State of one script invocation, from its first instruction to its result: globals, budget,
+ * coroutines, and the entry points for calls from Java into Lua.
  *
- * <p><b>Who calls whom.</b> Lua functions that call each other share one {@link Loop}, with their
- * frames on the heap: they may nest thousands deep and need no Java stack. Java's stack grows only
- * where Java stands in between: {@code pcall}, a metamethod, the function given to {@code
- * table.sort} or {@code string.gsub}, a resumed coroutine. Each of these nests by one, and {@value
- * #DEEPEST_NESTING} is the end ("C stack overflow", as in Redis, where it is C's stack). So no
- * script can overflow Java's.
+ * <p><b>Call nesting.</b> Lua functions that call each other share one {@link Loop} and keep their
+ * frames on the heap, so they can nest thousands deep without using the Java stack. The Java stack
+ * grows only when Java code calls back into Lua: {@code pcall}, a metamethod, the function passed
+ * to {@code table.sort} or {@code string.gsub}, or a resumed coroutine. Each adds one nesting
+ * level, up to {@value #MAX_NESTING} ("C stack overflow", as in Redis, where it is the C stack). No
+ * script can therefore overflow the Java stack.
  *
- * <p><b>Errors.</b> {@link LuaError} passes through everything up to the next {@code pcall} or
- * resume, which takes the stacks back to where they were. An {@code Overrun} passes through those
- * too; then this object is done.
+ * <p><b>Errors.</b> A {@link LuaError} propagates to the nearest {@code pcall} or resume, which
+ * unwinds the stacks. A {@link io.flotilla.statemachine.scripting.values.Overrun} propagates
+ * through those too and leaves this object unusable.
  */
 public final class Interpreter {
-  /** How many calls from Java may lie within each other. Source: seen on Redis. */
-  static final int DEEPEST_NESTING = 200;
+  /** Maximum nesting of calls from Java. Source: observed on Redis. */
+  static final int MAX_NESTING = 200;
 
   /** The overhead of calling a library function. */
   private static final int LIBRARY_CALL_STEPS = 2;
 
-  /** The overhead of an error, for each nested call from Java that it leaves. */
+  /** The overhead of an error, per nested call from Java that it unwinds. */
   private static final int UNWINDING_STEPS = 32;
 
-  /** What a number or an address costs as text. */
-  private static final int SHOWN_BYTES = LuaString.OVERHEAD_BYTES + 24;
+  /** Memory charged for converting a number or an address to a string. */
+  private static final int TOSTRING_BYTES = LuaString.OVERHEAD_BYTES + 24;
 
   private final Budget budget;
   private final LuaTable globals;
@@ -52,26 +52,26 @@ public final class Interpreter {
   private final Semantics semantics;
   private final Loop loop;
 
-  /** For each level of nesting the call that is under way there. */
+  /** The active library call at each nesting level. */
   private final List<Call> calls = new ArrayList<>();
 
   private Coroutine running;
   private int nesting;
-  private int censuses;
+  private int markEpoch;
   private @Nullable Object result;
 
   /**
-   * A fresh start.
+   * Creates the state for a new invocation.
    *
-   * @param globals what the script sees; it may be changed by this call only
-   * @param stringMetatable what gives strings their methods
+   * @param globals the script's globals, which only this invocation may modify
+   * @param stringMetatable the metatable that provides string methods
    */
   Interpreter(Budget budget, LuaTable globals, @Nullable LuaTable stringMetatable, Host host) {
     this.budget = budget;
     this.globals = globals;
     this.stringMetatable = stringMetatable;
     this.host = host;
-    budget.countWith(this::countAlive);
+    budget.setLiveMemorySource(this::countLiveBytes);
     main = new Coroutine(budget);
     main.state = Coroutine.State.RUNNING;
     running = main;
@@ -80,31 +80,31 @@ public final class Interpreter {
   }
 
   /**
-   * Runs a compiled script, or any function, and answers its results.
+   * Runs a compiled script, or any function, and returns its results.
    *
-   * @throws LuaError if it fails; it says where the script stood
-   * @throws io.flotilla.statemachine.scripting.values.Overrun if the budget is used up
+   * @throws LuaError if it fails; includes the script position
+   * @throws io.flotilla.statemachine.scripting.values.Overrun if the budget is exhausted
    */
   public @Nullable Object[] run(Object function, @Nullable Object... arguments) {
     try {
       return invokeForAll(function, arguments);
     } catch (LuaError error) {
-      throw located(error);
+      throw withPosition(error);
     }
   }
 
-  /** A compiled chunk as a function of this call. */
+  /** Instantiates a compiled chunk as a closure of this invocation. */
   public Object load(FunctionCode chunk) {
-    budget.bytes(Closure.footprint(0));
+    budget.chargeBytes(Closure.footprint(0));
     return new Closure(chunk, new Cell[0], budget);
   }
 
-  /** The globals of this call: {@code KEYS} and {@code ARGV} are put here before it runs. */
+  /** The globals of this invocation. Set {@code KEYS} and {@code ARGV} here before running it. */
   public LuaTable globals() {
     return globals;
   }
 
-  /** What the script may still use. */
+  /** The script's remaining budget. */
   public Budget budget() {
     return budget;
   }
@@ -121,182 +121,184 @@ public final class Interpreter {
     return running;
   }
 
-  /** What a library keeps for the time of this call; made when first asked for. */
-  public <T> T state(Class<T> kind, Supplier<T> first) {
-    return kind.cast(states.computeIfAbsent(kind, missing -> first.get()));
+  /** Returns a library's state for this invocation, creating it on first use. */
+  public <T> T state(Class<T> type, Supplier<T> initializer) {
+    return type.cast(states.computeIfAbsent(type, missing -> initializer.get()));
   }
 
-  /** Counts the script's result as alive while it is converted to a reply; from level 3 on. */
+  /** Counts the script's result as live while it is converted to a reply. Since feature level 3. */
   public void keepAlive(@Nullable Object value) {
     result = budget.isMetered() ? value : null;
   }
 
-  private long countAlive() {
-    Census census = new Census(budget, ++censuses);
-    census.countAll(globals);
-    census.count(main);
-    census.count(running);
-    census.count(result);
-    return census.bytes();
+  private long countLiveBytes() {
+    LiveMemoryCounter counter = new LiveMemoryCounter(budget, ++markEpoch);
+    counter.countGlobals(globals);
+    counter.count(main);
+    counter.count(running);
+    counter.count(result);
+    return counter.bytes();
   }
 
   // ---- calls from Java
 
   @Nullable Object invoke(@Nullable Object function, @Nullable Object... arguments) {
-    Coroutine on = running;
-    int slot = on.top;
-    int results = call(on, slot, push(on, slot, function, arguments), true);
-    on.top = slot;
-    return results == 0 ? null : on.get(slot);
+    Coroutine thread = running;
+    int slot = thread.top;
+    int results = call(thread, slot, push(thread, slot, function, arguments), true);
+    thread.top = slot;
+    return results == 0 ? null : thread.get(slot);
   }
 
   @Nullable Object[] invokeForAll(@Nullable Object function, @Nullable Object... arguments) {
-    Coroutine on = running;
-    int slot = on.top;
-    int results = call(on, slot, push(on, slot, function, arguments), true);
-    on.top = slot;
-    budget.bytes(8L * results);
+    Coroutine thread = running;
+    int slot = thread.top;
+    int results = call(thread, slot, push(thread, slot, function, arguments), true);
+    thread.top = slot;
+    budget.chargeBytes(8L * results);
     @Nullable Object[] all = new Object[results];
     for (int i = 0; i < results; i++) {
-      all[i] = on.get(slot + i);
+      all[i] = thread.get(slot + i);
     }
     return all;
   }
 
-  /** Calls the handler of a metatable: the language does so, no library. */
-  @Nullable Object callHandler(Object handler, @Nullable Object... arguments) {
-    Coroutine on = running;
-    int slot = on.top;
-    int results = call(on, slot, push(on, slot, handler, arguments), false);
-    on.top = slot;
-    return results == 0 ? null : on.get(slot);
+  /** Calls a metamethod on behalf of the language rather than a library. */
+  @Nullable Object callMetamethod(Object metamethod, @Nullable Object... arguments) {
+    Coroutine thread = running;
+    int slot = thread.top;
+    int results = call(thread, slot, push(thread, slot, metamethod, arguments), false);
+    thread.top = slot;
+    return results == 0 ? null : thread.get(slot);
   }
 
-  /** Whether a function says yes to two values: a sort asks that often. */
-  boolean test(Object function, @Nullable Object one, @Nullable Object other) {
-    Coroutine on = running;
-    int slot = on.top;
-    on.room(slot + 3);
-    on.values[slot] = function;
-    on.set(slot + 1, one);
-    on.set(slot + 2, other);
-    int results = call(on, slot, 2, true);
-    on.top = slot;
-    return results > 0 && on.values[slot] != null && !Boolean.FALSE.equals(on.values[slot]);
+  /**
+   * Calls a function with two values and returns its result as a boolean. Fast path for sorting.
+   */
+  boolean callComparator(Object function, @Nullable Object one, @Nullable Object other) {
+    Coroutine thread = running;
+    int slot = thread.top;
+    thread.ensureStack(slot + 3);
+    thread.values[slot] = function;
+    thread.set(slot + 1, one);
+    thread.set(slot + 2, other);
+    int results = call(thread, slot, 2, true);
+    thread.top = slot;
+    return results > 0 && thread.values[slot] != null && !Boolean.FALSE.equals(thread.values[slot]);
   }
 
   private static int push(
-      Coroutine on, int slot, @Nullable Object function, @Nullable Object[] arguments) {
-    on.room(slot + 1 + arguments.length);
-    on.set(slot, function);
+      Coroutine thread, int slot, @Nullable Object function, @Nullable Object[] arguments) {
+    thread.ensureStack(slot + 1 + arguments.length);
+    thread.set(slot, function);
     for (int i = 0; i < arguments.length; i++) {
-      on.set(slot + 1 + i, arguments[i]);
+      thread.set(slot + 1 + i, arguments[i]);
     }
     return arguments.length;
   }
 
   /**
-   * Calls what lies at a place of the stack, with the arguments behind it. The results lie at that
-   * place afterwards, up to the top.
+   * Calls the value in a stack slot with the arguments after it. The results then occupy that slot
+   * up to the top.
    *
-   * @param byLibrary whether a library function calls, not the language itself
-   * @return how many results there are
+   * @param calledByLibrary whether the caller is a library function rather than the language
+   * @return the number of results
    */
-  int call(Coroutine on, int slot, int arguments, boolean byLibrary) {
-    if (nesting + 1 >= DEEPEST_NESTING) {
-      String words = "C stack overflow";
-      throw new LuaError(byLibrary ? words : where(1, true) + words);
+  int call(Coroutine thread, int slot, int arguments, boolean calledByLibrary) {
+    if (nesting + 1 >= MAX_NESTING) {
+      String message = "C stack overflow";
+      throw new LuaError(calledByLibrary ? message : where(1, true) + message);
     }
     nesting++;
-    int count = callable(on, slot, arguments);
-    if (on.values[slot] instanceof Closure closure) {
-      Frame frame = enter(on, closure, slot, count, -1);
-      frame.entry = true;
-      frame.byLibrary = byLibrary;
-      on.loops++;
-      loop.run(on);
-      on.loops--;
+    int count = resolveCallable(thread, slot, arguments);
+    if (thread.values[slot] instanceof Closure closure) {
+      Frame frame = pushFrame(thread, closure, slot, count, -1);
+      frame.calledFromJava = true;
+      frame.calledByLibrary = calledByLibrary;
+      thread.loopNesting++;
+      loop.run(thread);
+      thread.loopNesting--;
     } else {
-      callLibrary(on, on.libraryFunction(slot), slot, count, !byLibrary);
+      callLibrary(thread, thread.libraryFunction(slot), slot, count, !calledByLibrary);
     }
     nesting--;
-    return on.top - slot;
+    return thread.top - slot;
   }
 
-  /** Puts {@code __call} before a value that is no function. */
-  int callable(Coroutine on, int slot, int arguments) {
-    Object function = on.get(slot);
+  /** Inserts the {@code __call} metamethod before a value that is not a function. */
+  int resolveCallable(Coroutine thread, int slot, int arguments) {
+    Object function = thread.get(slot);
     if (function instanceof Closure || function instanceof LibraryFunction) {
       return arguments;
     }
     LuaTable metatable = metatable(function);
-    Object handler = metatable == null ? null : metatable.get(Metafields.CALL);
-    if (handler instanceof Closure || handler instanceof LibraryFunction) {
-      on.room(slot + arguments + 2);
-      on.move(slot, slot + 1, arguments + 1);
-      on.values[slot] = handler;
+    Object metamethod = metatable == null ? null : metatable.get(Metafields.CALL);
+    if (metamethod instanceof Closure || metamethod instanceof LibraryFunction) {
+      thread.ensureStack(slot + arguments + 2);
+      thread.move(slot, slot + 1, arguments + 1);
+      thread.values[slot] = metamethod;
       return arguments + 1;
     }
     throw new LuaError(
-        where(1, on.depth > 0 && on.top != slot + 1 + arguments)
+        where(1, thread.depth > 0 && thread.top != slot + 1 + arguments)
             + "attempt to call a "
             + Values.type(function)
             + " value");
   }
 
-  /** Makes a frame for a Lua function whose arguments lie behind it. */
-  Frame enter(Coroutine on, Closure closure, int slot, int arguments, int wanted) {
-    if (on.isFull()) {
+  /** Pushes a frame for a Lua function whose arguments follow it on the stack. */
+  Frame pushFrame(Coroutine thread, Closure closure, int slot, int arguments, int expectedResults) {
+    if (thread.isFull()) {
       throw new LuaError(where(1, true) + "stack overflow");
     }
     FunctionCode code = closure.code;
     int base = slot + 1;
-    int extra = 0;
-    if (code.takesMore) {
+    int varargCount = 0;
+    if (code.isVararg) {
       base += arguments;
-      extra = Math.max(0, arguments - code.parameters);
-      on.room(base + code.registers);
+      varargCount = Math.max(0, arguments - code.parameters);
+      thread.ensureStack(base + code.registers);
       for (int i = 0; i < code.parameters; i++) {
         if (i < arguments) {
-          on.move(slot + 1 + i, base + i, 1);
-          on.values[slot + 1 + i] = null;
+          thread.move(slot + 1 + i, base + i, 1);
+          thread.values[slot + 1 + i] = null;
         } else {
-          on.values[base + i] = null;
+          thread.values[base + i] = null;
         }
       }
     } else {
-      on.room(base + code.registers);
+      thread.ensureStack(base + code.registers);
       for (int i = arguments; i < code.parameters; i++) {
-        on.values[base + i] = null;
+        thread.values[base + i] = null;
       }
     }
-    Frame frame = on.push();
+    Frame frame = thread.push();
     frame.closure = closure;
     frame.function = slot;
     frame.base = base;
     frame.pc = 0;
-    frame.wanted = wanted;
-    frame.extra = extra;
+    frame.expectedResults = expectedResults;
+    frame.varargCount = varargCount;
     frame.tailCalls = 0;
-    frame.entry = false;
-    frame.byLibrary = false;
+    frame.calledFromJava = false;
+    frame.calledByLibrary = false;
     return frame;
   }
 
-  /** Runs a library's function; its results lie in its place afterwards, up to the top. */
+  /** Runs a library function. Its results then occupy its slot up to the top. */
   void callLibrary(
-      Coroutine on, LibraryFunction function, int slot, int arguments, boolean fromLua) {
-    budget.overhead(LIBRARY_CALL_STEPS);
-    long building = budget.building();
-    Call call = callHere().begin(on, slot + 1, arguments, fromLua);
+      Coroutine thread, LibraryFunction function, int slot, int arguments, boolean fromLua) {
+    budget.chargeOverhead(LIBRARY_CALL_STEPS);
+    long pendingBytes = budget.pendingBytes();
+    Call call = callAtCurrentLevel().begin(thread, slot + 1, arguments, fromLua);
     function.body.run(call);
-    budget.built(building);
-    int given = call.given();
-    on.move(call.results(), slot, given);
-    on.top = slot + given;
+    budget.restorePendingBytes(pendingBytes);
+    int resultCount = call.resultCount();
+    thread.move(call.firstResult(), slot, resultCount);
+    thread.top = slot + resultCount;
   }
 
-  private Call callHere() {
+  private Call callAtCurrentLevel() {
     while (calls.size() <= nesting) {
       calls.add(new Call(this, main));
     }
@@ -304,117 +306,117 @@ public final class Interpreter {
   }
 
   /**
-   * Runs something, and answers the error with which it failed, or null. Either way the stacks are
-   * as they were.
+   * Runs code in protected mode and returns its error, or null. The stacks are restored in either
+   * case.
    */
-  @Nullable LuaError attempt(Runnable work) {
-    Coroutine on = running;
-    int depth = on.depth;
-    int loops = on.loops;
+  @Nullable LuaError protectedCall(Runnable work) {
+    Coroutine thread = running;
+    int depth = thread.depth;
+    int loopNesting = thread.loopNesting;
     int level = nesting;
-    long building = budget.building();
+    long pendingBytes = budget.pendingBytes();
     try {
       work.run();
       return null;
     } catch (LuaError error) {
-      budget.overhead((long) UNWINDING_STEPS * (1 + nesting - level));
-      located(error);
-      on.depth = depth;
-      on.loops = loops;
+      budget.chargeOverhead((long) UNWINDING_STEPS * (1 + nesting - level));
+      withPosition(error);
+      thread.depth = depth;
+      thread.loopNesting = loopNesting;
       nesting = level;
-      budget.built(building);
-      payForMessage(error);
+      budget.restorePendingBytes(pendingBytes);
+      chargeForMessage(error);
       return error;
     }
   }
 
   /** Charges a caught error's message, which may quote a name of any length. */
-  private void payForMessage(LuaError error) {
+  private void chargeForMessage(LuaError error) {
     if (budget.isMetered() && error.value() instanceof LuaString message) {
-      budget.stepsForBytes(4L * message.length());
-      budget.bytesOfLibrary(LuaString.OVERHEAD_BYTES + message.length());
+      budget.chargeStepsForBytes(4L * message.length());
+      budget.chargeLibraryBytes(LuaString.OVERHEAD_BYTES + message.length());
     }
   }
 
   // ---- coroutines
 
   /**
-   * Resumes a coroutine with the arguments that lie at a place of the running one's stack, and puts
-   * there what it yields or returns.
+   * Resumes a coroutine with arguments from a slot of the running thread's stack, and stores the
+   * yielded or returned values there.
    *
-   * @return how many values there are
-   * @throws LuaError if it cannot be resumed, or if it fails; then it is dead
+   * @return the number of values
+   * @throws LuaError if the coroutine cannot be resumed, or if it fails, which leaves it dead
    */
-  int resume(Coroutine on, int slot, int arguments) {
+  int resume(Coroutine thread, int slot, int arguments) {
     Coroutine from = running;
-    if (on.state != Coroutine.State.SUSPENDED) {
+    if (thread.state != Coroutine.State.SUSPENDED) {
       throw new LuaError(
-          on.state == Coroutine.State.DEAD
+          thread.state == Coroutine.State.DEAD
               ? "cannot resume dead coroutine"
               : "cannot resume non-suspended coroutine");
     }
-    if (nesting >= DEEPEST_NESTING) {
+    if (nesting >= MAX_NESTING) {
       throw new LuaError("C stack overflow");
     }
-    boolean first = on.depth == 0;
-    int target = on.top;
-    on.room(target + arguments + 1);
-    System.arraycopy(from.values, slot, on.values, target, arguments);
-    System.arraycopy(from.numbers, slot, on.numbers, target, arguments);
-    on.top = target + arguments;
+    boolean firstResume = thread.depth == 0;
+    int target = thread.top;
+    thread.ensureStack(target + arguments + 1);
+    System.arraycopy(from.values, slot, thread.values, target, arguments);
+    System.arraycopy(from.numbers, slot, thread.numbers, target, arguments);
+    thread.top = target + arguments;
     int level = nesting;
     nesting++;
     from.state = Coroutine.State.NORMAL;
-    on.state = Coroutine.State.RUNNING;
-    on.resumer = from;
-    running = on;
+    thread.state = Coroutine.State.RUNNING;
+    thread.resumer = from;
+    running = thread;
     try {
-      on.loops = 1;
-      if (first) {
-        begin(on, arguments);
+      thread.loopNesting = 1;
+      if (firstResume) {
+        begin(thread, arguments);
       } else {
-        loop.resumeWith(on, target);
+        loop.resumeWith(thread, target);
       }
     } catch (LuaError error) {
-      budget.overhead((long) UNWINDING_STEPS * (nesting - level));
-      payForMessage(error);
-      located(error);
-      on.state = Coroutine.State.DEAD;
+      budget.chargeOverhead((long) UNWINDING_STEPS * (nesting - level));
+      chargeForMessage(error);
+      withPosition(error);
+      thread.state = Coroutine.State.DEAD;
       throw error;
     } finally {
       nesting = level;
       running = from;
       from.state = Coroutine.State.RUNNING;
-      on.resumer = null;
+      thread.resumer = null;
     }
-    on.state = on.yielding ? Coroutine.State.SUSPENDED : Coroutine.State.DEAD;
-    int start = on.yielding ? on.yielded : 0;
-    int count = on.top - start;
-    on.yielding = false;
-    on.top = start;
-    from.room(slot + count);
-    System.arraycopy(on.values, start, from.values, slot, count);
-    System.arraycopy(on.numbers, start, from.numbers, slot, count);
+    thread.state = thread.yielding ? Coroutine.State.SUSPENDED : Coroutine.State.DEAD;
+    int start = thread.yielding ? thread.yieldBase : 0;
+    int count = thread.top - start;
+    thread.yielding = false;
+    thread.top = start;
+    from.ensureStack(slot + count);
+    System.arraycopy(thread.values, start, from.values, slot, count);
+    System.arraycopy(thread.numbers, start, from.numbers, slot, count);
     from.top = slot + count;
     return count;
   }
 
-  /** The function lies at the bottom of the stack, its arguments behind it. */
-  private void begin(Coroutine on, int arguments) {
-    if (on.values[0] instanceof Closure closure) {
-      enter(on, closure, 0, arguments, -1).entry = true;
-      loop.run(on);
+  /** Starts a coroutine. Its function is at the bottom of the stack, followed by the arguments. */
+  private void begin(Coroutine thread, int arguments) {
+    if (thread.values[0] instanceof Closure closure) {
+      pushFrame(thread, closure, 0, arguments, -1).calledFromJava = true;
+      loop.run(thread);
     } else {
-      callLibrary(on, on.libraryFunction(0), 0, arguments, false);
+      callLibrary(thread, thread.libraryFunction(0), 0, arguments, false);
     }
   }
 
-  /** A new coroutine that will run this function. */
+  /** Creates a coroutine that will run this function. */
   Coroutine coroutine(Object function) {
-    Coroutine made = new Coroutine(budget);
-    made.values[0] = function;
-    made.top = 1;
-    return made;
+    Coroutine created = new Coroutine(budget);
+    created.values[0] = function;
+    created.top = 1;
+    return created;
   }
 
   // ---- metatables
@@ -427,25 +429,25 @@ public final class Interpreter {
     return value instanceof LuaString ? stringMetatable : null;
   }
 
-  @Nullable Object show(@Nullable Object value) {
+  @Nullable Object tostring(@Nullable Object value) {
     LuaTable metatable = metatable(value);
-    Object handler = metatable == null ? null : metatable.get(Metafields.TOSTRING);
-    if (handler != null) {
-      return invoke(handler, value);
+    Object metamethod = metatable == null ? null : metatable.get(Metafields.TOSTRING);
+    if (metamethod != null) {
+      return invoke(metamethod, value);
     }
     if (!(value instanceof LuaString)) {
-      budget.steps(NumberText.steps(value instanceof Double number ? number : 1));
-      budget.bytesOfLibrary(SHOWN_BYTES);
+      budget.chargeSteps(NumberText.steps(value instanceof Double number ? number : 1));
+      budget.chargeLibraryBytes(TOSTRING_BYTES);
     }
-    return Values.show(value);
+    return Values.tostring(value);
   }
 
   // ---- errors
 
-  private LuaError located(LuaError error) {
-    Coroutine on = running;
-    if (on.depth > 0) {
-      Frame frame = on.frames[on.depth - 1];
+  private LuaError withPosition(LuaError error) {
+    Coroutine thread = running;
+    if (thread.depth > 0) {
+      Frame frame = thread.frames[thread.depth - 1];
       if (frame.closure != null) {
         FunctionCode code = frame.closure.code;
         error.raisedAt(code.source, code.line(Math.max(0, frame.pc - 1)));
@@ -454,37 +456,41 @@ public final class Interpreter {
     return error;
   }
 
-  /** The place of a caller, with a colon behind it, or nothing where it is no Lua function. */
+  /**
+   * Returns a caller's position followed by a colon, or an empty string if it is not a Lua
+   * function.
+   */
   String where(int level, boolean fromLua) {
-    Coroutine on = running;
-    int left = fromLua ? level : level - 1;
-    for (int i = on.depth - 1; i >= 0 && left > 0; i--) {
-      budget.overhead(1);
-      Frame frame = on.frames[i];
-      left--;
-      if (left == 0 && frame.closure != null) {
+    Coroutine thread = running;
+    int remainingLevels = fromLua ? level : level - 1;
+    for (int i = thread.depth - 1; i >= 0 && remainingLevels > 0; i--) {
+      budget.chargeOverhead(1);
+      Frame frame = thread.frames[i];
+      remainingLevels--;
+      if (remainingLevels == 0 && frame.closure != null) {
         FunctionCode code = frame.closure.code;
         return code.source + ":" + code.line(Math.max(0, frame.pc - 1)) + ": ";
       }
-      left -= frame.tailCalls + (frame.byLibrary ? 1 : 0);
+      remainingLevels -= frame.tailCalls + (frame.calledByLibrary ? 1 : 0);
     }
     return "";
   }
 
-  LuaError badArgument(Call call, int index, String words) {
-    OperandName name = call.isFromLua() ? nameOfCalled() : null;
-    int shown = index;
+  LuaError badArgument(Call call, int index, String message) {
+    OperandName name = call.isFromLua() ? calleeName() : null;
+    int reportedIndex = index;
     if (name != null && name.kind().equals("method")) {
-      shown--;
-      if (shown == 0) {
-        return call.error("calling '" + name.name() + "' on bad self (" + words + ")");
+      reportedIndex--;
+      if (reportedIndex == 0) {
+        return call.error("calling '" + name.name() + "' on bad self (" + message + ")");
       }
     }
-    String called = name == null ? "?" : name.name().toString();
-    return call.error("bad argument #" + shown + " to '" + called + "' (" + words + ")");
+    String functionName = name == null ? "?" : name.name().toString();
+    return call.error(
+        "bad argument #" + reportedIndex + " to '" + functionName + "' (" + message + ")");
   }
 
-  private @Nullable OperandName nameOfCalled() {
+  private @Nullable OperandName calleeName() {
     Frame frame = running.frames[running.depth - 1];
     return frame.closure == null ? null : frame.closure.code.name(frame.pc - 1, 0);
   }

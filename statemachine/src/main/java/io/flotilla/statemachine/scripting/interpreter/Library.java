@@ -8,8 +8,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * A table of functions and values under a global name, such as {@code math}. This is how to write
- * one; {@code MathLibrary} is the smallest example.
+ * A table of functions and values under a global name, such as {@code math}. The following explains
+ * how to write one; {@code MathLibrary} is the smallest example.
  *
  * <pre>
  *   static Library library() {
@@ -23,49 +23,47 @@ import java.util.Map;
  *     if (text.length() &gt; 1000) {
  *       throw call.badArgument(1, "too long");
  *     }
- *     Text result = call.text(2L * text.length());
+ *     LuaBuffer result = call.newBuffer(2L * text.length());
  *     result.add(text).add(text);
- *     call.give(result);
+ *     call.push(result);
  *   }
  * </pre>
  *
- * <p><b>Built once, shared by all.</b> The table is made when the engine is, is read-only for
- * scripts, and is used by all shards of the process at the same time. So a function keeps nothing
- * in fields. What must last from one function to the next within a call of a script, like the
- * settings of {@code cjson}, is {@link Call#state}; from one call of a script to the next, nothing
- * lasts.
+ * <p><b>Sharing.</b> The table is built with the engine, is read-only for scripts, and is used
+ * concurrently by all shards of the process, so functions must not keep state in fields. Use {@link
+ * Call#state} for state that lasts for one script invocation, such as the {@code cjson} settings.
+ * Nothing lasts from one invocation to the next.
  *
- * <p><b>Arguments</b> count from 1, as in error messages. {@link Call#number}, {@link
- * Call#integer}, {@link Call#string}, {@link Call#table} and {@link Call#function} take what Lua's
- * own functions would take (a number where text is wanted, text that spells a number) and refuse
- * all else in Lua's words; with a second argument they have a default for nil and for nothing.
- * {@link Call#value} is the value itself; which Java class is which Lua type stands in {@link
- * Values}.
+ * <p><b>Arguments</b> are numbered from 1, as in error messages. {@link Call#number}, {@link
+ * Call#integer}, {@link Call#string}, {@link Call#table} and {@link Call#function} apply Lua's
+ * coercions between numbers and strings and reject anything else with Lua's message; the
+ * two-argument variants take a default for nil or absent arguments. {@link Call#value} returns the
+ * raw value; {@link Values} maps Lua types to Java classes.
  *
- * <p><b>Results</b> are given in order, none, one or many: {@link Call#give}. Arguments may still
- * be read in between.
+ * <p><b>Results</b>, zero or more, are pushed in order with {@link Call#push}. Arguments remain
+ * readable in between.
  *
- * <p><b>Errors.</b> {@code throw call.error("words")} puts the place of the script in front, as
- * {@code luaL_error} does; {@code throw call.badArgument(2, "words")} makes {@code bad argument #2
- * to 'twice' (words)}, with the name by which the script called the function; {@code throw new
- * LuaError(value)} raises any value as it is. No other exception may leave a function: it would
- * stop the replica. In particular nothing may recurse as deep as its input does: bound it, and say
- * so.
+ * <p><b>Errors.</b> {@code throw call.error("message")} prepends the script position, like {@code
+ * luaL_error}; {@code throw call.badArgument(2, "message")} produces {@code bad argument #2 to
+ * 'twice' (message)}, with the name by which the script called the function; {@code throw new
+ * LuaError(value)} raises any value unchanged. No other exception may escape a function: it would
+ * stop the replica. In particular, recursion must not be as deep as its input: limit it and
+ * document the limit.
  *
- * <p><b>Paying.</b> A constant amount of work is free. For all else {@link Call#steps} comes first:
- * one for each element, or for each {@value Budget#BYTES_A_STEP} bytes that are copied or compared,
- * or for some ten nanoseconds of anything else. Memory is paid before it is allocated: {@link
- * Call#newTable}, {@link LuaTable#put} and {@link Text} do so by themselves, {@link Call#bytes} is
- * for the rest. Never catch {@code Overrun}, nor {@code Error}.
+ * <p><b>Charging.</b> Constant work is free. For anything else, call {@link Call#chargeSteps}
+ * first: one step per element, per {@value Budget#BYTES_PER_STEP} bytes copied or compared, or per
+ * roughly ten nanoseconds of other work. Charge memory before allocating it: {@link Call#newTable},
+ * {@link LuaTable#put} and {@link LuaBuffer} do so automatically; use {@link Call#chargeBytes} for
+ * the rest. Never catch {@link io.flotilla.statemachine.scripting.values.Overrun} or {@code Error}.
  *
- * <p><b>Tables</b> are read and written without metatables ({@code get}, {@code put}). {@code for
- * (int at = table.next(-1); at >= 0; at = table.next(at))} walks through one in the order of {@code
- * pairs}, with {@code keyAt} and {@code valueAt}. Before a function writes to a table that the
- * script gave it, it asks {@link Call#changeable}.
+ * <p><b>Tables</b> are accessed raw, without metamethods ({@code get}, {@code put}). {@code for
+ * (int i = table.next(-1); i >= 0; i = table.next(i))} iterates in {@code pairs} order, with {@code
+ * keyAt} and {@code valueAt}. Call {@link Call#checkWritable} before writing to a table passed by
+ * the script.
  *
- * <p><b>Equal on all replicas.</b> No clock, no chance but {@link Host#dice}, no order of a hash
- * table of Java's, no {@code Math.sin}; {@code PurityTest} looks. A number that is none has no
- * sign: write its bits by {@code Double.doubleToLongBits}, never by the raw one.
+ * <p><b>Determinism.</b> No clock, no randomness except {@link Host#random}, no Java hash iteration
+ * order, no {@code Math.sin}; {@code PurityTest} enforces this. NaN has no sign: write its bits
+ * with {@code Double.doubleToLongBits}, never the raw variant.
  */
 public final class Library {
   private final String name;
@@ -75,12 +73,12 @@ public final class Library {
     this.name = name;
   }
 
-  /** A library whose table is this global. */
+  /** Creates a library whose table is stored in this global. */
   public static Library named(String global) {
     return new Library(global);
   }
 
-  /** A library whose functions are globals themselves. */
+  /** Creates a library whose functions are globals themselves. */
   public static Library ofGlobals() {
     return new Library("");
   }
@@ -96,13 +94,13 @@ public final class Library {
     return value(label, Values.box(number));
   }
 
-  /** Adds any Lua value that never changes. */
+  /** Adds any immutable Lua value. */
   public Library value(String label, Object value) {
     contents.put(label, value);
     return this;
   }
 
-  /** Puts what it has into the globals; answers the table in which it stands. */
+  /** Installs the library in the globals and returns the table that holds its contents. */
   LuaTable addTo(LuaTable globals, Budget budget) {
     LuaTable table = name.isEmpty() ? globals : new LuaTable(budget);
     contents.forEach((label, content) ->

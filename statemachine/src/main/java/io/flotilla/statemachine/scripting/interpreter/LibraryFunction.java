@@ -4,46 +4,48 @@ import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaFunction;
 import org.jspecify.annotations.Nullable;
 
-/** A function that a library has written in Java. */
+/** A library function implemented in Java; the equivalent of a C function in Lua. */
 public final class LibraryFunction extends LuaFunction {
-  /** What such a function costs. */
+  /** The memory charged for one such function. */
   static final int FOOTPRINT_BYTES = 64;
 
-  /** What it does: takes its arguments from the call, and gives its results to it. */
+  /** The implementation: reads its arguments from the call and pushes its results. */
   @FunctionalInterface
   public interface Body {
-    /** Runs once. */
+    /** Executes one call. */
     void run(Call call);
   }
 
   private final String label;
   final Body body;
-  final @Nullable Object[] held;
+  final @Nullable Object[] upvalues;
 
-  /** The last census that counted it. */
-  int census;
+  /** The last mark epoch that counted it. */
+  int markEpoch;
 
   /**
-   * A function that lives for one call of a script, as {@code string.gmatch} returns one.
+   * Creates a function that lives for one script invocation, such as the iterator of {@code
+   * string.gmatch}.
    *
-   * @param held the Lua values that the body keeps, so that they are counted as alive
+   * @param upvalues the Lua values that the body retains, so that they are counted as live
    */
-  public LibraryFunction(String label, Budget budget, Body body, @Nullable Object... held) {
-    super(budget.nextName());
-    budget.bytesOfLibrary(FOOTPRINT_BYTES);
+  public LibraryFunction(String label, Budget budget, Body body, @Nullable Object... upvalues) {
+    super(budget.nextObjectId());
+    budget.chargeLibraryBytes(FOOTPRINT_BYTES);
     this.label = label;
     this.body = body;
-    this.held = held;
+    this.upvalues = upvalues;
   }
 
   /**
-   * A function that all calls share, and that a library's function gives, as {@code pairs} does.
+   * Creates a function that is shared by all invocations and returned by a library function, as by
+   * {@code pairs}.
    */
   public static LibraryFunction shared(String label, Body body) {
     return new LibraryFunction(label, Budget.unlimited(), body);
   }
 
-  /** Its name in the library, for people who debug. */
+  /** The function's name in its library, for debugging. */
   @Override
   public String toString() {
     return label;

@@ -9,21 +9,21 @@ import io.flotilla.statemachine.scripting.values.Values;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs instructions. This method is where scripts spend their time, so it holds only what is
- * common: numbers that are numbers, tables without metatables, Lua functions that call each other.
- * An instruction that is done goes on with {@code continue}; one that meets anything else leaves
- * the switch, and {@link Semantics} does the whole of it.
+ * The bytecode dispatch loop. Scripts spend their time here, so it contains only fast paths:
+ * operands that are already numbers, tables without metatables, and calls between Lua functions. A
+ * completed instruction ends with {@code continue}; any other case leaves the switch, and {@link
+ * Semantics} executes the whole instruction.
  *
- * <p><b>Keep it small.</b> HotSpot compiles no method with more than 8,000 bytes of bytecode, and
- * inlines less the longer one is. A test holds it to half of that.
+ * <p><b>Keep it small.</b> HotSpot does not compile methods with more than 8,000 bytes of bytecode,
+ * and inlines less into longer ones. A test enforces half that size.
  *
- * <p><b>Counting steps costs nothing per instruction.</b> {@code pc + skipped} is at any time the
- * number of instructions run since the budget was last paid: {@code pc} grows by itself, and each
- * jump takes back what it adds to {@code pc}. It is looked at where a script can go on for ever:
- * when it jumps back, calls or returns. All of this depends on the code alone, so a script ends at
- * the same instruction, however the JVM runs this one.
+ * <p><b>Step counting has no per-instruction cost.</b> {@code pc + stepOffset} always equals the
+ * number of instructions executed since the budget was last charged: {@code pc} advances anyway,
+ * and each jump subtracts from the offset what it adds to {@code pc}. The count is checked wherever
+ * a script could run forever: at backward jumps, calls and returns. It depends only on the
+ * bytecode, so a script stops at the same instruction however the JVM executes this loop.
  */
-@SuppressWarnings("ReferenceEquality") // a mark, and what is equal to nothing but itself
+@SuppressWarnings("ReferenceEquality") // sentinel and identity comparisons
 final class Loop {
   private final Interpreter interpreter;
   private final Semantics semantics;
@@ -37,20 +37,20 @@ final class Loop {
     globals = interpreter.globals();
   }
 
-  /** Runs the topmost frame until it returns, or until the coroutine yields. */
-  void run(Coroutine on) {
-    Budget paying = budget;
+  /** Runs the top frame until it returns or the coroutine yields. */
+  void run(Coroutine thread) {
+    Budget localBudget = budget;
     nextFrame:
     while (true) {
-      Frame frame = on.frames[on.depth - 1];
+      Frame frame = thread.frames[thread.depth - 1];
       FunctionCode function = frame.code();
       long[] code = function.code;
       double[] constants = function.numbers;
-      @Nullable Object[] values = on.values;
-      double[] numbers = on.numbers;
+      @Nullable Object[] values = thread.values;
+      double[] numbers = thread.numbers;
       int base = frame.base;
       int pc = frame.pc;
-      long skipped = -pc;
+      long stepOffset = -pc;
       while (true) {
         long instruction = code[pc++];
         int low = (int) instruction;
@@ -66,48 +66,48 @@ final class Loop {
             }
             continue;
           }
-          case Op.STRING -> {
+          case Op.LOAD_STRING -> {
             values[a] = function.strings[(int) (instruction >> 32)];
             continue;
           }
-          case Op.NUMBER -> {
+          case Op.LOAD_NUMBER -> {
             setNumber(values, numbers, a, constants[(int) (instruction >> 32)]);
             continue;
           }
-          case Op.NIL -> {
+          case Op.LOAD_NIL -> {
             for (int i = low >>> 16; i >= 0; i--) {
               values[a + i] = null;
             }
             continue;
           }
-          case Op.TRUTH -> {
+          case Op.LOAD_BOOLEAN -> {
             values[a] = low >>> 16 != 0;
             continue;
           }
-          case Op.FROM_CELL -> {
+          case Op.GET_CELL -> {
             Cell cell = Coroutine.cell(values[base + (low >>> 16)]);
             set(values, numbers, a, cell.value, cell.number);
             continue;
           }
-          case Op.TO_CELL -> {
+          case Op.SET_CELL -> {
             int b = base + (low >>> 16);
             Cell cell = Coroutine.cell(values[a]);
             cell.value = values[b];
             cell.number = numbers[b];
             continue;
           }
-          case Op.FROM_CAPTURE -> {
+          case Op.GET_UPVALUE -> {
             Cell cell = frame.cells()[low >>> 16];
             set(values, numbers, a, cell.value, cell.number);
             continue;
           }
-          case Op.TO_CAPTURE -> {
+          case Op.SET_UPVALUE -> {
             Cell cell = frame.cells()[low >>> 16];
             cell.value = values[a];
             cell.number = numbers[a];
             continue;
           }
-          case Op.GLOBAL -> {
+          case Op.GET_GLOBAL -> {
             Object value = globals.get(function.strings[(int) (instruction >> 32)]);
             if (value == null) {
               break;
@@ -115,7 +115,7 @@ final class Loop {
             set(values, numbers, a, value);
             continue;
           }
-          case Op.FIELD -> {
+          case Op.GET_FIELD -> {
             if (values[base + (low >>> 16)] instanceof LuaTable table) {
               Object value = table.get(function.strings[(int) (instruction >> 32)]);
               if (value != null || table.metatable() == null) {
@@ -124,7 +124,7 @@ final class Loop {
               }
             }
           }
-          case Op.INDEX -> {
+          case Op.GET_INDEX -> {
             int c = base + (int) (instruction >> 32);
             if (values[base + (low >>> 16)] instanceof LuaTable table) {
               Object key = values[c];
@@ -216,50 +216,50 @@ final class Loop {
             }
           }
           case Op.JUMP -> {
-            int by = (int) (instruction >> 32);
-            pc += by;
-            skipped -= by;
+            int offset = (int) (instruction >> 32);
+            pc += offset;
+            stepOffset -= offset;
             continue;
           }
-          case Op.REPEAT -> {
-            int by = (int) (instruction >> 32);
-            pc += by;
-            skipped -= by;
-            if (pc + skipped > paying.stepsLeft()) {
-              paying.steps(pc + skipped); // which is more than there is
+          case Op.JUMP_BACK -> {
+            int offset = (int) (instruction >> 32);
+            pc += offset;
+            stepOffset -= offset;
+            if (pc + stepOffset > localBudget.stepsLeft()) {
+              localBudget.chargeSteps(pc + stepOffset); // exceeds the budget and throws
             }
             continue;
           }
           case Op.TEST -> {
             Object value = values[a];
-            boolean holds = value != null && value != Boolean.FALSE;
+            boolean outcome = value != null && value != Boolean.FALSE;
             int jump = (int) (instruction >> 32);
-            if (holds == ((jump & 1) != 0)) {
+            if (outcome == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
           case Op.EQUAL -> {
             int b = base + (low >>> 16);
-            Object one = values[a];
-            if (one != values[b]) {
+            Object left = values[a];
+            if (left != values[b]) {
               break;
             }
-            boolean holds = one != Coroutine.NUMBER || numbers[a] == numbers[b];
+            boolean outcome = left != Coroutine.NUMBER || numbers[a] == numbers[b];
             int jump = (int) (instruction >> 32);
-            if (holds == ((jump & 1) != 0)) {
+            if (outcome == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
           case Op.EQUAL_NUMBER -> {
-            boolean holds = values[a] == Coroutine.NUMBER && numbers[a] == constants[low >>> 16];
+            boolean outcome = values[a] == Coroutine.NUMBER && numbers[a] == constants[low >>> 16];
             int jump = (int) (instruction >> 32);
-            if (holds == ((jump & 1) != 0)) {
+            if (outcome == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
@@ -271,11 +271,11 @@ final class Loop {
             int jump = (int) (instruction >> 32);
             if (numbers[a] < numbers[b] == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
-          case Op.AT_MOST -> {
+          case Op.LESS_EQUAL -> {
             int b = base + (low >>> 16);
             if (values[a] != Coroutine.NUMBER || values[b] != Coroutine.NUMBER) {
               break;
@@ -283,7 +283,7 @@ final class Loop {
             int jump = (int) (instruction >> 32);
             if (numbers[a] <= numbers[b] == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
@@ -294,139 +294,139 @@ final class Loop {
             int jump = (int) (instruction >> 32);
             if (numbers[a] < constants[low >>> 16] == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
-          case Op.MORE_NUMBER -> {
+          case Op.GREATER_NUMBER -> {
             if (values[a] != Coroutine.NUMBER) {
               break;
             }
             int jump = (int) (instruction >> 32);
             if (constants[low >>> 16] < numbers[a] == ((jump & 1) != 0)) {
               pc += jump >> 1;
-              skipped -= jump >> 1;
+              stepOffset -= jump >> 1;
             }
             continue;
           }
           case Op.CALL -> {
-            if (values[a] instanceof Closure callee && !callee.code.takesMore) {
+            if (values[a] instanceof Closure callee && !callee.code.isVararg) {
               int arguments = (low >>> 16) - 1;
               if (arguments < 0) {
-                arguments = on.top - a - 1;
+                arguments = thread.top - a - 1;
               }
-              paying.steps(pc + skipped);
+              localBudget.chargeSteps(pc + stepOffset);
               frame.pc = pc;
-              interpreter.enter(on, callee, a, arguments, (int) (instruction >> 32));
+              interpreter.pushFrame(thread, callee, a, arguments, (int) (instruction >> 32));
               continue nextFrame;
             }
           }
           case Op.RETURN -> {
-            paying.steps(pc + skipped);
+            localBudget.chargeSteps(pc + stepOffset);
             int results = (low >>> 16) - 1;
             if (results < 0) {
-              results = on.top - a;
+              results = thread.top - a;
             }
             int to = frame.function;
-            if (frame.wanted == 1 && results == 1) {
+            if (frame.expectedResults == 1 && results == 1) {
               set(values, numbers, to, values[a], numbers[a]);
             } else {
-              semantics.deliver(on, a, results, to, frame.wanted);
+              semantics.moveResults(thread, a, results, to, frame.expectedResults);
             }
-            on.depth--;
-            if (frame.entry) {
+            thread.depth--;
+            if (frame.calledFromJava) {
               return;
             }
             continue nextFrame;
           }
-          case Op.FOR_NEXT -> {
+          case Op.FOR_LOOP -> {
             double step = numbers[a + 2];
             double next = numbers[a] + step;
             if (step > 0 ? next <= numbers[a + 1] : next >= numbers[a + 1]) {
               numbers[a] = next;
               setNumber(values, numbers, a + 3, next);
-              int by = (int) (instruction >> 32);
-              pc += by;
-              skipped -= by;
-              if (pc + skipped > paying.stepsLeft()) {
-                paying.steps(pc + skipped); // which is more than there is
+              int offset = (int) (instruction >> 32);
+              pc += offset;
+              stepOffset -= offset;
+              if (pc + stepOffset > localBudget.stepsLeft()) {
+                localBudget.chargeSteps(pc + stepOffset); // exceeds the budget and throws
               }
             }
             continue;
           }
-          case Op.EACH_NEXT -> {
+          case Op.GENERIC_FOR_LOOP -> {
             if (values[a + 3] != null) {
               set(values, numbers, a + 2, values[a + 3], numbers[a + 3]);
-              int by = (int) (instruction >> 32);
-              pc += by;
-              skipped -= by;
-              if (pc + skipped > paying.stepsLeft()) {
-                paying.steps(pc + skipped); // which is more than there is
+              int offset = (int) (instruction >> 32);
+              pc += offset;
+              stepOffset -= offset;
+              if (pc + stepOffset > localBudget.stepsLeft()) {
+                localBudget.chargeSteps(pc + stepOffset); // exceeds the budget and throws
               }
             }
             continue;
           }
           default -> {
-            // the rest is done by Semantics
+            // all other opcodes are handled by Semantics
           }
         }
-        paying.steps(pc + skipped);
+        localBudget.chargeSteps(pc + stepOffset);
         frame.pc = pc;
-        int next = semantics.perform(on, frame, instruction);
+        int next = semantics.execute(thread, frame, instruction);
         if (next < 0) {
-          if (next == Semantics.LEAVE) {
+          if (next == Semantics.YIELDED) {
             return;
           }
           continue nextFrame;
         }
         pc = next;
-        skipped = -next;
-        values = on.values;
-        numbers = on.numbers;
+        stepOffset = -next;
+        values = thread.values;
+        numbers = thread.numbers;
       }
     }
   }
 
-  /** Goes on behind a yield, whose results are the arguments of the resume. */
-  void resumeWith(Coroutine on, int from) {
-    Frame frame = on.frames[on.depth - 1];
-    semantics.answerYield(on, frame, from);
-    run(on);
+  /** Continues after a yield; the arguments of the resume become its results. */
+  void resumeWith(Coroutine thread, int from) {
+    Frame frame = thread.frames[thread.depth - 1];
+    semantics.finishYield(thread, frame, from);
+    run(thread);
   }
 
-  private static @Nullable Object get(@Nullable Object[] values, double[] numbers, int place) {
-    Object value = values[place];
-    return value == Coroutine.NUMBER ? Values.box(numbers[place]) : value;
+  private static @Nullable Object get(@Nullable Object[] values, double[] numbers, int slot) {
+    Object value = values[slot];
+    return value == Coroutine.NUMBER ? Values.box(numbers[slot]) : value;
   }
 
   private static void set(
-      @Nullable Object[] values, double[] numbers, int place, @Nullable Object value) {
+      @Nullable Object[] values, double[] numbers, int slot, @Nullable Object value) {
     if (value instanceof Double number) {
-      setNumber(values, numbers, place, number);
+      setNumber(values, numbers, slot, number);
     } else {
-      values[place] = value;
+      values[slot] = value;
     }
   }
 
-  /** Sets what another register or a cell holds. */
+  /** Copies the contents of another register or a cell. */
   private static void set(
       @Nullable Object[] values,
       double[] numbers,
-      int place,
+      int slot,
       @Nullable Object value,
       double number) {
     if (value == Coroutine.NUMBER) {
-      setNumber(values, numbers, place, number);
+      setNumber(values, numbers, slot, number);
     } else {
-      values[place] = value;
+      values[slot] = value;
     }
   }
 
   private static void setNumber(
-      @Nullable Object[] values, double[] numbers, int place, double number) {
-    numbers[place] = number;
-    if (values[place] != Coroutine.NUMBER) {
-      values[place] = Coroutine.NUMBER;
+      @Nullable Object[] values, double[] numbers, int slot, double number) {
+    numbers[slot] = number;
+    if (values[slot] != Coroutine.NUMBER) {
+      values[slot] = Coroutine.NUMBER;
     }
   }
 }

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.scripting.interpreter;
 
 import io.flotilla.statemachine.scripting.values.LuaString;
 
-/** The fields of metatables that the language knows. */
+/** The metatable keys of the metamethods that Lua defines. */
 final class Metafields {
   static final LuaString ADD = LuaString.constant("__add");
   static final LuaString SUB = LuaString.constant("__sub");

@@ -1,5 +1,5 @@
 /**
- * Runs Lua: the loop, its stacks, coroutines, and what a library is written against ({@link
+ * The Lua virtual machine: dispatch loop, stacks, coroutines, and the API for libraries ({@link
  * io.flotilla.statemachine.scripting.interpreter.Library}).
  */
 @NullMarked

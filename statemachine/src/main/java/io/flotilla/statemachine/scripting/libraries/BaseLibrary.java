@@ -11,12 +11,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The functions without a library's name in front: {@code type}, {@code tonumber}, {@code select}
- * …. Those that steer the interpreter ({@code pcall} and its kin) are its own.
+ * Lua's basic library: global functions such as {@code type}, {@code tonumber} and {@code select}.
+ * Those that need interpreter internals, such as {@code pcall}, are in the interpreter package.
  */
 public final class BaseLibrary {
-  /** As many values a function may take and give at once. Source: seen on Redis. */
-  static final int MOST_VALUES = 8000;
+  /** Maximum number of arguments plus results of a library function. Source: observed on Redis. */
+  static final int MAX_STACK_VALUES = 8000;
 
   private static final LuaString METATABLE = LuaString.constant("__metatable");
   private static final Map<String, LuaString> TYPES = new LinkedHashMap<>();
@@ -28,18 +28,18 @@ public final class BaseLibrary {
   }
 
   private static final LuaString COLLECT = LuaString.constant("collect");
-  private static final LibraryFunction STEP =
-      LibraryFunction.shared("ipairs", BaseLibrary::stepOfIpairs);
+  private static final LibraryFunction IPAIRS_ITERATOR =
+      LibraryFunction.shared("ipairs", BaseLibrary::ipairsNext);
 
   private BaseLibrary() {}
 
-  /** The library. */
+  /** Creates the library. */
   public static Library library() {
     return Library.ofGlobals()
         .value("_VERSION", LuaString.constant("Lua 5.1"))
-        .function("assert", BaseLibrary::insist)
+        .function("assert", BaseLibrary::luaAssert)
         .function("collectgarbage", BaseLibrary::collectgarbage)
-        .function("gcinfo", call -> call.give(0))
+        .function("gcinfo", call -> call.push(0))
         .function("getmetatable", BaseLibrary::getmetatable)
         .function("ipairs", BaseLibrary::ipairs)
         .function("rawequal", BaseLibrary::rawequal)
@@ -48,27 +48,27 @@ public final class BaseLibrary {
         .function("select", BaseLibrary::select)
         .function("setmetatable", BaseLibrary::setmetatable)
         .function("tonumber", BaseLibrary::tonumber)
-        .function("tostring", call -> call.give(call.show(call.any(1))))
-        .function("type", call -> call.give(TYPES.get(Values.type(call.any(1)))))
+        .function("tostring", call -> call.push(call.tostring(call.checkAny(1))))
+        .function("type", call -> call.push(TYPES.get(Values.type(call.checkAny(1)))))
         .function("unpack", BaseLibrary::unpack);
   }
 
-  private static void insist(Call call) {
-    if (!Values.isTrue(call.any(1))) {
+  private static void luaAssert(Call call) {
+    if (!Values.isTrue(call.checkAny(1))) {
       throw call.error(call.string(2, LuaString.constant("assertion failed!")));
     }
     for (int i = 1; i <= call.count(); i++) {
-      call.give(call.value(i));
+      call.push(call.value(i));
     }
   }
 
-  /** There is nothing to collect: what counts as alive is found out when the budget needs it. */
+  /** Collects nothing: live memory is measured only when the budget requires it. */
   private static void collectgarbage(Call call) {
     String option = call.string(1, COLLECT).toString();
     switch (option) {
-      case "collect", "stop", "restart", "count" -> call.give(0);
-      case "step" -> call.give(false);
-      case "setpause", "setstepmul" -> call.give(200);
+      case "collect", "stop", "restart", "count" -> call.push(0);
+      case "step" -> call.push(false);
+      case "setpause", "setstepmul" -> call.push(200);
       default -> throw call.badArgument(1, "invalid option '" + option + "'");
     }
   }
@@ -76,8 +76,8 @@ public final class BaseLibrary {
   // ---- tables
 
   private static void getmetatable(Call call) {
-    Object guard = call.metafield(call.any(1), METATABLE);
-    call.give(guard != null ? guard : call.metatable(call.value(1)));
+    Object protectedValue = call.metafield(call.checkAny(1), METATABLE);
+    call.push(protectedValue != null ? protectedValue : call.metatable(call.value(1)));
   }
 
   private static void setmetatable(Call call) {
@@ -89,61 +89,61 @@ public final class BaseLibrary {
     if (call.metafield(table, METATABLE) != null) {
       throw call.error("cannot change a protected metatable");
     }
-    call.changeable(table).metatable((LuaTable) metatable);
-    call.give(table);
+    call.checkWritable(table).metatable((LuaTable) metatable);
+    call.push(table);
   }
 
   private static void rawget(Call call) {
     LuaTable table = call.table(1);
-    Object key = call.any(2);
-    payFor(call, key);
-    call.give(table.get(key));
+    Object key = call.checkAny(2);
+    chargeForString(call, key);
+    call.push(table.get(key));
   }
 
   private static void rawset(Call call) {
     LuaTable table = call.table(1);
-    Object key = call.any(2);
-    Object value = call.any(3);
-    payFor(call, key);
-    call.changeable(table).put(key, value);
-    call.give(table);
+    Object key = call.checkAny(2);
+    Object value = call.checkAny(3);
+    chargeForString(call, key);
+    call.checkWritable(table).put(key, value);
+    call.push(table);
   }
 
   private static void rawequal(Call call) {
-    payFor(call, call.any(1));
-    call.give(Values.rawEqual(call.value(1), call.any(2)));
+    chargeForString(call, call.checkAny(1));
+    call.push(Values.rawEqual(call.value(1), call.checkAny(2)));
   }
 
-  private static void payFor(Call call, @Nullable Object key) {
+  private static void chargeForString(Call call, @Nullable Object key) {
     if (key instanceof LuaString text) {
-      call.stepsForBytes(text.length());
+      call.chargeStepsForBytes(text.length());
     }
   }
 
   private static void ipairs(Call call) {
     LuaTable table = call.table(1);
-    call.give(STEP);
-    call.give(table);
-    call.give(0);
+    call.push(IPAIRS_ITERATOR);
+    call.push(table);
+    call.push(0);
   }
 
-  private static void stepOfIpairs(Call call) {
+  private static void ipairsNext(Call call) {
     LuaTable table = call.table(1);
     int next = (int) call.integer(2) + 1;
     Object value = table.get(next);
     if (value == null) {
-      call.give((Object) null);
+      call.push((Object) null);
     } else {
-      call.give(next);
-      call.give(value);
+      call.push(next);
+      call.push(value);
     }
   }
 
-  // ---- lists of values
+  // ---- value lists
 
   private static void select(Call call) {
-    if (call.value(1) instanceof LuaString text && text.length() > 0 && text.at(0) == '#') {
-      call.give(call.count() - 1);
+    if (call.value(1) instanceof LuaString text && text.length() > 0 && text.byteAt(0) == '#') {
+      call.push(call.count() - 1);
       return;
     }
     long from = (int) call.integer(1);
@@ -155,9 +155,9 @@ public final class BaseLibrary {
     if (from < 1) {
       throw call.badArgument(1, "index out of range");
     }
-    call.steps((call.count() - from) / 4);
+    call.chargeSteps((call.count() - from) / 4);
     for (int i = (int) from + 1; i <= call.count(); i++) {
-      call.give(call.value(i));
+      call.push(call.value(i));
     }
   }
 
@@ -166,12 +166,12 @@ public final class BaseLibrary {
     int from = (int) call.integer(2, 1);
     int to = call.isNil(3) ? table.length() : (int) call.integer(3);
     long count = (long) to - from + 1;
-    if (count > MOST_VALUES - call.count()) {
+    if (count > MAX_STACK_VALUES - call.count()) {
       throw call.error("too many results to unpack");
     }
-    call.steps(Math.max(0, count / 4));
+    call.chargeSteps(Math.max(0, count / 4));
     for (long i = from; i <= to; i++) {
-      call.give(table.get((int) i));
+      call.push(table.get((int) i));
     }
   }
 
@@ -180,22 +180,22 @@ public final class BaseLibrary {
   private static void tonumber(Call call) {
     int base = (int) call.integer(2, 10);
     if (base == 10) {
-      Object value = call.any(1);
-      payForDigits(call, value);
-      call.give(Values.toNumber(value));
+      Object value = call.checkAny(1);
+      chargeForParsing(call, value);
+      call.push(Values.toNumber(value));
       return;
     }
     LuaString text = call.string(1);
     if (base < 2 || base > 36) {
       throw call.badArgument(2, "base out of range");
     }
-    payForDigits(call, text);
-    call.give(WholeNumber.parse(text.bytes(), base));
+    chargeForParsing(call, text);
+    call.push(StrtoulParser.parse(text.bytes(), base));
   }
 
-  private static void payForDigits(Call call, @Nullable Object value) {
+  private static void chargeForParsing(Call call, @Nullable Object value) {
     if (value instanceof LuaString text) {
-      call.steps(text.length() / 8);
+      call.chargeSteps(text.length() / 8);
     }
   }
 }

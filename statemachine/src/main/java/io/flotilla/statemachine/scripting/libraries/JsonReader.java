@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
-import io.flotilla.statemachine.scripting.interpreter.Text;
+import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.libraries.JsonLibrary.Settings;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaPointer;
@@ -17,11 +17,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads JSON: a scanner of tokens below, and above it arrays and objects. Unless a script says
- * otherwise, it also reads the numbers that C reads and JSON does not have.
+ * JSON parser with its lexer. Unless the script disables it, it also accepts numbers that C accepts
+ * but JSON does not.
  */
 final class JsonReader {
-  /** What stands at a place, by the names that errors give it. */
+  /** Token types. Their names appear in error messages. */
   private enum Token {
     T_OBJ_BEGIN,
     T_OBJ_END,
@@ -38,16 +38,18 @@ final class JsonReader {
 
   private static final int LEVEL_BYTES = 48;
 
-  /** The tokens that are a value each. */
-  private static final Set<Token> SINGLE =
+  /** The tokens that are scalar values. */
+  private static final Set<Token> SCALAR_TOKENS =
       EnumSet.of(Token.T_STRING, Token.T_NUMBER, Token.T_BOOLEAN, Token.T_NULL);
 
   private final Call call;
   private final Settings settings;
   private final byte[] text;
-  private int at;
+  private int position;
 
-  /** The arrays and objects that are open: Java's stack would not hold what texts nest. */
+  /**
+   * Explicit stack of open arrays and objects; deeply nested input would overflow the Java stack.
+   */
   private final List<Level> open = new ArrayList<>();
 
   private static final class Level {
@@ -66,12 +68,12 @@ final class JsonReader {
     }
   }
 
-  /** The token read last: where it begins, what it is worth, or what is wrong there. */
+  /** The current token, followed by its offset, its value and any lexical error. */
   private Token token = Token.T_END;
 
   private int start;
   private @Nullable Object value;
-  private @Nullable String wrong;
+  private @Nullable String lexError;
 
   JsonReader(Call call, Settings settings, byte[] text) {
     this.call = call;
@@ -79,7 +81,7 @@ final class JsonReader {
     this.text = text;
   }
 
-  /** The one value of the text. */
+  /** Parses the text as a single value. */
   @Nullable Object read() {
     if (text.length >= 2 && (text[0] == 0 || text[1] == 0)) {
       throw call.error("JSON parser does not support UTF-16 or UTF-32");
@@ -98,26 +100,26 @@ final class JsonReader {
         "Expected "
             + expected
             + " but found "
-            + (wrong == null ? token.name() : wrong)
+            + (lexError == null ? token.name() : lexError)
             + " at character "
             + (start + 1));
   }
 
   private void expect(Token expected, String what) {
-    if (wrong != null || token != expected) {
+    if (lexError != null || token != expected) {
       throw unexpected(what);
     }
   }
 
   private boolean is(Token which) {
-    return wrong == null && token == which;
+    return lexError == null && token == which;
   }
 
-  /** Reads the value that begins at the token, with all that it holds. */
+  /** Parses the value that starts at the current token, including nested values. */
   private @Nullable Object value() {
     while (true) {
-      call.steps(1);
-      Object done = value;
+      call.chargeSteps(1);
+      Object completed = value;
       if (is(Token.T_ARR_BEGIN) || is(Token.T_OBJ_BEGIN)) {
         Level level = descend();
         next();
@@ -126,13 +128,13 @@ final class JsonReader {
           continue;
         }
         open.removeLast();
-        done = level.table;
-      } else if (wrong != null || !SINGLE.contains(token)) {
+        completed = level.table;
+      } else if (lexError != null || !SCALAR_TOKENS.contains(token)) {
         throw unexpected("value");
       }
       while (!open.isEmpty()) {
         Level level = open.getLast();
-        level.table.put(level.key, done);
+        level.table.put(level.key, completed);
         next();
         if (!is(level.end)) {
           expect(Token.T_COMMA, level.isArray() ? "comma or array end" : "comma or object end");
@@ -141,27 +143,28 @@ final class JsonReader {
           break;
         }
         open.removeLast();
-        done = level.table;
+        completed = level.table;
       }
       if (open.isEmpty()) {
-        return done;
+        return completed;
       }
     }
   }
 
   private Level descend() {
     int depth = open.size() + 1;
-    if (depth > settings.deepestDecoded) {
-      throw call.error("Found too many nested data structures (" + depth + ") at character " + at);
+    if (depth > settings.decodeMaxDepth) {
+      throw call.error(
+          "Found too many nested data structures (" + depth + ") at character " + position);
     }
-    call.bytes(LEVEL_BYTES);
+    call.chargeBytes(LEVEL_BYTES);
     Token end = token == Token.T_ARR_BEGIN ? Token.T_ARR_END : Token.T_OBJ_END;
     Level level = new Level(call.newTable(0, 0), end);
     open.add(level);
     return level;
   }
 
-  /** Finds the key of the next value, and goes to that. */
+  /** Determines the key of the next value and advances to that value. */
   private void key(Level level) {
     if (level.isArray()) {
       level.key = Values.box(++level.count);
@@ -176,96 +179,103 @@ final class JsonReader {
 
   // ---------------------------------------------------------------- tokens
 
-  /** The byte at a place; 0 behind the end, which a zero byte is taken for, too. */
-  private int byteAt(int place) {
-    return place < text.length ? text[place] : 0;
+  /** The byte at an offset; 0 past the end. A zero byte also counts as the end. */
+  private int byteAt(int offset) {
+    return offset < text.length ? text[offset] : 0;
   }
 
-  private void take(Token read, int length, @Nullable Object worth) {
+  private void setToken(Token read, int length, @Nullable Object tokenValue) {
     token = read;
-    value = worth;
-    at += length;
+    value = tokenValue;
+    position += length;
   }
 
-  private void fail(String words, int place) {
-    wrong = words;
-    start = place;
+  private void fail(String message, int offset) {
+    lexError = message;
+    start = offset;
   }
 
   private void next() {
-    int from = at;
-    while (byteAt(at) == ' ' || byteAt(at) == '\t' || byteAt(at) == '\n' || byteAt(at) == '\r') {
-      at++;
+    int from = position;
+    while (byteAt(position) == ' '
+        || byteAt(position) == '\t'
+        || byteAt(position) == '\n'
+        || byteAt(position) == '\r') {
+      position++;
     }
-    call.steps((at - from) / 8);
-    start = at;
-    wrong = null;
-    switch (byteAt(at)) {
-      case 0 -> take(Token.T_END, 0, null);
-      case '{' -> take(Token.T_OBJ_BEGIN, 1, null);
-      case '}' -> take(Token.T_OBJ_END, 1, null);
-      case '[' -> take(Token.T_ARR_BEGIN, 1, null);
-      case ']' -> take(Token.T_ARR_END, 1, null);
-      case ':' -> take(Token.T_COLON, 1, null);
-      case ',' -> take(Token.T_COMMA, 1, null);
+    call.chargeSteps((position - from) / 8);
+    start = position;
+    lexError = null;
+    switch (byteAt(position)) {
+      case 0 -> setToken(Token.T_END, 0, null);
+      case '{' -> setToken(Token.T_OBJ_BEGIN, 1, null);
+      case '}' -> setToken(Token.T_OBJ_END, 1, null);
+      case '[' -> setToken(Token.T_ARR_BEGIN, 1, null);
+      case ']' -> setToken(Token.T_ARR_END, 1, null);
+      case ':' -> setToken(Token.T_COLON, 1, null);
+      case ',' -> setToken(Token.T_COMMA, 1, null);
       case '"' -> string();
       case '-', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9' -> number();
-      default -> word();
+      default -> literal();
     }
   }
 
-  private boolean spells(String word) {
-    for (int i = 0; i < word.length(); i++) {
-      if (byteAt(at + i) != word.charAt(i)) {
+  private boolean matchesLiteral(String literal) {
+    for (int i = 0; i < literal.length(); i++) {
+      if (byteAt(position + i) != literal.charAt(i)) {
         return false;
       }
     }
     return true;
   }
 
-  private void word() {
-    if (spells("true")) {
-      take(Token.T_BOOLEAN, 4, true);
-    } else if (spells("false")) {
-      take(Token.T_BOOLEAN, 5, false);
-    } else if (spells("null")) {
-      take(Token.T_NULL, 4, LuaPointer.NULL);
+  private void literal() {
+    if (matchesLiteral("true")) {
+      setToken(Token.T_BOOLEAN, 4, true);
+    } else if (matchesLiteral("false")) {
+      setToken(Token.T_BOOLEAN, 5, false);
+    } else if (matchesLiteral("null")) {
+      setToken(Token.T_NULL, 4, LuaPointer.NULL);
     } else if (settings.decodesInvalid == 1
-        && (byteAt(at) == '+' || NumberEnd.isNameOfNumber(text, at))) {
+        && (byteAt(position) == '+' || StrtodScanner.isInfOrNan(text, position))) {
       number();
     } else {
-      fail("invalid token", at);
+      fail("invalid token", position);
     }
   }
 
   private void number() {
-    int end = NumberEnd.of(text, at);
-    boolean allowed = settings.decodesInvalid == 1 || !NumberEnd.isForeignToJson(text, at);
-    call.stepsForBytes(end - at);
+    int end = StrtodScanner.endOfNumber(text, position);
+    boolean allowed =
+        settings.decodesInvalid == 1 || !StrtodScanner.isInvalidInJson(text, position);
+    call.chargeStepsForBytes(end - position);
     Double number =
-        end == at || !allowed ? null : NumberText.parse(Arrays.copyOfRange(text, at, end));
+        end == position || !allowed
+            ? null
+            : NumberText.parse(Arrays.copyOfRange(text, position, end));
     if (number == null) {
-      fail("invalid number", at);
+      fail("invalid number", position);
     } else {
-      take(Token.T_NUMBER, end - at, number);
+      setToken(Token.T_NUMBER, end - position, number);
     }
   }
 
   // ---------------------------------------------------------------- strings
 
   private void string() {
-    int from = at + 1;
+    int from = position + 1;
     int end = from;
     while (byteAt(end) != '"' && byteAt(end) != '\\' && byteAt(end) != 0) {
       end++;
     }
-    call.steps((end - from) / 8);
+    call.chargeSteps((end - from) / 8);
     if (byteAt(end) == '"') {
-      call.bytes(LuaString.OVERHEAD_BYTES + end - from);
-      take(Token.T_STRING, end + 1 - at, LuaString.of(Arrays.copyOfRange(text, from, end)));
+      call.chargeBytes(LuaString.OVERHEAD_BYTES + end - from);
+      setToken(
+          Token.T_STRING, end + 1 - position, LuaString.of(Arrays.copyOfRange(text, from, end)));
       return;
     }
-    Text result = call.text(end - from + 32L).add(text, from, end - from);
+    LuaBuffer result = call.newBuffer(end - from + 32L).add(text, from, end - from);
     while (byteAt(end) != '"') {
       if (byteAt(end) == 0) {
         fail("unexpected end of string", end);
@@ -281,38 +291,38 @@ final class JsonReader {
         result.add(text[end++]);
       }
     }
-    call.steps((end - from) / 8);
-    take(Token.T_STRING, end + 1 - at, result.toLuaString());
+    call.chargeSteps((end - from) / 8);
+    setToken(Token.T_STRING, end + 1 - position, result.toLuaString());
   }
 
-  /** Adds what an escape stands for; answers its length, or 0 if it is none. */
-  private int escaped(Text result, int place) {
-    int letter = byteAt(place + 1);
+  /** Appends a decoded escape sequence and returns its length, or 0 if it is invalid. */
+  private int escaped(LuaBuffer result, int offset) {
+    int letter = byteAt(offset + 1);
     if (letter == 'u') {
-      return unicode(result, place);
+      return unicode(result, offset);
     }
-    int meant = "\"\\/bfnrt".indexOf(letter);
-    if (meant < 0 || letter == 0) {
-      fail("invalid escape code", place);
+    int escapeIndex = "\"\\/bfnrt".indexOf(letter);
+    if (escapeIndex < 0 || letter == 0) {
+      fail("invalid escape code", offset);
       return 0;
     }
-    result.add("\"\\/\b\f\n\r\t".charAt(meant));
+    result.add("\"\\/\b\f\n\r\t".charAt(escapeIndex));
     return 2;
   }
 
-  private int unicode(Text result, int place) {
-    int code = fourDigits(place + 2);
+  private int unicode(LuaBuffer result, int offset) {
+    int code = fourHexDigits(offset + 2);
     int length = 6;
     if (code >= 0xd800 && code < 0xdc00) {
-      boolean paired = byteAt(place + 6) == '\\' && byteAt(place + 7) == 'u';
-      int low = paired ? fourDigits(place + 8) : -1;
+      boolean paired = byteAt(offset + 6) == '\\' && byteAt(offset + 7) == 'u';
+      int low = paired ? fourHexDigits(offset + 8) : -1;
       code = low >= 0xdc00 && low < 0xe000 ? Character.toCodePoint((char) code, (char) low) : -1;
       length = 12;
     } else if (code >= 0xdc00 && code < 0xe000) {
       code = -1;
     }
     if (code < 0) {
-      fail("invalid unicode escape code", place);
+      fail("invalid unicode escape code", offset);
       return 0;
     }
     if (code < 0x80) {
@@ -331,10 +341,10 @@ final class JsonReader {
     return length;
   }
 
-  private int fourDigits(int place) {
+  private int fourHexDigits(int offset) {
     int number = 0;
     for (int i = 0; i < 4; i++) {
-      int digit = Character.digit(byteAt(place + i), 16);
+      int digit = Character.digit(byteAt(offset + i), 16);
       if (digit < 0) {
         return -1;
       }

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
-import io.flotilla.statemachine.scripting.interpreter.Text;
+import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.libraries.JsonLibrary.Settings;
 import io.flotilla.statemachine.scripting.values.LuaPointer;
 import io.flotilla.statemachine.scripting.values.LuaString;
@@ -12,10 +12,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes a value as JSON. A table is an array if its keys are whole numbers from 1 on, and not too
- * many are missing; an empty one is an object.
+ * Encodes a value as JSON. A table is an array if its keys are positive integers and it is not too
+ * sparse; an empty table is an object.
  *
- * <p>The tables that are open lie on a stack of its own: Java's would not hold what scripts nest.
+ * <p>Open tables are kept on an explicit stack, because deep nesting would overflow the Java stack.
  */
 final class JsonWriter {
   private static final int NO_ARRAY = -1;
@@ -24,7 +24,7 @@ final class JsonWriter {
 
   private final Call call;
   private final Settings settings;
-  private final Text text;
+  private final LuaBuffer buffer;
   private final List<Level> open = new ArrayList<>();
 
   /** A table that is being written. */
@@ -34,7 +34,7 @@ final class JsonWriter {
     /** The length of an array; not positive for an object. */
     final int length;
 
-    /** The element written last: its number in an array, its place in an object. */
+    /** The last element written: its index in an array, or its iteration position in an object. */
     int last;
 
     Level(LuaTable table, int length) {
@@ -44,13 +44,13 @@ final class JsonWriter {
     }
   }
 
-  JsonWriter(Call call, Settings settings, Text text) {
+  JsonWriter(Call call, Settings settings, LuaBuffer buffer) {
     this.call = call;
     this.settings = settings;
-    this.text = text;
+    this.buffer = buffer;
   }
 
-  /** Writes a value, with all that it holds. */
+  /** Writes a value, including nested values. */
   void write(@Nullable Object value) {
     begin(value);
     while (!open.isEmpty()) {
@@ -63,134 +63,135 @@ final class JsonWriter {
     }
   }
 
-  /** Writes a value, or of a table the beginning. */
+  /** Writes a scalar, or opens a table. */
   private void begin(@Nullable Object value) {
-    call.steps(1);
+    call.chargeSteps(1);
     switch (value) {
-      case null -> text.add("null");
-      case LuaPointer nothing -> text.add("null");
-      case Boolean truth -> text.add(truth ? "true" : "false");
+      case null -> buffer.add("null");
+      case LuaPointer nullPointer -> buffer.add("null");
+      case Boolean bool -> buffer.add(bool ? "true" : "false");
       case Double number -> number(number);
       case LuaString string -> string(string);
       case LuaTable table -> {
         int depth = open.size() + 1;
-        if (depth > settings.deepestEncoded) {
+        if (depth > settings.encodeMaxDepth) {
           throw call.error("Cannot serialise, excessive nesting (" + depth + ")");
         }
-        call.bytes(LEVEL_BYTES);
+        call.chargeBytes(LEVEL_BYTES);
         int length = arrayLength(table);
-        text.add(length > 0 ? '[' : '{');
+        buffer.add(length > 0 ? '[' : '{');
         open.add(new Level(table, length));
       }
-      default -> throw call.error(JsonLibrary.cannot(value, "type not supported"));
+      default -> throw call.error(JsonLibrary.serializeError(value, "type not supported"));
     }
   }
 
   private void element(Level level) {
     if (level.last == level.length) {
-      text.add(']');
+      buffer.add(']');
       open.removeLast();
       return;
     }
     if (level.last > 0) {
-      text.add(',');
+      buffer.add(',');
     }
     level.last++;
     begin(level.table.get(level.last));
   }
 
   private void field(Level level) {
-    int at = level.table.next(level.last);
-    if (at < 0) {
-      text.add('}');
+    int position = level.table.next(level.last);
+    if (position < 0) {
+      buffer.add('}');
       open.removeLast();
       return;
     }
     if (level.last >= 0) {
-      text.add(',');
+      buffer.add(',');
     }
-    level.last = at;
-    Object key = level.table.keyAt(at);
+    level.last = position;
+    Object key = level.table.keyAt(position);
     switch (key) {
       case LuaString string -> string(string);
       case Double number -> {
-        text.add('"');
+        buffer.add('"');
         number(number);
-        text.add('"');
+        buffer.add('"');
       }
-      default -> throw call.error(JsonLibrary.cannot(key, "table key must be a number or string"));
+      default ->
+          throw call.error(JsonLibrary.serializeError(key, "table key must be a number or string"));
     }
-    text.add(':');
-    begin(level.table.valueAt(at));
+    buffer.add(':');
+    begin(level.table.valueAt(position));
   }
 
   private void number(double number) {
-    call.steps(NumberText.steps(number));
+    call.chargeSteps(NumberText.steps(number));
     if (JsonLibrary.isInvalid(number)) {
       switch (settings.encodesInvalid) {
-        case 0 -> throw call.error(JsonLibrary.cannot(number, "must not be NaN or Inf"));
-        case 1 -> text.add(Double.isNaN(number) ? "nan" : number > 0 ? "inf" : "-inf");
-        default -> text.add("null");
+        case 0 -> throw call.error(JsonLibrary.serializeError(number, "must not be NaN or Inf"));
+        case 1 -> buffer.add(Double.isNaN(number) ? "nan" : number > 0 ? "inf" : "-inf");
+        default -> buffer.add("null");
       }
     } else {
-      text.add(
-          settings.digits == 14
+      buffer.add(
+          settings.numberPrecision == 14
               ? NumberText.format(number)
-              : NumberText.general(number, settings.digits, false));
+              : NumberText.general(number, settings.numberPrecision, false));
     }
   }
 
   private void string(LuaString string) {
     byte[] bytes = string.bytes();
-    call.steps(bytes.length / 8);
-    text.add('"');
-    int from = 0; // of those that are written as they are
+    call.chargeSteps(bytes.length / 8);
+    buffer.add('"');
+    int from = 0; // start of the run of bytes that need no escaping
     for (int i = 0; i < bytes.length; i++) {
       byte b = bytes[i];
       if ((b >= 0 && b < ' ') || b == '"' || b == '\\' || b == '/' || b == 127) {
-        text.add(bytes, from, i - from);
+        buffer.add(bytes, from, i - from);
         from = i + 1;
         escaped(b);
       }
     }
-    text.add(bytes, from, bytes.length - from);
-    text.add('"');
+    buffer.add(bytes, from, bytes.length - from);
+    buffer.add('"');
   }
 
   private void escaped(byte b) {
-    text.add('\\');
+    buffer.add('\\');
     switch (b) {
-      case '\b' -> text.add('b');
-      case '\t' -> text.add('t');
-      case '\n' -> text.add('n');
-      case '\f' -> text.add('f');
-      case '\r' -> text.add('r');
-      case '"', '\\', '/' -> text.add(b);
-      default -> text.add("u00").add(HEX.charAt(b >> 4)).add(HEX.charAt(b & 15));
+      case '\b' -> buffer.add('b');
+      case '\t' -> buffer.add('t');
+      case '\n' -> buffer.add('n');
+      case '\f' -> buffer.add('f');
+      case '\r' -> buffer.add('r');
+      case '"', '\\', '/' -> buffer.add(b);
+      default -> buffer.add("u00").add(HEX.charAt(b >> 4)).add(HEX.charAt(b & 15));
     }
   }
 
   private int arrayLength(LuaTable table) {
-    double most = 0;
+    double maxIndex = 0;
     long count = 0;
-    for (int at = table.next(-1); at >= 0; at = table.next(at)) {
-      call.steps(1);
-      if (!(table.keyAt(at) instanceof Double key)
+    for (int position = table.next(-1); position >= 0; position = table.next(position)) {
+      call.chargeSteps(1);
+      if (!(table.keyAt(position) instanceof Double key)
           || key < 1
           || key != Math.rint(key)
           || key > Integer.MAX_VALUE) {
         return NO_ARRAY;
       }
-      most = Math.max(most, key);
+      maxIndex = Math.max(maxIndex, key);
       count++;
     }
     boolean sparse =
         settings.sparseRatio > 0
-            && most > count * (double) settings.sparseRatio
-            && most > settings.sparseSafe;
+            && maxIndex > count * (double) settings.sparseRatio
+            && maxIndex > settings.sparseSafe;
     if (sparse && settings.convertsSparse == 0) {
-      throw call.error(JsonLibrary.cannot(table, "excessively sparse array"));
+      throw call.error(JsonLibrary.serializeError(table, "excessively sparse array"));
     }
-    return sparse ? NO_ARRAY : (int) most;
+    return sparse ? NO_ARRAY : (int) maxIndex;
   }
 }

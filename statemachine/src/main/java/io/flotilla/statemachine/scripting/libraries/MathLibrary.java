@@ -8,124 +8,124 @@ import io.flotilla.statemachine.scripting.values.Values;
 import java.util.function.DoubleUnaryOperator;
 
 /**
- * {@code math}. All of it is {@code StrictMath}: the same digits on each machine.
+ * The {@code math} library. Uses {@code StrictMath}, so results are identical on every platform.
  *
- * <p>Chance is that of POSIX's {@code lrand48}, which Redis uses too, so a script that seeds it
- * gets the numbers that it gets from Redis. One that does not begins with chance of its call.
+ * <p>The PRNG is POSIX {@code lrand48}, as in Redis, so a script that seeds it gets the same
+ * numbers as on Redis. Otherwise it is seeded from the invocation's PRNG.
  */
 public final class MathLibrary {
   private MathLibrary() {}
 
-  /** The library. */
+  /** Creates the library. */
   public static Library library() {
     return Library.named("math")
         .value("pi", Math.PI)
         .value("huge", Double.POSITIVE_INFINITY)
-        .function("abs", call -> call.give(Math.abs(call.number(1))))
-        .function("acos", bySeries(StrictMath::acos))
-        .function("asin", bySeries(StrictMath::asin))
-        .function("atan", bySeries(StrictMath::atan))
+        .function("abs", call -> call.push(Math.abs(call.number(1))))
+        .function("acos", transcendental(StrictMath::acos))
+        .function("asin", transcendental(StrictMath::asin))
+        .function("atan", transcendental(StrictMath::atan))
         .function("atan2", MathLibrary::atan2)
-        .function("ceil", call -> call.give(Math.ceil(call.number(1))))
-        .function("cos", bySeries(StrictMath::cos))
-        .function("cosh", bySeries(StrictMath::cosh))
-        .function("deg", call -> call.give(call.number(1) / (Math.PI / 180)))
-        .function("exp", bySeries(StrictMath::exp))
-        .function("floor", call -> call.give(Math.floor(call.number(1))))
+        .function("ceil", call -> call.push(Math.ceil(call.number(1))))
+        .function("cos", transcendental(StrictMath::cos))
+        .function("cosh", transcendental(StrictMath::cosh))
+        .function("deg", call -> call.push(call.number(1) / (Math.PI / 180)))
+        .function("exp", transcendental(StrictMath::exp))
+        .function("floor", call -> call.push(Math.floor(call.number(1))))
         .function("fmod", MathLibrary::fmod)
         .function("frexp", MathLibrary::frexp)
         .function("ldexp", MathLibrary::ldexp)
-        .function("log", bySeries(StrictMath::log))
-        .function("log10", bySeries(StrictMath::log10))
+        .function("log", transcendental(StrictMath::log))
+        .function("log10", transcendental(StrictMath::log10))
         .function("max", MathLibrary::max)
         .function("min", MathLibrary::min)
         .function("mod", MathLibrary::fmod)
         .function("modf", MathLibrary::modf)
         .function("pow", MathLibrary::pow)
-        .function("rad", call -> call.give(call.number(1) * (Math.PI / 180)))
+        .function("rad", call -> call.push(call.number(1) * (Math.PI / 180)))
         .function("random", MathLibrary::random)
-        .function("randomseed", call -> chance(call).seed((int) call.integer(1)))
-        .function("sin", bySeries(StrictMath::sin))
-        .function("sinh", bySeries(StrictMath::sinh))
-        .function("sqrt", call -> call.give(Math.sqrt(call.number(1))))
-        .function("tan", bySeries(StrictMath::tan))
-        .function("tanh", bySeries(StrictMath::tanh));
+        .function("randomseed", call -> generator(call).seed((int) call.integer(1)))
+        .function("sin", transcendental(StrictMath::sin))
+        .function("sinh", transcendental(StrictMath::sinh))
+        .function("sqrt", call -> call.push(Math.sqrt(call.number(1))))
+        .function("tan", transcendental(StrictMath::tan))
+        .function("tanh", transcendental(StrictMath::tanh));
   }
 
-  private static LibraryFunction.Body bySeries(DoubleUnaryOperator function) {
+  private static LibraryFunction.Body transcendental(DoubleUnaryOperator function) {
     return call -> {
-      call.steps(Budget.SERIES_STEPS);
-      call.give(function.applyAsDouble(call.number(1)));
+      call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
+      call.push(function.applyAsDouble(call.number(1)));
     };
   }
 
-  // Where both arguments are wrong, Redis blames the second: so it is looked at first.
+  // If both arguments are invalid, Redis reports the second, so it is checked first.
 
   private static void atan2(Call call) {
-    call.steps(Budget.SERIES_STEPS);
+    call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
     double x = call.number(2);
-    call.give(StrictMath.atan2(call.number(1), x));
+    call.push(StrictMath.atan2(call.number(1), x));
   }
 
   private static void pow(Call call) {
-    call.steps(Budget.SERIES_STEPS);
+    call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
     double exponent = call.number(2);
-    call.give(Values.power(call.number(1), exponent));
+    call.push(Values.power(call.number(1), exponent));
   }
 
   private static void fmod(Call call) {
-    call.steps(Budget.SERIES_STEPS);
+    call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
     double divisor = call.number(2);
-    call.give(call.number(1) % divisor);
+    call.push(call.number(1) % divisor);
   }
 
   private static void modf(Call call) {
     double number = call.number(1);
-    double whole = number < 0 ? Math.ceil(number) : Math.floor(number);
-    call.give(whole);
-    call.give(Math.copySign(Double.isInfinite(number) ? 0 : number - whole, number));
+    double integral = number < 0 ? Math.ceil(number) : Math.floor(number);
+    call.push(integral);
+    call.push(Math.copySign(Double.isInfinite(number) ? 0 : number - integral, number));
   }
 
   private static void frexp(Call call) {
     double number = call.number(1);
     if (number == 0 || Double.isNaN(number) || Double.isInfinite(number)) {
-      call.give(number);
-      call.give(0);
+      call.push(number);
+      call.push(0);
       return;
     }
-    int lift = Math.abs(number) < Double.MIN_NORMAL ? 54 : 0;
-    int exponent = Math.getExponent(Math.scalb(number, lift)) + 1 - lift;
-    call.give(Math.scalb(Math.scalb(number, lift), -exponent - lift));
-    call.give(exponent);
+    int subnormalScale = Math.abs(number) < Double.MIN_NORMAL ? 54 : 0;
+    int exponent = Math.getExponent(Math.scalb(number, subnormalScale)) + 1 - subnormalScale;
+    call.push(Math.scalb(Math.scalb(number, subnormalScale), -exponent - subnormalScale));
+    call.push(exponent);
   }
 
   private static void ldexp(Call call) {
     int exponent = (int) call.integer(2);
-    call.give(Math.scalb(call.number(1), exponent));
+    call.push(Math.scalb(call.number(1), exponent));
   }
 
   private static void max(Call call) {
-    double most = call.number(1);
+    double max = call.number(1);
     for (int i = 2; i <= call.count(); i++) {
       double number = call.number(i);
-      most = number > most ? number : most;
+      max = number > max ? number : max;
     }
-    call.give(most);
+    call.push(max);
   }
 
   private static void min(Call call) {
-    double least = call.number(1);
+    double min = call.number(1);
     for (int i = 2; i <= call.count(); i++) {
       double number = call.number(i);
-      least = number < least ? number : least;
+      min = number < min ? number : min;
     }
-    call.give(least);
+    call.push(min);
   }
 
   private static void random(Call call) {
-    double fraction = chance(call).next();
+    double fraction = generator(call).next();
     if (call.count() == 0) {
-      call.give(fraction);
+      call.push(fraction);
       return;
     }
     if (call.count() > 2) {
@@ -136,32 +136,32 @@ public final class MathLibrary {
     if (from > to) {
       throw call.badArgument(call.count(), "interval is empty");
     }
-    call.give(Math.floor(fraction * ((double) to - from + 1)) + from);
+    call.push(Math.floor(fraction * ((double) to - from + 1)) + from);
   }
 
-  private static Chance chance(Call call) {
-    return call.state(Chance.class, () -> new Chance((int) call.host().dice().next()));
+  private static Rand48 generator(Call call) {
+    return call.state(Rand48.class, () -> new Rand48((int) call.host().random().next()));
   }
 
-  /** {@code lrand48}: a linear congruence of 48 bits, of which it tells the upper 31. */
-  private static final class Chance {
+  /** {@code lrand48}: a 48-bit linear congruential generator that outputs its upper 31 bits. */
+  private static final class Rand48 {
     private static final long MULTIPLIER = 0x5deece66dL;
     private static final long MASK = (1L << 48) - 1;
 
-    private long bits;
+    private long state;
 
-    Chance(int seed) {
+    Rand48(int seed) {
       seed(seed);
     }
 
     void seed(int seed) {
-      bits = (seed & 0xffffffffL) << 16 | 0x330e;
+      state = (seed & 0xffffffffL) << 16 | 0x330e;
     }
 
-    /** From 0 to 1, without 1. */
+    /** Returns a value from 0 (inclusive) to 1 (exclusive). */
     double next() {
-      bits = (bits * MULTIPLIER + 11) & MASK;
-      return (double) ((bits >>> 17) % Integer.MAX_VALUE) / Integer.MAX_VALUE;
+      state = (state * MULTIPLIER + 11) & MASK;
+      return (double) ((state >>> 17) % Integer.MAX_VALUE) / Integer.MAX_VALUE;
     }
   }
 }

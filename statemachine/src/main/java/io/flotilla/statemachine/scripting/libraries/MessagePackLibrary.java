@@ -2,7 +2,7 @@ package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
-import io.flotilla.statemachine.scripting.interpreter.Text;
+import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.Values;
@@ -12,20 +12,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code cmsgpack}: values in the MessagePack format, as Redis's library writes and reads them: a
- * number that is whole is written as such, tables nest 16 deep, and binary and extension types are
- * not known.
+ * The {@code cmsgpack} library, compatible with Redis's: integral numbers are encoded as integers,
+ * tables nest at most 16 deep, and binary and extension types are unsupported.
  */
 public final class MessagePackLibrary {
-  private static final int DEEPEST_WRITTEN = 16;
+  private static final int MAX_ENCODE_DEPTH = 16;
   private static final int LEVEL_BYTES = 56;
 
-  /** What {@code 0/0} is on the processors that Redis mostly runs on. */
-  private static final long NOT_A_NUMBER = 0xfff8000000000000L;
+  /** The bits of {@code 0/0} on the CPUs that Redis usually runs on. */
+  private static final long NAN_BITS = 0xfff8000000000000L;
 
   private MessagePackLibrary() {}
 
-  /** The library. */
+  /** Creates the library. */
   static Library library() {
     return Library.named("cmsgpack")
         .value("_NAME", LuaString.constant("cmsgpack"))
@@ -43,107 +42,107 @@ public final class MessagePackLibrary {
     if (call.count() == 0) {
       throw call.badArgument(0, "MessagePack pack needs input.");
     }
-    Text text = call.text(64);
+    LuaBuffer buffer = call.newBuffer(64);
     for (int i = 1; i <= call.count(); i++) {
-      write(call, text, call.value(i), 0);
+      write(call, buffer, call.value(i), 0);
     }
-    call.give(text);
+    call.push(buffer);
   }
 
-  private static void write(Call call, Text text, @Nullable Object value, int depth) {
-    call.steps(1);
+  private static void write(Call call, LuaBuffer buffer, @Nullable Object value, int depth) {
+    call.chargeSteps(1);
     switch (value) {
-      case Boolean truth -> text.add(truth ? 0xc3 : 0xc2);
-      case Double number -> write(text, number.doubleValue());
+      case Boolean bool -> buffer.add(bool ? 0xc3 : 0xc2);
+      case Double number -> write(buffer, number.doubleValue());
       case LuaString string -> {
         int length = string.length();
         if (length < 32) {
-          text.add(0xa0 | length);
+          buffer.add(0xa0 | length);
         } else if (length < 1 << 8) {
-          big(text.add(0xd9), length, 1);
+          writeBigEndian(buffer.add(0xd9), length, 1);
         } else if (length < 1 << 16) {
-          big(text.add(0xda), length, 2);
+          writeBigEndian(buffer.add(0xda), length, 2);
         } else {
-          big(text.add(0xdb), length, 4);
+          writeBigEndian(buffer.add(0xdb), length, 4);
         }
-        text.add(string);
+        buffer.add(string);
       }
-      case LuaTable table when depth < DEEPEST_WRITTEN -> write(call, text, table, depth);
-      case null, default -> text.add(0xc0);
+      case LuaTable table when depth < MAX_ENCODE_DEPTH -> write(call, buffer, table, depth);
+      case null, default -> buffer.add(0xc0);
     }
   }
 
-  private static void write(Text text, double number) {
-    long whole = Values.toLong(number);
-    if (whole != number) {
-      float shorter = (float) number;
-      if (shorter == number) {
-        big(text.add(0xca), Float.floatToIntBits(shorter), 4);
+  private static void write(LuaBuffer buffer, double number) {
+    long integer = Values.toLong(number);
+    if (integer != number) {
+      float asFloat = (float) number;
+      if (asFloat == number) {
+        writeBigEndian(buffer.add(0xca), Float.floatToIntBits(asFloat), 4);
       } else {
-        long bits = Double.isNaN(number) ? NOT_A_NUMBER : Double.doubleToLongBits(number);
-        big(text.add(0xcb), bits, 8);
+        long bits = Double.isNaN(number) ? NAN_BITS : Double.doubleToLongBits(number);
+        writeBigEndian(buffer.add(0xcb), bits, 8);
       }
-    } else if (whole >= 0) {
-      if (whole < 1 << 7) {
-        text.add((int) whole);
-      } else if (whole < 1 << 8) {
-        big(text.add(0xcc), whole, 1);
-      } else if (whole < 1 << 16) {
-        big(text.add(0xcd), whole, 2);
-      } else if (whole < 1L << 32) {
-        big(text.add(0xce), whole, 4);
+    } else if (integer >= 0) {
+      if (integer < 1 << 7) {
+        buffer.add((int) integer);
+      } else if (integer < 1 << 8) {
+        writeBigEndian(buffer.add(0xcc), integer, 1);
+      } else if (integer < 1 << 16) {
+        writeBigEndian(buffer.add(0xcd), integer, 2);
+      } else if (integer < 1L << 32) {
+        writeBigEndian(buffer.add(0xce), integer, 4);
       } else {
-        big(text.add(0xcf), whole, 8);
+        writeBigEndian(buffer.add(0xcf), integer, 8);
       }
-    } else if (whole >= -32) {
-      text.add((int) whole);
-    } else if (whole >= Byte.MIN_VALUE) {
-      big(text.add(0xd0), whole, 1);
-    } else if (whole >= Short.MIN_VALUE) {
-      big(text.add(0xd1), whole, 2);
-    } else if (whole >= Integer.MIN_VALUE) {
-      big(text.add(0xd2), whole, 4);
+    } else if (integer >= -32) {
+      buffer.add((int) integer);
+    } else if (integer >= Byte.MIN_VALUE) {
+      writeBigEndian(buffer.add(0xd0), integer, 1);
+    } else if (integer >= Short.MIN_VALUE) {
+      writeBigEndian(buffer.add(0xd1), integer, 2);
+    } else if (integer >= Integer.MIN_VALUE) {
+      writeBigEndian(buffer.add(0xd2), integer, 4);
     } else {
-      big(text.add(0xd3), whole, 8);
+      writeBigEndian(buffer.add(0xd3), integer, 8);
     }
   }
 
-  /** The last bytes of a number, the highest first. */
-  private static void big(Text text, long number, int bytes) {
+  /** Writes the low-order bytes of a number, big-endian. */
+  private static void writeBigEndian(LuaBuffer buffer, long number, int bytes) {
     for (int i = bytes - 1; i >= 0; i--) {
-      text.add((int) (number >>> (8 * i)));
+      buffer.add((int) (number >>> (8 * i)));
     }
   }
 
-  private static void write(Call call, Text text, LuaTable table, int depth) {
+  private static void write(Call call, LuaBuffer buffer, LuaTable table, int depth) {
     int count = 0;
-    double most = 0;
+    double maxIndex = 0;
     boolean isArray = true;
-    for (int at = table.next(-1); at >= 0; at = table.next(at)) {
-      call.steps(1);
+    for (int position = table.next(-1); position >= 0; position = table.next(position)) {
+      call.chargeSteps(1);
       count++;
-      if (table.keyAt(at) instanceof Double key && key > 0 && key == Math.rint(key)) {
-        most = Math.max(most, key);
+      if (table.keyAt(position) instanceof Double key && key > 0 && key == Math.rint(key)) {
+        maxIndex = Math.max(maxIndex, key);
       } else {
         isArray = false;
       }
     }
-    isArray &= most == count;
+    isArray &= maxIndex == count;
     if (count < 16) {
-      text.add((isArray ? 0x90 : 0x80) | count);
+      buffer.add((isArray ? 0x90 : 0x80) | count);
     } else if (count < 1 << 16) {
-      big(text.add(isArray ? 0xdc : 0xde), count, 2);
+      writeBigEndian(buffer.add(isArray ? 0xdc : 0xde), count, 2);
     } else {
-      big(text.add(isArray ? 0xdd : 0xdf), count, 4);
+      writeBigEndian(buffer.add(isArray ? 0xdd : 0xdf), count, 4);
     }
     if (isArray) {
       for (int i = 1; i <= count; i++) {
-        write(call, text, table.get(i), depth + 1);
+        write(call, buffer, table.get(i), depth + 1);
       }
     } else {
-      for (int at = table.next(-1); at >= 0; at = table.next(at)) {
-        write(call, text, table.keyAt(at), depth + 1);
-        write(call, text, table.valueAt(at), depth + 1);
+      for (int position = table.next(-1); position >= 0; position = table.next(position)) {
+        write(call, buffer, table.keyAt(position), depth + 1);
+        write(call, buffer, table.valueAt(position), depth + 1);
       }
     }
   }
@@ -152,7 +151,7 @@ public final class MessagePackLibrary {
 
   private static void unpackAll(Call call, LuaString text) {
     Reader reader = new Reader(call, text.bytes(), 0);
-    reader.read(Integer.MAX_VALUE).forEach(call::give);
+    reader.read(Integer.MAX_VALUE).forEach(call::push);
   }
 
   private static void unpackLimit(Call call) {
@@ -166,7 +165,7 @@ public final class MessagePackLibrary {
     }
   }
 
-  /** Gives first where to go on, or -1 at the end, and then the values. */
+  /** Pushes the next offset (-1 at the end), followed by the values. */
   private static void unpackSome(Call call, LuaString text, int limit, int offset) {
     if (limit < 0 || offset < 0) {
       throw call.error(
@@ -182,20 +181,20 @@ public final class MessagePackLibrary {
     }
     Reader reader = new Reader(call, text.bytes(), offset);
     List<@Nullable Object> values = reader.read(limit);
-    call.give(reader.at == text.length() ? -1 : reader.at);
-    values.forEach(call::give);
+    call.push(reader.position == text.length() ? -1 : reader.position);
+    values.forEach(call::push);
   }
 
-  /** Reads values one after the other. */
+  /** Decodes consecutive values. */
   private static final class Reader {
     private final Call call;
     private final byte[] bytes;
-    private int at;
+    private int position;
 
-    /** The tables that are open: Java's stack would not hold what texts nest. */
+    /** Explicit stack of open tables; deeply nested input would overflow the Java stack. */
     private final List<Level> open = new ArrayList<>();
 
-    /** Of the table that has begun last. */
+    /** Type and length of the most recently opened table. */
     private boolean isMap;
 
     private long length;
@@ -203,97 +202,97 @@ public final class MessagePackLibrary {
     Reader(Call call, byte[] bytes, int from) {
       this.call = call;
       this.bytes = bytes;
-      this.at = from;
+      this.position = from;
     }
 
     List<@Nullable Object> read(int limit) {
       List<@Nullable Object> values = new ArrayList<>();
-      while (at < bytes.length && values.size() < limit) {
-        call.bytes(16);
+      while (position < bytes.length && values.size() < limit) {
+        call.chargeBytes(16);
         values.add(value());
       }
       return values;
     }
 
-    private void need(long count) {
-      if (count > bytes.length - at) {
+    private void requireBytes(long count) {
+      if (count > bytes.length - position) {
         throw call.error("Missing bytes in input.");
       }
     }
 
-    /** A number of so many bytes, the highest first, without a sign. */
-    private long big(int count) {
-      need(count);
+    /** Reads an unsigned big-endian integer of this many bytes. */
+    private long readBigEndian(int count) {
+      requireBytes(count);
       long number = 0;
       for (int i = 0; i < count; i++) {
-        number = number << 8 | (bytes[at++] & 0xff);
+        number = number << 8 | (bytes[position++] & 0xff);
       }
       return number;
     }
 
-    /** Reads a value, with all that it holds. */
+    /** Reads a value, including nested values. */
     private @Nullable Object value() {
       while (true) {
-        Object done = begin();
-        if (done instanceof LuaTable table && length > 0) {
-          call.bytes(LEVEL_BYTES);
+        Object completed = begin();
+        if (completed instanceof LuaTable table && length > 0) {
+          call.chargeBytes(LEVEL_BYTES);
           open.add(new Level(table, isMap, length));
           continue;
         }
-        while (!open.isEmpty() && open.getLast().takesLast(done)) {
-          done = open.removeLast().table;
+        while (!open.isEmpty() && open.getLast().addAndCheckComplete(completed)) {
+          completed = open.removeLast().table;
         }
         if (open.isEmpty()) {
-          return done;
+          return completed;
         }
       }
     }
 
-    /** Reads a value, or of a table how much it holds. */
+    /** Reads a scalar or a table header. */
     private @Nullable Object begin() {
-      call.steps(1);
-      int kind = (int) big(1);
-      if (kind < 0x80 || kind >= 0xe0) {
-        return Values.box((byte) kind);
+      call.chargeSteps(1);
+      int marker = (int) readBigEndian(1);
+      if (marker < 0x80 || marker >= 0xe0) {
+        return Values.box((byte) marker);
       }
-      if (kind < 0xc0) {
-        return switch (kind >> 4) {
-          case 0x8 -> table(true, kind & 15);
-          case 0x9 -> table(false, kind & 15);
-          default -> string(kind & 31);
+      if (marker < 0xc0) {
+        return switch (marker >> 4) {
+          case 0x8 -> table(true, marker & 15);
+          case 0x9 -> table(false, marker & 15);
+          default -> string(marker & 31);
         };
       }
-      return switch (kind) {
+      return switch (marker) {
         case 0xc0 -> null;
         case 0xc2 -> false;
         case 0xc3 -> true;
-        case 0xca -> Values.box(Float.intBitsToFloat((int) big(4)));
-        case 0xcb -> Values.box(Double.longBitsToDouble(big(8)));
-        case 0xcc -> Values.box((double) big(1));
-        case 0xcd -> Values.box((double) big(2));
-        case 0xce -> Values.box((double) big(4));
-        case 0xcf, 0xd3 -> Values.box((double) big(8));
-        case 0xd0 -> Values.box((byte) big(1));
-        case 0xd1 -> Values.box((short) big(2));
-        case 0xd2 -> Values.box((int) big(4));
-        case 0xd9 -> string(big(1));
-        case 0xda -> string(big(2));
-        case 0xdb -> string(big(4));
-        case 0xdc -> table(false, big(2));
-        case 0xdd -> table(false, big(4));
-        case 0xde -> table(true, big(2));
-        case 0xdf -> table(true, big(4));
+        case 0xca -> Values.box(Float.intBitsToFloat((int) readBigEndian(4)));
+        case 0xcb -> Values.box(Double.longBitsToDouble(readBigEndian(8)));
+        case 0xcc -> Values.box((double) readBigEndian(1));
+        case 0xcd -> Values.box((double) readBigEndian(2));
+        case 0xce -> Values.box((double) readBigEndian(4));
+        case 0xcf, 0xd3 -> Values.box((double) readBigEndian(8));
+        case 0xd0 -> Values.box((byte) readBigEndian(1));
+        case 0xd1 -> Values.box((short) readBigEndian(2));
+        case 0xd2 -> Values.box((int) readBigEndian(4));
+        case 0xd9 -> string(readBigEndian(1));
+        case 0xda -> string(readBigEndian(2));
+        case 0xdb -> string(readBigEndian(4));
+        case 0xdc -> table(false, readBigEndian(2));
+        case 0xdd -> table(false, readBigEndian(4));
+        case 0xde -> table(true, readBigEndian(2));
+        case 0xdf -> table(true, readBigEndian(4));
         default -> throw call.error("Bad data format in input.");
       };
     }
 
     private LuaString string(long length) {
-      need(length);
-      call.stepsForBytes(length);
-      call.bytes(LuaString.OVERHEAD_BYTES + length);
-      int from = at;
-      at += (int) length;
-      return LuaString.of(Arrays.copyOfRange(bytes, from, at));
+      requireBytes(length);
+      call.chargeStepsForBytes(length);
+      call.chargeBytes(LuaString.OVERHEAD_BYTES + length);
+      int from = position;
+      position += (int) length;
+      return LuaString.of(Arrays.copyOfRange(bytes, from, position));
     }
 
     private LuaTable table(boolean map, long count) {
@@ -303,7 +302,7 @@ public final class MessagePackLibrary {
     }
   }
 
-  /** A table whose content is being read. */
+  /** A table whose contents are being read. */
   private static final class Level {
     final LuaTable table;
     private final boolean isMap;
@@ -318,15 +317,15 @@ public final class MessagePackLibrary {
       this.length = length;
     }
 
-    /** Takes a key or a value; whether it was the last. */
-    boolean takesLast(@Nullable Object read) {
+    /** Adds a key or a value and returns whether the table is complete. */
+    boolean addAndCheckComplete(@Nullable Object item) {
       if (isMap && !hasKey) {
-        key = read;
+        key = item;
         hasKey = true;
         return false;
       }
       count++;
-      table.put(isMap ? key : Values.box((double) count), read);
+      table.put(isMap ? key : Values.box((double) count), item);
       hasKey = false;
       return count == length;
     }

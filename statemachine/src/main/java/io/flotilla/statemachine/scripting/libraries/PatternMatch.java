@@ -5,33 +5,32 @@ import io.flotilla.statemachine.scripting.values.LuaString;
 import java.util.Arrays;
 
 /**
- * Lua's patterns: {@code %a+}, {@code (.-)}, {@code %b()}, {@code %f[%w]}.
+ * Matcher for Lua patterns: {@code %a+}, {@code (.-)}, {@code %b()}, {@code %f[%w]}.
  *
- * <p>Matching goes through pattern and subject at the same time, and tries again where a repetition
- * may take more or less. A pattern such as {@code .-.-.-.-b} does so for ever, to human eyes; so
- * each try costs a step. Java's stack is used for repetitions, captures and their kin only, and
- * {@value #DEEPEST} of them are the end.
+ * <p>Matching backtracks at repetitions. A pattern such as {@code .-.-.-.-b} can take practically
+ * forever, so each attempt is charged to the budget. Only repetitions, captures and similar items
+ * recurse on the Java stack, at most {@value #MAX_DEPTH} deep.
  */
 final class PatternMatch {
-  private static final int MOST_CAPTURES = 32;
-  private static final int DEEPEST = 200;
-  private static final int TRIES_A_STEP = 2;
+  private static final int MAX_CAPTURES = 32;
+  private static final int MAX_DEPTH = 200;
+  private static final int ATTEMPTS_PER_STEP = 2;
 
-  /** The length of a capture that has not ended yet. */
-  private static final int OPEN = -1;
+  /** Length marker of an unfinished capture. */
+  private static final int UNFINISHED_CAPTURE = -1;
 
-  /** The length of {@code ()}, which captures a place. */
-  private static final int PLACE = -2;
+  /** Length marker of a position capture, {@code ()}. */
+  private static final int POSITION_CAPTURE = -2;
 
   private final Call call;
 
   private final byte[] subject;
   private final byte[] pattern;
-  private final int[] starts = new int[MOST_CAPTURES];
-  private final int[] lengths = new int[MOST_CAPTURES];
+  private final int[] starts = new int[MAX_CAPTURES];
+  private final int[] lengths = new int[MAX_CAPTURES];
   private int captures;
   private int depth;
-  private int tries;
+  private int attempts;
 
   PatternMatch(Call call, LuaString subject, LuaString pattern) {
     this.call = call;
@@ -39,41 +38,44 @@ final class PatternMatch {
     this.pattern = pattern.bytes();
   }
 
-  /** Matches at one place only; answers where the match ends, or -1. */
-  int at(int start, int patternStart) {
+  /** Matches at exactly this offset and returns the end of the match, or -1. */
+  int matchAt(int start, int patternStart) {
     captures = 0;
     depth = 0;
     return match(start, patternStart);
   }
 
-  private void pay() {
-    if (++tries == TRIES_A_STEP) {
-      tries = 0;
-      call.steps(1);
+  private void chargeAttempt() {
+    if (++attempts == ATTEMPTS_PER_STEP) {
+      attempts = 0;
+      call.chargeSteps(1);
     }
   }
 
   private int match(int from, int patternFrom) {
-    if (++depth > DEEPEST) {
+    if (++depth > MAX_DEPTH) {
       throw call.error("pattern too complex");
     }
-    int end = matchOn(from, patternFrom);
+    int end = matchItems(from, patternFrom);
     depth--;
     return end;
   }
 
-  private int matchOn(int from, int patternFrom) {
+  private int matchItems(int from, int patternFrom) {
     int s = from;
     int p = patternFrom;
     while (p < pattern.length) {
-      pay();
+      chargeAttempt();
       switch (pattern[p]) {
         case '(' -> {
-          boolean place = p + 1 < pattern.length && pattern[p + 1] == ')';
-          return open(s, p + (place ? 2 : 1), place ? PLACE : OPEN);
+          boolean isPositionCapture = p + 1 < pattern.length && pattern[p + 1] == ')';
+          return startCapture(
+              s,
+              p + (isPositionCapture ? 2 : 1),
+              isPositionCapture ? POSITION_CAPTURE : UNFINISHED_CAPTURE);
         }
         case ')' -> {
-          return close(s, p + 1);
+          return endCapture(s, p + 1);
         }
         case '$' -> {
           if (p + 1 == pattern.length) {
@@ -83,7 +85,7 @@ final class PatternMatch {
         case '%' -> {
           int next = p + 1 < pattern.length ? pattern[p + 1] : 0;
           if (next == 'b') {
-            s = balance(s, p + 2);
+            s = matchBalanced(s, p + 2);
             if (s < 0) {
               return -1;
             }
@@ -96,16 +98,16 @@ final class PatternMatch {
               throw call.error("missing '[' after '%f' in pattern");
             }
             int end = classEnd(p);
-            int before = s == 0 ? 0 : subject[s - 1] & 0xff;
-            int here = s < subject.length ? subject[s] & 0xff : 0;
-            if (inSet(before, p, end - 1) || !inSet(here, p, end - 1)) {
+            int previous = s == 0 ? 0 : subject[s - 1] & 0xff;
+            int current = s < subject.length ? subject[s] & 0xff : 0;
+            if (inSet(previous, p, end - 1) || !inSet(current, p, end - 1)) {
               return -1;
             }
             p = end;
             continue;
           }
           if (next >= '0' && next <= '9') {
-            s = again(s, next);
+            s = matchBackReference(s, next);
             if (s < 0) {
               return -1;
             }
@@ -114,15 +116,15 @@ final class PatternMatch {
           }
         }
         default -> {
-          // a character or a class, as below
+          // a single character or class, handled below
         }
       }
       int end = classEnd(p);
       int suffix = end < pattern.length ? pattern[end] : 0;
-      boolean fits = s < subject.length && single(subject[s] & 0xff, p, end);
+      boolean matches = s < subject.length && singleMatch(subject[s] & 0xff, p, end);
       switch (suffix) {
         case '?' -> {
-          if (fits) {
+          if (matches) {
             int rest = match(s + 1, end + 1);
             if (rest >= 0) {
               return rest;
@@ -131,16 +133,16 @@ final class PatternMatch {
           p = end + 1;
         }
         case '*' -> {
-          return most(s, p, end);
+          return maxExpand(s, p, end);
         }
         case '+' -> {
-          return fits ? most(s + 1, p, end) : -1;
+          return matches ? maxExpand(s + 1, p, end) : -1;
         }
         case '-' -> {
-          return least(s, p, end);
+          return minExpand(s, p, end);
         }
         default -> {
-          if (!fits) {
+          if (!matches) {
             return -1;
           }
           s++;
@@ -151,12 +153,12 @@ final class PatternMatch {
     return s;
   }
 
-  /** As many as can be, then fewer and fewer. */
-  private int most(int s, int p, int end) {
+  /** Greedy repetition: tries the longest match first. */
+  private int maxExpand(int s, int p, int end) {
     int count = 0;
-    while (s + count < subject.length && single(subject[s + count] & 0xff, p, end)) {
+    while (s + count < subject.length && singleMatch(subject[s + count] & 0xff, p, end)) {
       count++;
-      pay();
+      chargeAttempt();
     }
     for (; count >= 0; count--) {
       int rest = match(s + count, end + 1);
@@ -167,15 +169,15 @@ final class PatternMatch {
     return -1;
   }
 
-  /** As few as can be, then more and more. */
-  private int least(int from, int p, int end) {
+  /** Lazy repetition: tries the shortest match first. */
+  private int minExpand(int from, int p, int end) {
     int s = from;
     while (true) {
       int rest = match(s, end + 1);
       if (rest >= 0) {
         return rest;
       }
-      if (s >= subject.length || !single(subject[s] & 0xff, p, end)) {
+      if (s >= subject.length || !singleMatch(subject[s] & 0xff, p, end)) {
         return -1;
       }
       s++;
@@ -184,8 +186,8 @@ final class PatternMatch {
 
   // ---- captures
 
-  private int open(int s, int p, int length) {
-    if (captures >= MOST_CAPTURES) {
+  private int startCapture(int s, int p, int length) {
+    if (captures >= MAX_CAPTURES) {
       throw call.error("too many captures");
     }
     starts[captures] = s;
@@ -197,9 +199,9 @@ final class PatternMatch {
     return end;
   }
 
-  private int close(int s, int p) {
+  private int endCapture(int s, int p) {
     int capture = captures - 1;
-    while (capture >= 0 && lengths[capture] != OPEN) {
+    while (capture >= 0 && lengths[capture] != UNFINISHED_CAPTURE) {
       capture--;
     }
     if (capture < 0) {
@@ -208,22 +210,22 @@ final class PatternMatch {
     lengths[capture] = s - starts[capture];
     int end = match(s, p);
     if (end < 0) {
-      lengths[capture] = OPEN;
+      lengths[capture] = UNFINISHED_CAPTURE;
     }
     return end;
   }
 
-  /** What a capture has matched, once more. */
-  private int again(int s, int digit) {
+  /** Matches a back reference to a capture. */
+  private int matchBackReference(int s, int digit) {
     int capture = digit - '1';
-    if (capture < 0 || capture >= captures || lengths[capture] == OPEN) {
+    if (capture < 0 || capture >= captures || lengths[capture] == UNFINISHED_CAPTURE) {
       throw call.error("invalid capture index");
     }
     int length = lengths[capture];
-    if (length == PLACE) {
+    if (length == POSITION_CAPTURE) {
       return -1;
     }
-    call.stepsForBytes(length);
+    call.chargeStepsForBytes(length);
     int start = starts[capture];
     boolean same =
         subject.length - s >= length
@@ -231,33 +233,33 @@ final class PatternMatch {
     return same ? s + length : -1;
   }
 
-  private int balance(int from, int p) {
+  private int matchBalanced(int from, int p) {
     if (p + 1 >= pattern.length) {
       throw call.error("unbalanced pattern");
     }
     if (from >= subject.length || subject[from] != pattern[p]) {
       return -1;
     }
-    int open = 1;
+    int nesting = 1;
     for (int s = from + 1; s < subject.length; s++) {
-      pay();
+      chargeAttempt();
       if (subject[s] == pattern[p + 1]) {
-        if (--open == 0) {
+        if (--nesting == 0) {
           return s + 1;
         }
       } else if (subject[s] == pattern[p]) {
-        open++;
+        nesting++;
       }
     }
     return -1;
   }
 
-  /** The number of values that a match gives: its captures, or all of it. */
-  int values() {
+  /** The number of values that a match produces: its captures, or the whole match. */
+  int valueCount() {
     return Math.max(1, captures);
   }
 
-  /** What is searched. */
+  /** The subject string. */
   byte[] subject() {
     return subject;
   }
@@ -266,7 +268,7 @@ final class PatternMatch {
     return captures > 0;
   }
 
-  /** A capture, or the whole match where there are none. */
+  /** Returns a capture, or the whole match if the pattern has none. */
   Object value(int capture, int start, int end) {
     if (capture >= captures) {
       if (capture == 0) {
@@ -275,19 +277,21 @@ final class PatternMatch {
       throw call.error("invalid capture index");
     }
     int length = lengths[capture];
-    if (length == OPEN) {
+    if (length == UNFINISHED_CAPTURE) {
       throw call.error("unfinished capture");
     }
-    return length == PLACE ? (Object) (starts[capture] + 1.0) : copy(starts[capture], length);
+    return length == POSITION_CAPTURE
+        ? (Object) (starts[capture] + 1.0)
+        : copy(starts[capture], length);
   }
 
   private LuaString copy(int start, int length) {
-    return StringLibrary.part(call, subject, start, length);
+    return StringLibrary.substring(call, subject, start, length);
   }
 
-  // ---- classes
+  // ---- character classes
 
-  /** Where the class that begins here ends. */
+  /** Returns the end of the character class that starts here. */
   private int classEnd(int from) {
     int p = from + 1;
     if (pattern[from] == '%') {
@@ -305,14 +309,14 @@ final class PatternMatch {
     do {
       p += p < pattern.length && pattern[p] == '%' ? 2 : 1;
     } while (p < pattern.length && pattern[p] != ']');
-    call.budget().scanOverhead(p - from);
+    call.budget().chargeScan(p - from);
     if (p >= pattern.length) {
       throw call.error("malformed pattern (missing ']')");
     }
     return p + 1;
   }
 
-  private boolean single(int c, int p, int end) {
+  private boolean singleMatch(int c, int p, int end) {
     return switch (pattern[p]) {
       case '.' -> true;
       case '%' -> inClass(c, pattern[p + 1] & 0xff);
@@ -321,30 +325,33 @@ final class PatternMatch {
     };
   }
 
-  /** Whether a set has a character: from its bracket to the closing one. */
+  /**
+   * Whether the set between {@code from} and its closing bracket at {@code last} contains the
+   * character.
+   */
   private boolean inSet(int c, int from, int last) {
     int p = from + 1;
-    boolean wanted = pattern[p] != '^';
-    if (!wanted) {
+    boolean onMatch = pattern[p] != '^';
+    if (!onMatch) {
       p++;
     }
-    call.steps((last - p) / 16);
+    call.chargeSteps((last - p) / 16);
     while (p < last) {
       if (pattern[p] == '%') {
         if (inClass(c, pattern[p + 1] & 0xff)) {
-          return wanted;
+          return onMatch;
         }
         p += 2;
       } else if (p + 2 < last && pattern[p + 1] == '-') {
         if ((pattern[p] & 0xff) <= c && c <= (pattern[p + 2] & 0xff)) {
-          return wanted;
+          return onMatch;
         }
         p += 3;
       } else if ((pattern[p++] & 0xff) == c) {
-        return wanted;
+        return onMatch;
       }
     }
-    return !wanted;
+    return !onMatch;
   }
 
   private static boolean inClass(int c, int name) {
@@ -366,28 +373,28 @@ final class PatternMatch {
           default -> false;
         };
     boolean isClass = (name | 0x20) >= 'a' && "acdlpsuwxz".indexOf(name | 0x20) >= 0;
-    boolean opposite = isClass && name >= 'A' && name <= 'Z';
-    return isClass ? has != opposite : name == c;
+    boolean complement = isClass && name >= 'A' && name <= 'Z';
+    return isClass ? has != complement : name == c;
   }
 
-  /** Where a text without magic characters occurs first, or -1. */
+  /** Returns the first occurrence of a plain string, or -1. */
   static int indexOf(Call call, byte[] subject, byte[] text, int from) {
     int last = subject.length - text.length;
     if (text.length == 0) {
       return from <= subject.length ? from : -1;
     }
-    for (int at = from; at <= last; at++) {
-      if (subject[at] == text[0]) {
-        call.steps(1 + text.length / 64);
-        if (Arrays.equals(subject, at, at + text.length, text, 0, text.length)) {
-          return at;
+    for (int offset = from; offset <= last; offset++) {
+      if (subject[offset] == text[0]) {
+        call.chargeSteps(1 + text.length / 64);
+        if (Arrays.equals(subject, offset, offset + text.length, text, 0, text.length)) {
+          return offset;
         }
       }
     }
     return -1;
   }
 
-  /** Whether a pattern is plain text. */
+  /** Whether a pattern has no magic characters. */
   static boolean isPlain(byte[] pattern) {
     for (byte b : pattern) {
       if ("^$*+?.([%-".indexOf(b & 0xff) >= 0) {

@@ -2,30 +2,31 @@ package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.scripting.interpreter.Call;
-import io.flotilla.statemachine.scripting.interpreter.Text;
+import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.Arrays;
 import java.util.Locale;
 
-/** {@code string.format}: what C's {@code printf} makes of it, to the digit. */
+/** Implements {@code string.format}, matching C's {@code printf} digit for digit. */
 final class StringFormat {
-  /** What a float costs, before its digits and its exponent add to it. */
-  private static final int STEPS_A_FLOAT = 10;
+  /** Base cost of a floating-point conversion; precision and exponent add to it. */
+  private static final int STEPS_PER_FLOAT = 10;
 
   /**
-   * A string at least as long is added as it is, if no precision cuts it. Source: seen on Redis.
+   * A string at least this long is appended unchanged unless a precision is given. Source: observed
+   * on Redis.
    */
   private static final int LONG_STRING = 100;
 
   private final Call call;
   private final LuaString format;
-  private final Text result;
-  private int at;
+  private final LuaBuffer result;
+  private int position;
   private int argument = 1;
 
-  /** The part behind a percent sign. */
+  /** The current conversion specification: flags, width and precision. */
   private String flags = "";
 
   private int width;
@@ -34,28 +35,28 @@ final class StringFormat {
   private StringFormat(Call call) {
     this.call = call;
     format = call.string(1);
-    result = call.text(format.length() + 16L);
+    result = call.newBuffer(format.length() + 16L);
   }
 
   static void format(Call call) {
     StringFormat format = new StringFormat(call);
     format.run();
-    call.give(format.result);
+    call.push(format.result);
   }
 
   private int peek() {
-    return at < format.length() ? format.at(at) : 0;
+    return position < format.length() ? format.byteAt(position) : 0;
   }
 
   private void run() {
-    call.steps(format.length() / 8);
-    while (at < format.length()) {
-      int c = format.at(at++);
+    call.chargeSteps(format.length() / 8);
+    while (position < format.length()) {
+      int c = format.byteAt(position++);
       if (c != '%') {
         result.add(c);
       } else if (peek() == '%') {
         result.add('%');
-        at++;
+        position++;
       } else {
         argument++;
         if (argument > call.count()) {
@@ -68,18 +69,18 @@ final class StringFormat {
   }
 
   private void specification() {
-    int start = at;
+    int start = position;
     while (peek() != 0 && "-+ #0".indexOf(peek()) >= 0) {
-      at++;
+      position++;
     }
-    if (at - start > 5) {
+    if (position - start > 5) {
       throw call.error("invalid format (repeated flags)");
     }
-    flags = Ascii.text(Arrays.copyOfRange(format.bytes(), start, at));
+    flags = Ascii.text(Arrays.copyOfRange(format.bytes(), start, position));
     width = Math.max(0, digits());
     precision = -1;
     if (peek() == '.') {
-      at++;
+      position++;
       precision = Math.max(0, digits());
     }
     if (isDigit(peek())) {
@@ -90,7 +91,7 @@ final class StringFormat {
   private int digits() {
     int value = -1;
     for (int i = 0; i < 2 && isDigit(peek()); i++) {
-      value = Math.max(0, value) * 10 + format.at(at++) - '0';
+      value = Math.max(0, value) * 10 + format.byteAt(position++) - '0';
     }
     return value;
   }
@@ -105,7 +106,7 @@ final class StringFormat {
 
   private void conversion() {
     int letter = peek();
-    at++;
+    position++;
     switch (letter) {
       case 'c' -> {
         double code = call.number(argument);
@@ -114,23 +115,23 @@ final class StringFormat {
       case 'd', 'i' -> {
         long value = call.integer(argument);
         String digits = value < 0 ? Long.toString(value).substring(1) : Long.toString(value);
-        whole(sign(value < 0), digits);
+        appendInteger(sign(value < 0), digits);
       }
-      case 'u' -> whole("", Long.toUnsignedString(unsigned()));
+      case 'u' -> appendInteger("", Long.toUnsignedString(unsigned()));
       case 'o' -> {
         String digits = Long.toOctalString(unsigned());
-        whole("", has('#') && !digits.startsWith("0") ? "0" + digits : digits);
+        appendInteger("", has('#') && !digits.startsWith("0") ? "0" + digits : digits);
       }
       case 'x', 'X' -> {
         long value = unsigned();
         String digits = Long.toHexString(value);
         String prefix = has('#') && value != 0 ? "0x" : "";
         boolean upper = letter == 'X';
-        whole(
+        appendInteger(
             upper ? prefix.toUpperCase(Locale.ROOT) : prefix,
             upper ? digits.toUpperCase(Locale.ROOT) : digits);
       }
-      case 'e', 'E', 'f', 'g', 'G' -> real(letter);
+      case 'e', 'E', 'f', 'g', 'G' -> appendFloat(letter);
       case 'q' -> quoted();
       case 's' -> string();
       default ->
@@ -139,13 +140,13 @@ final class StringFormat {
     }
   }
 
-  /** A number cut to 64 bits without a sign, as a processor does it. */
+  /** Converts the argument to an unsigned 64-bit integer as the CPU does. */
   private long unsigned() {
     double value = call.number(argument);
     return value >= 0x1p63 ? Values.toLong(value - 0x1p63) ^ Long.MIN_VALUE : Values.toLong(value);
   }
 
-  /** C ends the text at a zero byte, so that one is not shown, nor what pads it on the right. */
+  /** A zero byte terminates the C string, so it and any right padding are omitted. */
   private void character(byte code) {
     if (code != 0) {
       pad("", new byte[] {code}, false);
@@ -158,18 +159,18 @@ final class StringFormat {
     return negative ? "-" : has('+') ? "+" : has(' ') ? " " : "";
   }
 
-  private void whole(String prefix, String digits) {
-    String shown = precision == 0 && digits.equals("0") ? "" : digits;
-    if (shown.length() < precision) {
-      shown = "0".repeat(precision - shown.length()) + shown;
+  private void appendInteger(String prefix, String digits) {
+    String padded = precision == 0 && digits.equals("0") ? "" : digits;
+    if (padded.length() < precision) {
+      padded = "0".repeat(precision - padded.length()) + padded;
     }
-    pad(prefix, Ascii.bytes(shown), has('0') && precision < 0);
+    pad(prefix, Ascii.bytes(padded), has('0') && precision < 0);
   }
 
-  private void real(int letter) {
+  private void appendFloat(int letter) {
     double value = call.number(argument);
     int digits = precision < 0 ? 6 : precision;
-    call.steps(STEPS_A_FLOAT + digits / 2 + Math.abs(Math.getExponent(value)) / 10);
+    call.chargeSteps(STEPS_PER_FLOAT + digits / 2 + Math.abs(Math.getExponent(value)) / 10);
     String text =
         switch (letter | 0x20) {
           case 'e' -> NumberText.exponential(value, digits);
@@ -177,16 +178,16 @@ final class StringFormat {
           default -> NumberText.general(value, digits, has('#'));
         };
     boolean negative = text.startsWith("-");
-    String size = negative ? text.substring(1) : text;
+    String magnitude = negative ? text.substring(1) : text;
     boolean finite = !Double.isNaN(value) && !Double.isInfinite(value);
-    if (finite && has('#') && size.indexOf('.') < 0) {
-      int exponent = size.indexOf('e') < 0 ? size.length() : size.indexOf('e');
-      size = size.substring(0, exponent) + "." + size.substring(exponent);
+    if (finite && has('#') && magnitude.indexOf('.') < 0) {
+      int exponent = magnitude.indexOf('e') < 0 ? magnitude.length() : magnitude.indexOf('e');
+      magnitude = magnitude.substring(0, exponent) + "." + magnitude.substring(exponent);
     }
     if (letter <= 'Z') {
-      size = size.toUpperCase(Locale.ROOT);
+      magnitude = magnitude.toUpperCase(Locale.ROOT);
     }
-    pad(sign(negative), Ascii.bytes(size), has('0') && finite);
+    pad(sign(negative), Ascii.bytes(magnitude), has('0') && finite);
   }
 
   private void string() {
@@ -196,8 +197,8 @@ final class StringFormat {
       return;
     }
     int length = 0;
-    int most = precision < 0 ? text.length() : Math.min(precision, text.length());
-    while (length < most && text.at(length) != 0) {
+    int maxLength = precision < 0 ? text.length() : Math.min(precision, text.length());
+    while (length < maxLength && text.byteAt(length) != 0) {
       length++;
     }
     pad("", Arrays.copyOf(text.bytes(), length), false);
@@ -225,13 +226,13 @@ final class StringFormat {
     }
   }
 
-  /** A string that Lua reads back. */
+  /** Appends the string quoted so that Lua can read it back. */
   private void quoted() {
     LuaString text = call.string(argument);
-    call.steps(text.length() / 8);
+    call.chargeSteps(text.length() / 8);
     result.add('"');
     for (int i = 0; i < text.length(); i++) {
-      int c = text.at(i);
+      int c = text.byteAt(i);
       switch (c) {
         case '"', '\\', '\n' -> result.add('\\').add(c);
         case '\r' -> result.add("\\r");

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
-import io.flotilla.statemachine.scripting.interpreter.Text;
+import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.ArrayList;
@@ -11,16 +11,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code struct}: values as the fields of a C structure, by a format such as {@code ">I2c0"}. Sizes
- * and order are those of a 64-bit Intel processor, wherever it runs.
+ * The {@code struct} library: packs values like the fields of a C struct, using a format such as
+ * {@code ">I2c0"}. Sizes and byte order are those of x86-64 on every platform.
  */
 public final class StructLibrary {
-  private static final int LARGEST_INTEGER = 32;
-  private static final int LARGEST_ALIGNMENT = 8;
+  private static final int MAX_INTEGER_SIZE = 32;
+  private static final int MAX_ALIGNMENT = 8;
 
   private StructLibrary() {}
 
-  /** The library. */
+  /** Creates the library. */
   static Library library() {
     return Library.named("struct")
         .function("pack", StructLibrary::pack)
@@ -28,33 +28,33 @@ public final class StructLibrary {
         .function("size", StructLibrary::size);
   }
 
-  /** Goes through a format, letter by letter. */
+  /** Iterates over the options of a format string. */
   private static final class Format {
     private final Call call;
-    private final byte[] letters;
-    private int at;
-    private boolean bigFirst;
+    private final byte[] options;
+    private int position;
+    private boolean bigEndian;
     private int alignment = 1;
 
-    /** The letter at hand, and how many bytes it stands for; 0 where that is not known yet. */
-    private char letter;
+    /** The current option, followed by its size in bytes (0 if not yet known). */
+    private char option;
 
     private int size;
 
     Format(Call call) {
       this.call = call;
-      this.letters = call.string(1).bytes();
+      this.options = call.string(1).bytes();
     }
 
-    /** Goes to the next letter; false at the end. */
+    /** Advances to the next option; returns false at the end. */
     boolean next() {
-      if (at >= letters.length || letters[at] == 0) {
+      if (position >= options.length || options[position] == 0) {
         return false;
       }
-      call.steps(1);
-      letter = (char) (letters[at++] & 0xff);
+      call.chargeSteps(1);
+      option = (char) (options[position++] & 0xff);
       size =
-          switch (letter) {
+          switch (option) {
             case 'b', 'B', 'x' -> 1;
             case 'h', 'H' -> 2;
             case 'f' -> 4;
@@ -67,23 +67,24 @@ public final class StructLibrary {
     }
 
     private int integerSize() {
-      int wanted = number(4);
-      if (wanted > LARGEST_INTEGER) {
-        throw call.error("integral size " + wanted + " is larger than limit of " + LARGEST_INTEGER);
+      int requested = number(4);
+      if (requested > MAX_INTEGER_SIZE) {
+        throw call.error(
+            "integral size " + requested + " is larger than limit of " + MAX_INTEGER_SIZE);
       }
-      return wanted;
+      return requested;
     }
 
-    private int number(int otherwise) {
+    private int number(int defaultValue) {
       if (!isDigit()) {
-        return otherwise;
+        return defaultValue;
       }
-      int start = at;
+      int start = position;
       long number = 0;
       while (isDigit() && number <= Integer.MAX_VALUE) {
-        number = number * 10 + letters[at++] - '0';
+        number = number * 10 + options[position++] - '0';
       }
-      call.budget().scanOverhead(at - start);
+      call.budget().chargeScan(position - start);
       if (number > Integer.MAX_VALUE) {
         throw call.error("integral size overflow");
       }
@@ -91,32 +92,32 @@ public final class StructLibrary {
     }
 
     private boolean isDigit() {
-      return at < letters.length && letters[at] >= '0' && letters[at] <= '9';
+      return position < options.length && options[position] >= '0' && options[position] <= '9';
     }
 
-    /** How many bytes lie between this place and the field. */
-    int padding(long place) {
-      if (size == 0 || letter == 'c') {
+    /** The padding needed to align the current field at this offset. */
+    int padding(long offset) {
+      if (size == 0 || option == 'c') {
         return 0;
       }
       int aligned = Math.min(size, alignment);
-      return (aligned - ((int) place & (aligned - 1))) & (aligned - 1);
+      return (aligned - ((int) offset & (aligned - 1))) & (aligned - 1);
     }
 
-    /** A letter that is no field, but says how those behind it lie. */
+    /** Applies an option that sets the byte order or alignment of the following fields. */
     void control() {
-      switch (letter) {
+      switch (option) {
         case ' ' -> {}
-        case '>' -> bigFirst = true;
-        case '<' -> bigFirst = false;
+        case '>' -> bigEndian = true;
+        case '<' -> bigEndian = false;
         case '!' -> {
-          int wanted = number(LARGEST_ALIGNMENT);
-          if (wanted <= 0 || (wanted & (wanted - 1)) != 0) {
-            throw call.error("alignment " + wanted + " is not a power of 2");
+          int requested = number(MAX_ALIGNMENT);
+          if (requested <= 0 || (requested & (requested - 1)) != 0) {
+            throw call.error("alignment " + requested + " is not a power of 2");
           }
-          alignment = wanted;
+          alignment = requested;
         }
-        default -> throw call.badArgument(1, "invalid format option '" + letter + "'");
+        default -> throw call.badArgument(1, "invalid format option '" + option + "'");
       }
     }
   }
@@ -125,39 +126,39 @@ public final class StructLibrary {
 
   private static void pack(Call call) {
     Format format = new Format(call);
-    Text text = call.text(64);
+    LuaBuffer buffer = call.newBuffer(64);
     int argument = 2;
     while (format.next()) {
-      for (int i = format.padding(text.length()); i > 0; i--) {
-        text.add(0);
+      for (int i = format.padding(buffer.length()); i > 0; i--) {
+        buffer.add(0);
       }
-      switch (format.letter) {
+      switch (format.option) {
         case 'b', 'B', 'h', 'H', 'i', 'I', 'l', 'L', 'T' ->
-            write(text, bits(number(call, argument++)), format.size, format.bigFirst);
+            write(buffer, bits(number(call, argument++)), format.size, format.bigEndian);
         case 'f' -> {
           int bits = Float.floatToIntBits((float) number(call, argument++));
-          write(text, bits, 4, format.bigFirst);
+          write(buffer, bits, 4, format.bigEndian);
         }
         case 'd' -> {
           long bits = Double.doubleToLongBits(number(call, argument++));
-          write(text, bits, 8, format.bigFirst);
+          write(buffer, bits, 8, format.bigEndian);
         }
-        case 'x' -> text.add(0);
+        case 'x' -> buffer.add(0);
         case 'c', 's' -> {
           LuaString string = call.string(argument++);
           int size = format.size == 0 ? string.length() : format.size;
           if (size > string.length()) {
             throw call.badArgument(argument, "string too short");
           }
-          text.add(string.bytes(), 0, size);
-          if (format.letter == 's') {
-            text.add(0);
+          buffer.add(string.bytes(), 0, size);
+          if (format.option == 's') {
+            buffer.add(0);
           }
         }
         default -> format.control();
       }
     }
-    call.give(text);
+    call.push(buffer);
   }
 
   private static double number(Call call, int argument) {
@@ -167,17 +168,17 @@ public final class StructLibrary {
     return call.number(argument);
   }
 
-  /** A number cut to 64 bits; from 2^63 on without a sign. */
+  /** Truncates a number to 64 bits; values from 2^63 up are treated as unsigned. */
   private static long bits(double number) {
     return number >= 0x1p63
         ? Values.toLong(number - 0x1p63) ^ Long.MIN_VALUE
         : Values.toLong(number);
   }
 
-  private static void write(Text text, long bits, int size, boolean bigFirst) {
+  private static void write(LuaBuffer buffer, long bits, int size, boolean bigEndian) {
     for (int i = 0; i < size; i++) {
-      int place = bigFirst ? size - 1 - i : i;
-      text.add(place < Long.BYTES ? (int) (bits >>> (8 * place)) : 0);
+      int offset = bigEndian ? size - 1 - i : i;
+      buffer.add(offset < Long.BYTES ? (int) (bits >>> (8 * offset)) : 0);
     }
   }
 
@@ -190,69 +191,69 @@ public final class StructLibrary {
     if (from == 0) {
       throw call.badArgument(3, "offset must be 1 or greater");
     }
-    long at = from < 0 ? Long.MAX_VALUE / 2 : from - 1;
+    long position = from < 0 ? Long.MAX_VALUE / 2 : from - 1;
     List<@Nullable Object> fields = new ArrayList<>();
     while (format.next()) {
-      at += format.padding(at);
+      position += format.padding(position);
       long size = format.size;
-      need(call, data, at, size);
-      int place = (int) at;
-      switch (format.letter) {
-        case 'b', 'h', 'i', 'l' -> fields.add(Values.box(signed(data, place, format)));
-        case 'B', 'H', 'I', 'L', 'T' -> fields.add(Values.box(unsigned(data, place, format)));
+      requireBytes(call, data, position, size);
+      int offset = (int) position;
+      switch (format.option) {
+        case 'b', 'h', 'i', 'l' -> fields.add(Values.box(signed(data, offset, format)));
+        case 'B', 'H', 'I', 'L', 'T' -> fields.add(Values.box(unsigned(data, offset, format)));
         case 'x' -> {}
-        case 'f' -> fields.add(Values.box(Float.intBitsToFloat((int) read(data, place, format))));
-        case 'd' -> fields.add(Values.box(Double.longBitsToDouble(read(data, place, format))));
+        case 'f' -> fields.add(Values.box(Float.intBitsToFloat((int) read(data, offset, format))));
+        case 'd' -> fields.add(Values.box(Double.longBitsToDouble(read(data, offset, format))));
         case 'c' -> {
           if (size == 0) {
-            Double told = fields.isEmpty() ? null : Values.toNumber(fields.getLast());
-            if (told == null) {
+            Double previousSize = fields.isEmpty() ? null : Values.toNumber(fields.getLast());
+            if (previousSize == null) {
               throw call.error("format 'c0' needs a previous size");
             }
             fields.removeLast();
-            size = told < 0 ? Long.MAX_VALUE : Values.toLong(told);
-            need(call, data, at, size);
+            size = previousSize < 0 ? Long.MAX_VALUE : Values.toLong(previousSize);
+            requireBytes(call, data, position, size);
           }
-          fields.add(string(call, data, place, (int) size));
+          fields.add(string(call, data, offset, (int) size));
         }
         case 's' -> {
-          int end = place;
+          int end = offset;
           while (end < data.length && data[end] != 0) {
             end++;
           }
-          call.stepsForBytes(4L * (end - place));
+          call.chargeStepsForBytes(4L * (end - offset));
           if (end == data.length) {
             throw call.error("unfinished string in data");
           }
-          fields.add(string(call, data, place, end - place));
-          size = end - place + 1L;
+          fields.add(string(call, data, offset, end - offset));
+          size = end - offset + 1L;
         }
         default -> format.control();
       }
-      call.bytes(16);
-      at += size;
+      call.chargeBytes(16);
+      position += size;
     }
-    fields.forEach(call::give);
-    call.give((double) (at + 1));
+    fields.forEach(call::push);
+    call.push((double) (position + 1));
   }
 
-  private static void need(Call call, byte[] data, long at, long size) {
-    if (size > data.length || at > data.length - size) {
+  private static void requireBytes(Call call, byte[] data, long position, long size) {
+    if (size > data.length || position > data.length - size) {
       throw call.badArgument(2, "data string too short");
     }
   }
 
   private static LuaString string(Call call, byte[] data, int from, int length) {
-    call.stepsForBytes(length);
-    call.bytes(LuaString.OVERHEAD_BYTES + length);
+    call.chargeStepsForBytes(length);
+    call.chargeBytes(LuaString.OVERHEAD_BYTES + length);
     return LuaString.of(Arrays.copyOfRange(data, from, from + length));
   }
 
   private static long read(byte[] data, int from, Format format) {
     long bits = 0;
     for (int i = 0; i < format.size; i++) {
-      int place = format.bigFirst ? i : format.size - 1 - i;
-      bits = bits << 8 | (data[from + place] & 0xff);
+      int offset = format.bigEndian ? i : format.size - 1 - i;
+      bits = bits << 8 | (data[from + offset] & 0xff);
     }
     return bits;
   }
@@ -264,29 +265,27 @@ public final class StructLibrary {
 
   private static double unsigned(byte[] data, int from, Format format) {
     long bits = read(data, from, format);
-    return bits >= 0
-        ? (double) bits
-        : ((bits >>> 1) | (bits & 1)) * 2.0; // rounds as one step would
+    return bits >= 0 ? (double) bits : ((bits >>> 1) | (bits & 1)) * 2.0; // avoids double rounding
   }
 
-  // ---------------------------------------------------------------- measuring
+  // ---------------------------------------------------------------- size
 
   private static void size(Call call) {
     Format format = new Format(call);
     long size = 0;
     while (format.next()) {
       size += format.padding(size);
-      if (format.letter == 's') {
+      if (format.option == 's') {
         throw call.badArgument(1, "option 's' has no fixed size");
       }
-      if (format.letter == 'c' && format.size == 0) {
+      if (format.option == 'c' && format.size == 0) {
         throw call.badArgument(1, "option 'c0' has no fixed size");
       }
-      if (!Character.isLetterOrDigit(format.letter)) {
+      if (!Character.isLetterOrDigit(format.option)) {
         format.control();
       }
       size += format.size;
     }
-    call.give((double) size);
+    call.push((double) size);
   }
 }

@@ -2,7 +2,7 @@ package io.flotilla.statemachine.scripting.libraries;
 
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
-import io.flotilla.statemachine.scripting.interpreter.Text;
+import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.values.LuaFunction;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
@@ -10,17 +10,20 @@ import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import org.jspecify.annotations.Nullable;
 
-/** {@code table}, with the old {@code getn}, {@code foreach} and {@code foreachi}. */
+/**
+ * The {@code table} library, including the deprecated {@code getn}, {@code foreach} and {@code
+ * foreachi}.
+ */
 public final class TableLibrary {
   private TableLibrary() {}
 
-  /** The library. */
+  /** Creates the library. */
   public static Library library() {
     return Library.named("table")
         .function("concat", TableLibrary::concat)
         .function("foreach", TableLibrary::foreach)
         .function("foreachi", TableLibrary::foreachi)
-        .function("getn", call -> call.give(call.table(1).length()))
+        .function("getn", call -> call.push(call.table(1).length()))
         .function("insert", TableLibrary::insert)
         .function("maxn", TableLibrary::maxn)
         .function("remove", TableLibrary::remove)
@@ -30,41 +33,41 @@ public final class TableLibrary {
 
   private static void concat(Call call) {
     LuaTable table = call.table(1);
-    LuaString between = call.string(2, LuaString.EMPTY);
+    LuaString separator = call.string(2, LuaString.EMPTY);
     int from = (int) call.integer(3, 1);
     int to = call.isNil(4) ? table.length() : (int) call.integer(4);
-    Text text = call.text(64);
+    LuaBuffer buffer = call.newBuffer(64);
     for (long i = from; i <= to; i++) {
       Object value = table.get((int) i);
       if (value instanceof LuaString part) {
-        call.steps(1);
-        text.add(part);
+        call.chargeSteps(1);
+        buffer.add(part);
       } else if (value instanceof Double number) {
-        call.steps(NumberText.steps(number));
-        text.add(NumberText.format(number));
+        call.chargeSteps(NumberText.steps(number));
+        buffer.add(NumberText.format(number));
       } else {
         throw call.error(
             "invalid value (" + Values.type(value) + ") at index " + i + " in table for 'concat'");
       }
       if (i != to) {
-        text.add(between);
+        buffer.add(separator);
       }
     }
-    call.give(text);
+    call.push(buffer);
   }
 
   private static void insert(Call call) {
     LuaTable table = call.table(1);
     int end = table.length() + 1;
     switch (call.count()) {
-      case 2 -> call.changeable(table).put(end, call.value(2));
+      case 2 -> call.checkWritable(table).put(end, call.value(2));
       case 3 -> {
-        int place = (int) call.integer(2);
-        call.steps(Math.max(0, ((long) end - place) / 2));
-        for (int i = Math.max(place, end); i > place; i--) {
-          call.changeable(table).put(i, table.get(i - 1));
+        int index = (int) call.integer(2);
+        call.chargeSteps(Math.max(0, ((long) end - index) / 2));
+        for (int i = Math.max(index, end); i > index; i--) {
+          call.checkWritable(table).put(i, table.get(i - 1));
         }
-        call.changeable(table).put(place, call.value(3));
+        call.checkWritable(table).put(index, call.value(3));
       }
       default -> throw call.error("wrong number of arguments to 'insert'");
     }
@@ -73,14 +76,14 @@ public final class TableLibrary {
   private static void remove(Call call) {
     LuaTable table = call.table(1);
     int end = table.length();
-    int place = (int) call.integer(2, end);
-    if (place < 1 || place > end) {
+    int index = (int) call.integer(2, end);
+    if (index < 1 || index > end) {
       return;
     }
-    call.changeable(table);
-    call.give(table.get(place));
-    call.steps((end - place) / 2);
-    for (int i = place; i < end; i++) {
+    call.checkWritable(table);
+    call.push(table.get(index));
+    call.chargeSteps((end - index) / 2);
+    for (int i = index; i < end; i++) {
       table.put(i, table.get(i + 1));
     }
     table.put(end, null);
@@ -88,14 +91,14 @@ public final class TableLibrary {
 
   private static void maxn(Call call) {
     LuaTable table = call.table(1);
-    double most = 0;
-    for (int at = table.next(-1); at >= 0; at = table.next(at)) {
-      call.steps(1);
-      if (table.keyAt(at) instanceof Double number && number > most) {
-        most = number;
+    double max = 0;
+    for (int position = table.next(-1); position >= 0; position = table.next(position)) {
+      call.chargeSteps(1);
+      if (table.keyAt(position) instanceof Double number && number > max) {
+        max = number;
       }
     }
-    call.give(most);
+    call.push(max);
   }
 
   private static void setn(Call call) {
@@ -106,14 +109,14 @@ public final class TableLibrary {
   private static void foreach(Call call) {
     LuaTable table = call.table(1);
     LuaFunction function = call.function(2);
-    for (int at = table.next(-1); at >= 0; ) {
-      Object key = table.keyAt(at);
-      Object answer = call.invoke(function, key, table.valueAt(at));
-      if (answer != null) {
-        call.give(answer);
+    for (int position = table.next(-1); position >= 0; ) {
+      Object key = table.keyAt(position);
+      Object result = call.invoke(function, key, table.valueAt(position));
+      if (result != null) {
+        call.push(result);
         return;
       }
-      at = table.next(table.placeOf(key));
+      position = table.next(table.positionOf(key));
     }
   }
 
@@ -122,9 +125,9 @@ public final class TableLibrary {
     LuaFunction function = call.function(2);
     int count = table.length();
     for (int i = 1; i <= count; i++) {
-      Object answer = call.invoke(function, Values.box(i), table.get(i));
-      if (answer != null) {
-        call.give(answer);
+      Object result = call.invoke(function, Values.box(i), table.get(i));
+      if (result != null) {
+        call.push(result);
         return;
       }
     }
@@ -134,23 +137,23 @@ public final class TableLibrary {
     LuaTable table = call.table(1);
     int count = table.length();
     LuaFunction order = call.isNil(2) ? null : call.function(2);
-    new Sorting(call, call.changeable(table), order).sort(1, count);
+    new Quicksort(call, call.checkWritable(table), order).sort(1, count);
   }
 
   /**
-   * Sedgewick's quicksort with the median of three, in the variant that Redis's Lua has: scripts
-   * see which one it is by the order of equals, and by what an inconsistent order function comes
-   * to.
+   * Sedgewick's median-of-three quicksort, in the same variant as Redis's Lua. Scripts can observe
+   * the variant through the order of equal elements and the effect of an inconsistent order
+   * function.
    *
-   * <p>The smaller part is sorted by recursion, the larger one in the loop: at most 31 levels.
+   * <p>Recurses into the smaller partition and loops over the larger, so the depth is at most 31.
    */
-  private record Sorting(Call call, LuaTable table, @Nullable LuaFunction order) {
+  private record Quicksort(Call call, LuaTable table, @Nullable LuaFunction order) {
     private boolean less(@Nullable Object value, @Nullable Object than) {
-      call.steps(2);
+      call.chargeSteps(2);
       return call.isLess(order, value, than);
     }
 
-    /** Puts the values of two places into order. */
+    /** Swaps the values at two indexes if they are out of order. */
     private void order(int low, int high) {
       Object atLow = table.get(low);
       Object atHigh = table.get(high);
@@ -176,9 +179,9 @@ public final class TableLibrary {
         }
         int middle = (low + high) >>> 1;
         Object value = table.get(middle);
-        Object least = table.get(low);
-        if (less(value, least)) {
-          table.put(middle, least);
+        Object lowValue = table.get(low);
+        if (less(value, lowValue)) {
+          table.put(middle, lowValue);
           table.put(low, value);
         } else {
           order(middle, high);
@@ -197,7 +200,7 @@ public final class TableLibrary {
       }
     }
 
-    /** Moves what is less before the value of the middle, and answers where that lies then. */
+    /** Partitions around the middle value and returns its final index. */
     private int partition(int low, int high, int middle) {
       Object pivot = table.get(middle);
       swap(middle, high - 1);

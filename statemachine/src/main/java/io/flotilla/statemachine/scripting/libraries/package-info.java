@@ -1,4 +1,4 @@
-/** What scripts call: Lua's libraries, and those that Redis adds. */
+/** The Lua standard libraries and the libraries that Redis adds. */
 @NullMarked
 package io.flotilla.statemachine.scripting.libraries;
 

@@ -3,221 +3,233 @@ package io.flotilla.statemachine.scripting.values;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one call of a script may still use: steps and bytes, both paid <em>before</em> the work.
+ * The remaining steps and memory of one script invocation. Both are charged <em>before</em> the
+ * work is done.
  *
- * <p>Replicas run a script each for itself and must end it at the identical point. A clock cannot
- * do that, nor can the JVM's free memory. So both are counted, by prices that depend on nothing but
- * the script and its arguments.
+ * <p>Each replica runs a script independently and must stop it at exactly the same point. Neither a
+ * clock nor the JVM's free memory can guarantee that, so both resources are counted using costs
+ * that depend only on the script and its arguments.
  *
- * <p><b>Steps.</b> The interpreter pays one for each instruction. A library function pays for what
- * it does beyond a constant: about one step for ten nanoseconds, that is one for each element
- * touched, or for each {@value #BYTES_A_STEP} bytes copied or compared.
+ * <p><b>Steps.</b> The interpreter charges one per instruction. A library function charges for its
+ * non-constant work at about one step per ten nanoseconds: one per element touched, or per {@value
+ * #BYTES_PER_STEP} bytes copied or compared.
  *
- * <p><b>Bytes.</b> What a script allocates is paid; what it drops comes back only when the bytes
- * run out. Then a census walks all that the script can still reach, and sets the count to that: a
- * hundred thousand appends to one string are no trouble, a hundred thousand strings kept may be.
- * What a library function has paid since it began counts as alive until it returns, for what it
- * builds is reachable from nowhere yet.
+ * <p><b>Memory.</b> Every allocation is charged; garbage is credited back only when the limit is
+ * reached. A mark phase then traverses everything that the script can reach and resets the count to
+ * that size: a hundred thousand appends to one string fit, a hundred thousand live strings may not.
+ * Memory charged by a running library function counts as live until it returns, because what it is
+ * building is not reachable yet.
  *
- * <p>Prices are part of what replicas agree on: to change one is a new feature level. A {@link
- * #metered} budget has the prices of feature level 3, which add the {@link #overhead} of operations
- * that take much longer than one instruction.
+ * <p>All replicas must agree on the costs, so changing one requires a new feature level. A {@link
+ * #metered} budget uses the costs of feature level 3, which add the {@link #chargeOverhead} of
+ * operations that take much longer than one instruction.
  */
 public final class Budget {
-  /** How many bytes are copied, compared or hashed for a step. */
-  public static final int BYTES_A_STEP = 64;
+  /** Bytes copied, compared or hashed per step. */
+  public static final int BYTES_PER_STEP = 64;
 
-  /** For a power, a sine and whatever else is computed by many operations. */
-  public static final int SERIES_STEPS = 12;
+  /** Cost of a transcendental function such as a power or a sine. */
+  public static final int TRANSCENDENTAL_STEPS = 12;
 
-  /** How many bytes are parsed for a step. */
-  private static final int SCANNED_BYTES_A_STEP = 8;
+  /** Bytes parsed per step. */
+  private static final int SCANNED_BYTES_PER_STEP = 8;
 
-  /** The overhead of allocating an object and collecting it again. */
+  /** The overhead of allocating an object and later collecting it. */
   private static final int ALLOCATION_STEPS = 3;
 
-  /** Below feature level 3, only this price bounds a script's reply: to about 160 MB. */
-  private static final int UNMETERED_REPLY_BYTES_A_STEP = 8;
+  /** Below feature level 3, only this cost limits a script's reply, to about 160 MB. */
+  private static final int UNMETERED_REPLY_BYTES_PER_STEP = 8;
 
-  /** Walks what the script can reach. */
+  /** Measures the memory reachable by the script. */
   @FunctionalInterface
-  public interface Census {
-    /** The bytes of all that is alive, by the prices that were paid for it. */
-    long alive();
+  public interface LiveMemorySource {
+    /** Returns the size of all live objects, at the costs that were charged for them. */
+    long liveBytes();
   }
 
-  private final long steps;
-  private final long bytes;
+  private final long maxSteps;
+  private final long maxBytes;
   private final boolean metered;
-  private @Nullable Census census;
+  private @Nullable LiveMemorySource liveMemory;
   private long stepsLeft;
   private long bytesLeft;
-  private long building;
+  private long pendingBytes;
   private long retained;
   private long replyBytes;
-  private int names;
+  private int lastObjectId;
 
-  /** A budget of so many steps and bytes, at the prices of feature level 2. */
-  public Budget(long steps, long bytes) {
-    this(steps, bytes, false);
+  /** Creates a budget with the costs of feature level 2. */
+  public Budget(long maxSteps, long maxBytes) {
+    this(maxSteps, maxBytes, false);
   }
 
-  private Budget(long steps, long bytes, boolean metered) {
+  private Budget(long maxSteps, long maxBytes, boolean metered) {
     this.metered = metered;
-    this.steps = steps;
-    this.bytes = bytes;
-    stepsLeft = steps;
-    bytesLeft = bytes;
+    this.maxSteps = maxSteps;
+    this.maxBytes = maxBytes;
+    stepsLeft = maxSteps;
+    bytesLeft = maxBytes;
   }
 
-  /** A budget at the prices of feature level 3. */
-  public static Budget metered(long steps, long bytes) {
-    return new Budget(steps, bytes, true);
+  /** Creates a budget with the costs of feature level 3. */
+  public static Budget metered(long maxSteps, long maxBytes) {
+    return new Budget(maxSteps, maxBytes, true);
   }
 
-  /** Whether the prices and limits of feature level 3 apply. */
+  /** Whether the costs and limits of feature level 3 apply. */
   public boolean isMetered() {
     return metered;
   }
 
-  /** A budget for what is built once, by ourselves: libraries and their tables. */
+  /**
+   * Creates a budget for built-in objects that are created once, such as libraries and their
+   * tables.
+   */
   public static Budget unlimited() {
     return new Budget(Long.MAX_VALUE / 2, Long.MAX_VALUE / 2);
   }
 
-  /** Who is asked for what is alive when the bytes run out. */
-  public void countWith(Census counter) {
-    census = counter;
+  /** Sets the callback that measures live memory when the limit is reached. */
+  public void setLiveMemorySource(LiveMemorySource source) {
+    liveMemory = source;
   }
 
-  /** Pays for work that is about to be done. */
-  public void steps(long count) {
+  /** Charges steps for work that is about to be done. */
+  public void chargeSteps(long count) {
     stepsLeft -= count;
     if (stepsLeft < 0) {
       throw outOfSteps();
     }
   }
 
-  /** Pays for work that is free below feature level 3. The next check of the steps enforces it. */
-  public void overhead(long count) {
+  /**
+   * Charges steps for work that is free below feature level 3. The next step check enforces the
+   * limit.
+   */
+  public void chargeOverhead(long count) {
     if (metered) {
       stepsLeft -= count;
     }
   }
 
-  /** Pays the {@link #overhead} of parsing a number of bytes one by one. */
-  public void scanOverhead(long count) {
-    overhead(count / SCANNED_BYTES_A_STEP);
+  /** Charges the {@linkplain #chargeOverhead overhead} of parsing {@code count} bytes one by one. */
+  public void chargeScan(long count) {
+    chargeOverhead(count / SCANNED_BYTES_PER_STEP);
   }
 
-  /** Pays for work that grows with a number of bytes; a few are free. */
-  public void stepsForBytes(long count) {
-    steps(count / BYTES_A_STEP);
+  /** Charges steps for work proportional to a byte count; small counts are free. */
+  public void chargeStepsForBytes(long count) {
+    chargeSteps(count / BYTES_PER_STEP);
   }
 
-  /** Pays for memory that the interpreter is about to allocate: it is reachable at once. */
-  public void bytes(long count) {
-    overhead(ALLOCATION_STEPS);
+  /** Charges memory that the interpreter is about to allocate and that is immediately reachable. */
+  public void chargeBytes(long count) {
+    chargeOverhead(ALLOCATION_STEPS);
     bytesLeft -= count;
     if (bytesLeft < 0) {
       recount(count);
     }
   }
 
-  /** Pays for memory that a library function is about to allocate. */
-  public void bytesOfLibrary(long count) {
-    overhead(ALLOCATION_STEPS);
-    building += count;
+  /** Charges memory that a library function is about to allocate. */
+  public void chargeLibraryBytes(long count) {
+    chargeOverhead(ALLOCATION_STEPS);
+    pendingBytes += count;
     bytesLeft -= count;
     if (bytesLeft < 0) {
       recount(0);
     }
   }
 
-  /** Pays for memory that stays in use after the script has ended. */
+  /** Charges memory that stays in use after the script has finished. */
   public void retain(long count) {
-    bytes(count);
+    chargeBytes(count);
     retained += count;
   }
 
-  /** The sum of what {@link #retain} was paid. */
+  /** The total charged through {@link #retain}. */
   public long retainedBytes() {
     return retained;
   }
 
   /**
-   * Pays for one element of the script's reply. A table can hold one long string a million times,
-   * and the node would write it out as often.
+   * Charges for one element of the script's reply. A table can reference one long string a million
+   * times, and the node would write every copy.
    */
-  public void replyElement(long elementBytes, long textBytes) {
+  public void chargeReplyElement(long elementBytes, long textBytes) {
     if (!metered) {
-      steps(textBytes / UNMETERED_REPLY_BYTES_A_STEP);
+      chargeSteps(textBytes / UNMETERED_REPLY_BYTES_PER_STEP);
       return;
     }
     replyBytes += elementBytes + textBytes;
-    if (replyBytes + retained > bytes) {
+    if (replyBytes + retained > maxBytes) {
       throw outOfMemory();
     }
-    stepsForBytes(textBytes);
+    chargeStepsForBytes(textBytes);
   }
 
-  /** The bytes that are paid for, including garbage that no census has found yet. */
+  /** The bytes charged so far, including garbage that no mark phase has found yet. */
   public long bytesUsed() {
-    return bytes - bytesLeft;
+    return maxBytes - bytesLeft;
   }
 
-  /** Runs a census, so that {@link #bytesUsed} includes no garbage. */
+  /** Measures live memory, so that {@link #bytesUsed} includes no garbage. */
   public void collect() {
     recount(0);
   }
 
-  /** What library functions under way have paid for. */
-  public long building() {
-    return building;
+  /** The bytes charged by library functions that are still running. */
+  public long pendingBytes() {
+    return pendingBytes;
   }
 
-  /** A library function has returned: what it built is reachable now, or garbage. */
-  public void built(long before) {
-    building = before;
+  /**
+   * Called when a library function returns: its allocations are now either reachable or garbage.
+   */
+  public void restorePendingBytes(long before) {
+    pendingBytes = before;
   }
 
-  private void recount(long wanted) {
-    Census counter = census;
-    long alive = (counter == null ? bytes : counter.alive()) + building + retained + wanted;
-    bytesLeft = bytes - alive;
+  private void recount(long requestedBytes) {
+    LiveMemorySource source = liveMemory;
+    long liveBytes =
+        (source == null ? maxBytes : source.liveBytes()) + pendingBytes + retained + requestedBytes;
+    bytesLeft = maxBytes - liveBytes;
     if (bytesLeft < 0) {
       throw outOfMemory();
     }
   }
 
   private Overrun outOfMemory() {
-    return new Overrun("script needs more than " + bytes + " bytes of memory");
+    return new Overrun("script needs more than " + maxBytes + " bytes of memory");
   }
 
-  /** The steps that are left. */
+  /** The remaining steps. */
   public long stepsLeft() {
     return stepsLeft;
   }
 
-  /** The steps that were used. */
+  /** The steps used so far. */
   public long stepsUsed() {
-    return steps - stepsLeft;
+    return maxSteps - stepsLeft;
   }
 
   private Overrun outOfSteps() {
-    return new Overrun("script ran for more than " + steps + " steps");
+    return new Overrun("script ran for more than " + maxSteps + " steps");
   }
 
   /**
-   * A number for a new table, function or coroutine. It stands for the address that {@code
-   * tostring} shows and that decides on the place of such a key; addresses differ between replicas.
+   * Returns the ID for a new table, function or coroutine. It replaces the address, which would
+   * differ between replicas, in {@code tostring} output and when hashing such a key.
    */
-  public int nextName() {
-    return ++names;
+  public int nextObjectId() {
+    return ++lastObjectId;
   }
 
-  /** Names from here on: those before belong to what all calls share. */
-  public void nameFrom(int first) {
-    names = first;
+  /**
+   * Continues object IDs after this value; lower ones belong to objects shared by all invocations.
+   */
+  public void startObjectIdsAfter(int id) {
+    lastObjectId = id;
   }
 }

@@ -3,10 +3,10 @@ package io.flotilla.statemachine.scripting.values;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An error that a script may catch. It carries any Lua value: mostly a string with the place in
- * front of it, as in {@code user_script:3: attempt to call global 'f' (a nil value)}.
+ * An error that a script can catch. It carries any Lua value, usually a message prefixed with the
+ * script position, as in {@code user_script:3: attempt to call global 'f' (a nil value)}.
  *
- * <p>It has no Java stack trace: scripts raise errors by the million.
+ * <p>It has no Java stack trace, because scripts may raise millions of errors.
  */
 public final class LuaError extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -15,23 +15,23 @@ public final class LuaError extends RuntimeException {
   private transient @Nullable String source;
   private int line;
 
-  /** An error with this value, which may be nil. */
+  /** Creates an error with this value, which may be nil. */
   public LuaError(@Nullable Object value) {
     super(null, null, false, false);
     this.value = value;
   }
 
-  /** An error in words, as they are. */
-  public LuaError(String words) {
-    this((Object) LuaString.of(words));
+  /** Creates an error with exactly this message. */
+  public LuaError(String message) {
+    this((Object) LuaString.of(message));
   }
 
-  /** What {@code pcall} answers behind {@code false}. */
+  /** The error value, which {@code pcall} returns after {@code false}. */
   public @Nullable Object value() {
     return value;
   }
 
-  /** The first one to say where the script stood when the error was raised is believed. */
+  /** Records the script position of the error, unless one is already recorded. */
   public LuaError raisedAt(String chunk, int lineNumber) {
     if (source == null) {
       source = chunk;
@@ -40,7 +40,7 @@ public final class LuaError extends RuntimeException {
     return this;
   }
 
-  /** The chunk in which the script stood, or null if it stood in none. */
+  /** The chunk in which the error was raised, or null if there was none. */
   public @Nullable String source() {
     return source;
   }
@@ -50,7 +50,7 @@ public final class LuaError extends RuntimeException {
     return line;
   }
 
-  /** The value as text, for people. */
+  /** The error value as human-readable text. */
   @Override
   public String getMessage() {
     return String.valueOf(value);

@@ -1,16 +1,16 @@
 package io.flotilla.statemachine.scripting.values;
 
-/** A function: written in Lua, or in Java by a library. */
-public abstract class LuaFunction implements Named {
-  private final int name;
+/** A function value, implemented either in Lua or in Java by a library. */
+public abstract class LuaFunction implements LuaObject {
+  private final int objectId;
 
-  /** A function with a name of {@link Budget#nextName}. */
-  protected LuaFunction(int name) {
-    this.name = name;
+  /** Creates a function with an ID from {@link Budget#nextObjectId}. */
+  protected LuaFunction(int objectId) {
+    this.objectId = objectId;
   }
 
   @Override
-  public final int name() {
-    return name;
+  public final int objectId() {
+    return objectId;
   }
 }

@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.scripting.values;
 
-/** The only userdata that scripts can meet: {@code cjson.null}, a pointer to nowhere. */
+/** The only userdata that scripts can encounter: {@code cjson.null}, a null light userdata. */
 public enum LuaPointer {
   /** C's NULL. */
   NULL

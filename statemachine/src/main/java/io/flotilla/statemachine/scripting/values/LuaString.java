@@ -5,61 +5,65 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A string: any bytes. It wraps the array that it is given, which nobody may change from then on;
- * values of the keyspace and replies are shared in the same way.
+ * An immutable byte string. It wraps the given array without copying, so the array must not be
+ * modified afterward; keyspace values and replies are shared the same way.
  *
- * <p>Its hash decides where a table keeps a key, and so in which order {@code pairs} tells the
- * keys: it is the one of Redis's Lua, over all bytes.
+ * <p>Its hash determines a key's position in a table, and therefore the order of {@code pairs}. It
+ * is the hash of Redis's Lua, computed over all bytes.
  */
-@SuppressWarnings("ReferenceEquality") // a short cut where it is the same object
+@SuppressWarnings("ReferenceEquality") // fast path for the same object
 public final class LuaString implements Comparable<LuaString> {
-  /** The string without bytes. */
+  /** The empty string. */
   public static final LuaString EMPTY = constant(new byte[0]);
 
-  /** What a string costs beside its bytes. */
+  /** The size of a string, excluding its bytes. */
   public static final int OVERHEAD_BYTES = 48;
 
-  /** The mark of what lives longer than a call, and which several calls may read at a time. */
+  /** Mark epoch of strings that outlive an invocation and may be read by several concurrently. */
   private static final int SHARED = -1;
 
   private final byte[] bytes;
   private int hash;
-  private int census;
+  private int markEpoch;
 
   private LuaString(byte[] bytes) {
     this.bytes = bytes;
   }
 
-  /** A constant: it belongs to a compiled script or to a library, and no call pays for it. */
+  /**
+   * Creates a constant that belongs to a compiled script or a library; no invocation is charged for
+   * it.
+   */
   public static LuaString constant(byte[] bytes) {
     LuaString text = new LuaString(bytes);
-    text.census = SHARED;
+    text.markEpoch = SHARED;
     text.hash();
     return text;
   }
 
-  /** A constant of Latin-1 text. */
+  /** Creates a constant from Latin-1 text. */
   public static LuaString constant(String text) {
     return constant(Ascii.bytes(text));
   }
 
   /**
-   * Whether this census, a positive number, sees it for the first time; constants it never does.
+   * Marks the string for this epoch (a positive number) and returns whether it was unmarked. Always
+   * false for constants.
    */
-  public boolean isNewTo(int number) {
-    if (census == SHARED || census == number) {
+  public boolean mark(int epoch) {
+    if (markEpoch == SHARED || markEpoch == epoch) {
       return false;
     }
-    census = number;
+    markEpoch = epoch;
     return true;
   }
 
-  /** A string over these bytes, which are not copied. It belongs to one call of a script. */
+  /** Wraps these bytes without copying. The string belongs to one script invocation. */
   public static LuaString of(byte[] bytes) {
     return new LuaString(bytes);
   }
 
-  /** A string of Latin-1 text. */
+  /** Creates a string from Latin-1 text. */
   public static LuaString of(String text) {
     return new LuaString(Ascii.bytes(text));
   }
@@ -69,17 +73,17 @@ public final class LuaString implements Comparable<LuaString> {
     return bytes.length;
   }
 
-  /** The byte at a place that counts from zero, 0 to 255. */
-  public int at(int place) {
-    return bytes[place] & 0xff;
+  /** The unsigned byte at a zero-based index. */
+  public int byteAt(int index) {
+    return bytes[index] & 0xff;
   }
 
-  /** The bytes themselves, to be read only. */
+  /** The backing array, which must not be modified. */
   public byte[] bytes() {
     return bytes;
   }
 
-  /** Lua's hash: each byte mixed in, from the last to the first. */
+  /** Lua's string hash, which mixes in each byte from last to first. */
   public int hash() {
     int h = hash;
     if (h == 0) {
@@ -92,8 +96,8 @@ public final class LuaString implements Comparable<LuaString> {
     return h;
   }
 
-  /** Whether the bytes are the same. For long ones it is work, which the caller pays. */
-  public boolean sameAs(LuaString other) {
+  /** Whether the bytes are equal. The caller must charge for long strings. */
+  public boolean contentEquals(LuaString other) {
     return this == other
         || (bytes.length == other.bytes.length
             && hash() == other.hash()
@@ -102,7 +106,7 @@ public final class LuaString implements Comparable<LuaString> {
 
   @Override
   public boolean equals(@Nullable Object other) {
-    return other instanceof LuaString string && sameAs(string);
+    return other instanceof LuaString string && contentEquals(string);
   }
 
   @Override
@@ -110,7 +114,7 @@ public final class LuaString implements Comparable<LuaString> {
     return hash();
   }
 
-  /** By bytes, unsigned. */
+  /** Compares bytes as unsigned values. */
   @Override
   public int compareTo(LuaString other) {
     return Arrays.compareUnsigned(bytes, other.bytes);

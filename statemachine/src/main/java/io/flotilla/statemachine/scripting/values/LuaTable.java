@@ -5,109 +5,110 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A table: an array for the keys 1, 2, 3 …, and nodes for all others.
+ * A Lua table: an array part for the keys 1, 2, 3 …, and a hash part of nodes for all others.
  *
- * <p>Scripts see how a table is laid out. {@code pairs} tells the keys in the order in which they
- * lie, so do cjson and cmsgpack, and {@code #} finds one of several ends where there are holes.
- * What a script wrote to the keyspace by such an order must be the same on each replica, and people
- * expect it to be the same as on Redis. So the layout is Redis's, to the node:
+ * <p>The layout is visible to scripts. {@code pairs}, cjson and cmsgpack iterate in storage order,
+ * and {@code #} returns one of several borders if there are holes. Anything that a script writes to
+ * the keyspace in that order must be identical on every replica, and users expect it to match
+ * Redis. The layout is therefore the same as in Redis, node for node:
  *
  * <pre>
- *   array   [1] [2] [3] [4]             the size is what fits: more than half of it is in use
- *   nodes   {a=1} { } {b=2} {c=3}       a power of two; keys that share a place are chained
- *              ^───────────────┘        free nodes are sought from the end, never going back
+ *   array   [1] [2] [3] [4]             sized so that more than half of it is in use
+ *   nodes   {a=1} { } {b=2} {c=3}       a power of two; colliding keys are chained
+ *              ^───────────────┘        the search for free nodes only moves down from the end
  * </pre>
  *
- * <p><b>A new key</b> goes to its main place, the one that its hash names. If the key there lost
- * its value, it gives way. Else one of the two must go to a free node: the one that is there, if
- * that is not its own main place; else the new one. When no free node is left, and only then,
- * everything is laid out again: the array becomes the largest power of two that is more than half
- * full, and the nodes as many as there are other keys, rounded up to a power of two.
+ * <p><b>A new key</b> goes to its main position, determined by its hash. If the key there has a nil
+ * value, it is replaced. Otherwise one of the two moves to a free node: the colliding key if it is
+ * not in its own main position, or else the new key. The table is rehashed only when no free node
+ * is left: the array part becomes the largest power of two that is more than half full, and the
+ * hash part gets one node per remaining key, rounded up to a power of two.
  *
- * <p><b>A key without value stays</b> where it is until then, so that a walk by {@link #next} may
- * clear what it passes.
+ * <p><b>A key set to nil keeps its node</b> until then, so that a traversal with {@link #next} may
+ * clear fields.
  *
- * <p>Growing is paid to the {@link Budget} of the call that made the table, before it happens.
+ * <p>Growth is charged in advance to the {@link Budget} of the invocation that created the table.
  *
- * <p>Invariant: the chain that begins at a key's main place leads to its node. It may pass nodes of
- * other main places: a key that took over a node stays in the chain that it found there.
+ * <p>Invariant: the chain that starts at a key's main position leads to its node. It may pass
+ * through nodes with other main positions, because a key that reuses a node stays in that node's
+ * chain.
  */
-@SuppressWarnings("ReferenceEquality") // a mark, and what is equal to nothing but itself
-public final class LuaTable implements Named {
-  /** What a table costs beside its places. */
+@SuppressWarnings("ReferenceEquality") // sentinel and identity comparisons
+public final class LuaTable implements LuaObject {
+  /** The size of a table, excluding its slots and nodes. */
   public static final int OVERHEAD_BYTES = 96;
 
-  /** What a place of the array costs, with a number in it. */
-  private static final int PLACE_BYTES = 24;
+  /** The size of an array slot that holds a number. */
+  private static final int SLOT_BYTES = 24;
 
-  /** What a node costs. */
+  /** The size of a node. */
   private static final int NODE_BYTES = 48;
 
-  /** A table with more nodes does not fit a processor's cache. */
+  /** A table with more nodes does not fit in the CPU cache. */
   private static final int CACHED_NODES = 1 << 14;
 
   private static final int CACHE_MISS_STEPS = 16;
 
-  /** The array never has more places. */
-  private static final int LARGEST_ARRAY = 1 << 26;
+  /** Maximum size of the array part. */
+  private static final int MAX_ARRAY_SIZE = 1 << 26;
 
-  private static final int LARGEST_NODES = 1 << 26;
+  private static final int MAX_NODES = 1 << 26;
 
-  private static final @Nullable Object[] NO_PLACES = {};
+  private static final @Nullable Object[] EMPTY_ARRAY = {};
 
-  /** One node without a key: who has no nodes needs no special case when looking one up. */
+  /** A single dummy node, so that lookups need no special case for an empty hash part. */
   private static final @Nullable Object[] NO_NODES = {null, null};
 
   private static final int[] NO_CHAINS = {-1};
 
   private final Budget budget;
-  private final int name;
+  private final int objectId;
 
-  /** The values of the keys 1 to its length. */
-  private @Nullable Object[] array = NO_PLACES;
+  /** The array part: the values of the keys from 1 to its length. */
+  private @Nullable Object[] array = EMPTY_ARRAY;
 
-  /** Keys at even places, their values behind them. */
+  /** The hash part: keys at even indexes, each followed by its value. */
   private @Nullable Object[] nodes = NO_NODES;
 
-  /** For each node the next one of its chain, or -1. */
+  /** For each node, the next node of its collision chain, or -1. */
   private int[] chains = NO_CHAINS;
 
-  /** Nodes from here on are taken or were passed over. */
+  /** Nodes from this index up are in use or were skipped. */
   private int freeBelow;
 
   private @Nullable LuaTable metatable;
   private boolean readOnly;
-  private int census;
+  private int markEpoch;
 
-  /** An empty table. */
+  /** Creates an empty table. */
   public LuaTable(Budget budget) {
     this(budget, 0, 0);
   }
 
-  /** An empty table with room for so many keys 1, 2, 3 …, and for so many others. */
+  /** Creates an empty table with the given array and hash sizes. */
   public LuaTable(Budget budget, int arraySize, int nodeCount) {
     this.budget = budget;
-    budget.bytes(OVERHEAD_BYTES);
-    name = budget.nextName();
+    budget.chargeBytes(OVERHEAD_BYTES);
+    objectId = budget.nextObjectId();
     if (arraySize > 0) {
-      payForPlaces(arraySize);
+      chargeForSlots(arraySize);
       array = new Object[arraySize];
     }
     if (nodeCount > 0) {
-      makeNodes(nodeCount);
+      allocateNodes(nodeCount);
     }
   }
 
-  /** A copy for another call: what is shared between calls is copied where it must change. */
-  public LuaTable copy(Budget payer) {
-    LuaTable copy = new LuaTable(payer);
-    copy.become(this);
+  /** Copies the table for another invocation, which cannot modify a shared one. */
+  public LuaTable copy(Budget targetBudget) {
+    LuaTable copy = new LuaTable(targetBudget);
+    copy.replaceWith(this);
     return copy;
   }
 
-  /** Drops what it has for the content, the order and the metatable of another. */
-  public void become(LuaTable other) {
-    budget.bytes(other.footprint() - OVERHEAD_BYTES);
+  /** Replaces the contents, iteration order and metatable with those of another table. */
+  public void replaceWith(LuaTable other) {
+    budget.chargeBytes(other.footprint() - OVERHEAD_BYTES);
     array = other.array.clone();
     nodes = other.nodes == NO_NODES ? NO_NODES : other.nodes.clone();
     chains = other.chains.clone();
@@ -116,8 +117,8 @@ public final class LuaTable implements Named {
   }
 
   @Override
-  public int name() {
-    return name;
+  public int objectId() {
+    return objectId;
   }
 
   /** The metatable, or null. */
@@ -125,44 +126,49 @@ public final class LuaTable implements Named {
     return metatable;
   }
 
-  /** Gives it a metatable, or takes it away. */
+  /** Sets or removes the metatable. */
   public void metatable(@Nullable LuaTable table) {
     metatable = table;
   }
 
-  /** Whether scripts may not change it: all that calls share is so. */
+  /**
+   * Whether scripts may not modify the table. All tables shared between invocations are read-only.
+   */
   public boolean isReadOnly() {
     return readOnly;
   }
 
-  /** From now on scripts may not change it; who makes it may, until he gives it away. */
-  public LuaTable readOnly(boolean on) {
-    readOnly = on;
+  /**
+   * Sets whether the table is read-only for scripts. Its creator may still modify it until it is
+   * published.
+   */
+  public LuaTable readOnly(boolean enabled) {
+    readOnly = enabled;
     return this;
   }
 
-  /** Whether setting a key is all that there is to it: scripts may, and no metatable has a say. */
+  /** Whether an assignment is a raw set: the table is writable and has no metatable. */
   public boolean isPlain() {
     return metatable == null && !readOnly;
   }
 
-  /** What it costs, for the census. */
+  /** The table's size, for live memory accounting. */
   public long footprint() {
     return OVERHEAD_BYTES
-        + (long) array.length * PLACE_BYTES
+        + (long) array.length * SLOT_BYTES
         + (nodes == NO_NODES ? 0 : (long) chains.length * NODE_BYTES);
   }
 
-  /** Whether this census, a positive number, sees it for the first time. */
-  public boolean isNewTo(int number) {
-    boolean first = census != number;
-    census = number;
+  /** Marks the table for this epoch (a positive number) and returns whether it was unmarked. */
+  public boolean mark(int epoch) {
+    boolean first = markEpoch != epoch;
+    markEpoch = epoch;
     return first;
   }
 
-  // ---- looking up
+  // ---- lookup
 
-  /** The value of any key, or nil; metatables have no say. */
+  /** Returns the value of any key, or nil. Ignores metamethods. */
   public @Nullable Object get(@Nullable Object key) {
     if (key instanceof LuaString text) {
       return get(text);
@@ -174,77 +180,80 @@ public final class LuaTable implements Named {
     return node < 0 ? null : nodes[2 * node + 1];
   }
 
-  /** The value of a string key, or nil. */
+  /** Returns the value of a string key, or nil. */
   public @Nullable Object get(LuaString key) {
     @Nullable Object[] all = nodes;
-    int node = mainPlace(key);
+    int node = mainPosition(key);
     do {
-      Object there = all[2 * node];
-      if (there == key || (there instanceof LuaString text && text.sameAs(key))) {
+      Object nodeKey = all[2 * node];
+      if (nodeKey == key || (nodeKey instanceof LuaString text && text.contentEquals(key))) {
         return all[2 * node + 1];
       }
-      node = following(node);
+      node = nextInChain(node);
     } while (node >= 0);
     return null;
   }
 
-  /** The value of a number, or nil. */
+  /** Returns the value of a number key, or nil. */
   public @Nullable Object get(double key) {
-    int whole = (int) key;
-    if (whole == key) {
-      return get(whole);
+    int intKey = (int) key;
+    if (intKey == key) {
+      return get(intKey);
     }
     int node = nodeOf(key);
     return node < 0 ? null : nodes[2 * node + 1];
   }
 
-  /** The value of a whole number, or nil. */
+  /** Returns the value of an integer key, or nil. */
   public @Nullable Object get(int key) {
-    int place = key - 1;
-    if (place >= 0 && place < array.length) {
-      return array[place];
+    int index = key - 1;
+    if (index >= 0 && index < array.length) {
+      return array[index];
     }
     int node = nodes == NO_NODES ? -1 : nodeOf((double) key);
     return node < 0 ? null : nodes[2 * node + 1];
   }
 
   private int nodeOf(double key) {
-    int node = mainPlace(key);
+    int node = mainPosition(key);
     do {
       if (nodes[2 * node] instanceof Double number && number.doubleValue() == key) {
         return node;
       }
-      node = following(node);
+      node = nextInChain(node);
     } while (node >= 0);
     return -1;
   }
 
   private int nodeOf(LuaString key) {
-    int node = mainPlace(key);
+    int node = mainPosition(key);
     do {
-      Object there = nodes[2 * node];
-      if (there == key || (there instanceof LuaString text && text.sameAs(key))) {
+      Object nodeKey = nodes[2 * node];
+      if (nodeKey == key || (nodeKey instanceof LuaString text && text.contentEquals(key))) {
         return node;
       }
-      node = following(node);
+      node = nextInChain(node);
     } while (node >= 0);
     return -1;
   }
 
   private int nodeOfOther(Object key) {
-    int node = mainPlace(key);
+    int node = mainPosition(key);
     do {
       if (nodes[2 * node] == key) {
         return node;
       }
-      node = following(node);
+      node = nextInChain(node);
     } while (node >= 0);
     return -1;
   }
 
-  /** The next node of a chain. Chosen keys can make a chain as long as the table. */
-  private int following(int node) {
-    budget.overhead(1);
+  /**
+   * Returns the next node of a chain. Charged, because crafted keys can make a chain as long as the
+   * table.
+   */
+  private int nextInChain(int node) {
+    budget.chargeOverhead(1);
     return chains[node];
   }
 
@@ -254,12 +263,12 @@ public final class LuaTable implements Named {
         : key instanceof Double number ? nodeOf(number) : nodeOfOther(key);
   }
 
-  // ---- changing
+  // ---- modification
 
   /**
-   * Sets any key, also to nil. Metatables have no say.
+   * Sets the value of any key, which may be nil. Ignores metamethods.
    *
-   * @throws LuaError if the key is nil or no number
+   * @throws LuaError if the key is nil or NaN
    */
   public void put(@Nullable Object key, @Nullable Object value) {
     if (key instanceof LuaString text) {
@@ -277,7 +286,7 @@ public final class LuaTable implements Named {
     }
   }
 
-  /** Sets a string key. */
+  /** Sets the value of a string key. */
   public void put(LuaString key, @Nullable Object value) {
     int node = nodeOf(key);
     if (node < 0) {
@@ -287,38 +296,38 @@ public final class LuaTable implements Named {
   }
 
   /**
-   * Sets a number.
+   * Sets the value of a number key.
    *
-   * @throws LuaError if it is none
+   * @throws LuaError if the key is NaN
    */
   public void put(double key, @Nullable Object value) {
-    int whole = (int) key;
-    if (whole == key) {
-      put(whole, value);
+    int intKey = (int) key;
+    if (intKey == key) {
+      put(intKey, value);
       return;
     }
     if (Double.isNaN(key)) {
       throw new LuaError("table index is NaN");
     }
-    putBesideArray(key, value);
+    putInHashPart(key, value);
   }
 
-  /** Sets a whole number. */
+  /** Sets the value of an integer key. */
   public void put(int key, @Nullable Object value) {
-    int place = key - 1;
-    if (place >= 0 && place < array.length) {
-      array[place] = value;
+    int index = key - 1;
+    if (index >= 0 && index < array.length) {
+      array[index] = value;
     } else {
-      putBesideArray(key, value);
+      putInHashPart(key, value);
     }
   }
 
-  private void putBesideArray(double key, @Nullable Object value) {
+  private void putInHashPart(double key, @Nullable Object value) {
     int node = nodeOf(key);
     if (node < 0) {
       node = insert(Values.box(key));
       if (node < 0) {
-        array[-node - 1] = value; // everything was laid out anew, and the array has it now
+        array[-node - 1] = value; // a rehash moved the key to the array part
         return;
       }
     }
@@ -326,30 +335,30 @@ public final class LuaTable implements Named {
   }
 
   /**
-   * Finds a node for a key that has none.
+   * Allocates a node for a new key.
    *
-   * @return the node; or -(its place in the array) - 1 for a whole number that the array took over
+   * @return the node, or -(array index) - 1 if a rehash moved the integer key to the array part
    */
   private int insert(Object key) {
-    int main = mainPlace(key);
+    int main = mainPosition(key);
     if (nodes == NO_NODES || nodes[2 * main + 1] != null) {
       int free = freeNode();
       if (free < 0) {
-        layOutAnew(key);
-        int place = arrayPlace(key);
-        return place >= 0 && place < array.length ? -place - 1 : insert(key);
+        rehash(key);
+        int index = arrayIndex(key);
+        return index >= 0 && index < array.length ? -index - 1 : insert(key);
       }
-      int rightful = mainPlace(nodes[2 * main]);
-      if (rightful == main) {
+      int collidingMain = mainPosition(nodes[2 * main]);
+      if (collidingMain == main) {
         chains[free] = chains[main];
         chains[main] = free;
         main = free;
       } else {
-        int before = rightful;
-        while (chains[before] != main) {
-          before = following(before);
+        int previous = collidingMain;
+        while (chains[previous] != main) {
+          previous = nextInChain(previous);
         }
-        chains[before] = free;
+        chains[previous] = free;
         nodes[2 * free] = nodes[2 * main];
         nodes[2 * free + 1] = nodes[2 * main + 1];
         chains[free] = chains[main];
@@ -371,30 +380,30 @@ public final class LuaTable implements Named {
     return -1;
   }
 
-  private int mainPlace(@Nullable Object key) {
+  private int mainPosition(@Nullable Object key) {
     int last = chains.length - 1;
     return switch (key) {
-      case LuaString text -> mainPlace(text);
-      case Double number -> mainPlace(number.doubleValue());
-      case Boolean truth -> (truth ? 1 : 0) & last;
-      case Named named -> Integer.remainderUnsigned(named.name() * 32, last | 1);
+      case LuaString text -> mainPosition(text);
+      case Double number -> mainPosition(number.doubleValue());
+      case Boolean bool -> (bool ? 1 : 0) & last;
+      case LuaObject object -> Integer.remainderUnsigned(object.objectId() * 32, last | 1);
       case null, default -> 0;
     };
   }
 
-  private int mainPlace(LuaString text) {
-    payForCacheMisses();
+  private int mainPosition(LuaString text) {
+    chargeForCacheMisses();
     return text.hash() & (chains.length - 1);
   }
 
-  private void payForCacheMisses() {
+  private void chargeForCacheMisses() {
     if (chains.length > CACHED_NODES) {
-      budget.overhead(CACHE_MISS_STEPS);
+      budget.chargeOverhead(CACHE_MISS_STEPS);
     }
   }
 
-  private int mainPlace(double number) {
-    payForCacheMisses();
+  private int mainPosition(double number) {
+    chargeForCacheMisses();
     if (number == 0) {
       return 0;
     }
@@ -402,23 +411,25 @@ public final class LuaTable implements Named {
     return Integer.remainderUnsigned((int) bits + (int) (bits >>> 32), (chains.length - 1) | 1);
   }
 
-  /** The place in an array, whatever its size, or -1 for a key that no array takes. */
-  private static int arrayPlace(@Nullable Object key) {
+  /** The key's index in an array part of any size, or -1 if it can never be stored there. */
+  private static int arrayIndex(@Nullable Object key) {
     if (key instanceof Double number) {
-      int whole = (int) number.doubleValue();
-      if (whole == number && whole >= 1 && whole <= LARGEST_ARRAY) {
-        return whole - 1;
+      int intKey = (int) number.doubleValue();
+      if (intKey == number && intKey >= 1 && intKey <= MAX_ARRAY_SIZE) {
+        return intKey - 1;
       }
     }
     return -1;
   }
 
-  // ---- the layout
+  // ---- rehashing
 
-  /** Finds new sizes for all keys that have values, and for one more. */
-  private void layOutAnew(Object newKey) {
-    budget.steps((array.length + chains.length) / 4 + 1);
-    int[] slices = new int[28]; // how many keys lie above 2^(i-1), up to 2^i
+  /**
+   * Computes new sizes for all keys with non-nil values plus the new key, and resizes the table.
+   */
+  private void rehash(Object newKey) {
+    budget.chargeSteps((array.length + chains.length) / 4 + 1);
+    int[] slices = new int[28]; // number of keys above 2^(i-1) and up to 2^i
     int keys = 1 + countArray(slices);
     int candidates = keys - 1;
     for (int node = chains.length - 1; node >= 0; node--) {
@@ -429,26 +440,26 @@ public final class LuaTable implements Named {
     }
     candidates += countKey(newKey, slices);
     int size = 0;
-    int inside = 0;
+    int arrayKeys = 0;
     int seen = 0;
     for (int i = 0; i < slices.length && (1L << i) / 2 < candidates; i++) {
       seen += slices[i];
       if (slices[i] > 0 && seen > (1 << i) / 2) {
         size = 1 << i;
-        inside = seen;
+        arrayKeys = seen;
       }
     }
-    resize(size, keys - inside);
+    resize(size, keys - arrayKeys);
   }
 
   private int countArray(int[] slices) {
     int all = 0;
-    int place = 0;
-    for (int i = 0; place < array.length; i++) {
+    int index = 0;
+    for (int i = 0; index < array.length; i++) {
       int end = Math.min(array.length, 1 << i);
       int count = 0;
-      for (; place < end; place++) {
-        if (array[place] != null) {
+      for (; index < end; index++) {
+        if (array[index] != null) {
           count++;
         }
       }
@@ -459,28 +470,28 @@ public final class LuaTable implements Named {
   }
 
   private static int countKey(@Nullable Object key, int[] slices) {
-    int place = arrayPlace(key);
-    if (place < 0) {
+    int index = arrayIndex(key);
+    if (index < 0) {
       return 0;
     }
-    slices[32 - Integer.numberOfLeadingZeros(place)]++;
+    slices[32 - Integer.numberOfLeadingZeros(index)]++;
     return 1;
   }
 
-  /** Gives array and nodes these sizes, and each key its place. */
+  /** Resizes both parts and reinserts the keys. */
   private void resize(int arraySize, int nodeCount) {
     @Nullable Object[] oldArray = array;
     @Nullable Object[] oldNodes = nodes;
     if (arraySize > oldArray.length) {
-      payForPlaces(arraySize);
+      chargeForSlots(arraySize);
     }
     if (arraySize != oldArray.length) {
       array = Arrays.copyOf(oldArray, arraySize);
     }
-    makeNodes(nodeCount);
-    for (int place = arraySize; place < oldArray.length; place++) {
-      if (oldArray[place] != null) {
-        put(place + 1, oldArray[place]);
+    allocateNodes(nodeCount);
+    for (int index = arraySize; index < oldArray.length; index++) {
+      if (oldArray[index] != null) {
+        put(index + 1, oldArray[index]);
       }
     }
     for (int i = oldNodes.length - 2; i >= 0; i -= 2) {
@@ -490,52 +501,56 @@ public final class LuaTable implements Named {
     }
   }
 
-  private void makeNodes(int count) {
+  private void allocateNodes(int count) {
     if (count == 0) {
       nodes = NO_NODES;
       chains = NO_CHAINS;
       freeBelow = 0;
       return;
     }
-    if (count > LARGEST_NODES) {
+    if (count > MAX_NODES) {
       throw new LuaError("table overflow");
     }
     int size = count == 1 ? 1 : Integer.highestOneBit(count - 1) << 1;
-    payForNodes(size);
+    chargeForNodes(size);
     nodes = new Object[2 * size];
     chains = new int[size];
     Arrays.fill(chains, -1);
     freeBelow = size;
   }
 
-  private void payForPlaces(int count) {
-    budget.steps(count / 8);
-    budget.bytes((long) count * PLACE_BYTES);
+  private void chargeForSlots(int count) {
+    budget.chargeSteps(count / 8);
+    budget.chargeBytes((long) count * SLOT_BYTES);
   }
 
-  private void payForNodes(int count) {
-    budget.steps(count / 4);
-    budget.bytes((long) count * NODE_BYTES);
+  private void chargeForNodes(int count) {
+    budget.chargeSteps(count / 4);
+    budget.chargeBytes((long) count * NODE_BYTES);
   }
 
-  /** Makes sure that the keys 1 to {@code count} lie in the array: a constructor knows its size. */
-  public void arrayFor(int count) {
+  /**
+   * Ensures that the keys 1 to {@code count} are in the array part; a table constructor knows its
+   * size.
+   */
+  public void ensureArraySize(int count) {
     if (count > array.length) {
       resize(count, nodes == NO_NODES ? 0 : chains.length);
     }
   }
 
-  // ---- length and order
+  // ---- length and traversal
 
   /**
-   * What {@code #} answers: a whole number n where n has a value and n + 1 has none; which one, if
-   * there are several, follows from the layout. It halves the array where that ends in nil; else it
-   * doubles n among the nodes until there is none, and halves the gap.
+   * The length operator {@code #}: returns a border, an integer n such that n has a value and n + 1
+   * has none. The layout determines which one if there are several. Uses binary search in the array
+   * part if that ends in nil; otherwise doubles n in the hash part until it finds nil, then uses
+   * binary search.
    */
   public int length() {
     int size = array.length;
     if (size > 0 && array[size - 1] == null) {
-      return halve(0, size);
+      return binarySearchBorder(0, size);
     }
     if (nodes == NO_NODES) {
       return size;
@@ -546,14 +561,14 @@ public final class LuaTable implements Named {
       from = (int) to;
       to *= 2;
       if (to > Integer.MAX_VALUE - 2) {
-        return countUp();
+        return linearSearchBorder();
       }
     }
-    return halve(from, (int) to);
+    return binarySearchBorder(from, (int) to);
   }
 
-  /** The end between a number with a value (or zero) and one without. */
-  private int halve(int from, int to) {
+  /** Finds a border between an index with a value (or zero) and one without. */
+  private int binarySearchBorder(int from, int to) {
     int low = from;
     int high = to;
     int halvings = 0;
@@ -566,81 +581,81 @@ public final class LuaTable implements Named {
         low = middle;
       }
     }
-    budget.overhead(halvings / 4);
+    budget.chargeOverhead(halvings / 4);
     return low;
   }
 
-  /** A table made to mislead: numbers are tried one by one. */
-  private int countUp() {
+  /** Linear search, the fallback for a maliciously constructed table. */
+  private int linearSearchBorder() {
     int n = 1;
     while (get(n) != null) {
-      budget.steps(1);
+      budget.chargeSteps(1);
       n++;
     }
     return n - 1;
   }
 
-  /** A place of the walk through all keys. It begins at -1 and ends at -1. */
-  public int next(int place) {
-    int at = place + 1;
-    int from = at;
-    while (at < array.length) {
-      if (array[at] != null) {
-        payForPassing(at - from);
-        return at;
+  /** Returns the next position of a traversal over all keys. A traversal starts and ends at -1. */
+  public int next(int position) {
+    int current = position + 1;
+    int from = current;
+    while (current < array.length) {
+      if (array[current] != null) {
+        chargeForSkipped(current - from);
+        return current;
       }
-      at++;
+      current++;
     }
-    for (int node = at - array.length; node < chains.length; node++) {
+    for (int node = current - array.length; node < chains.length; node++) {
       if (nodes[2 * node + 1] != null) {
-        payForPassing(array.length + node - from);
+        chargeForSkipped(array.length + node - from);
         return array.length + node;
       }
     }
-    payForPassing(array.length + chains.length - from);
+    chargeForSkipped(array.length + chains.length - from);
     return -1;
   }
 
-  private void payForPassing(int emptyPlaces) {
-    if (emptyPlaces > 8) {
-      budget.steps(emptyPlaces / 8);
+  private void chargeForSkipped(int emptySlots) {
+    if (emptySlots > 8) {
+      budget.chargeSteps(emptySlots / 8);
     }
   }
 
-  /** The key at a place that {@link #next} has answered. */
-  public Object keyAt(int place) {
-    return place < array.length
-        ? Values.box(place + 1)
-        : Objects.requireNonNull(nodes[2 * (place - array.length)]);
+  /** The key at a position returned by {@link #next}. */
+  public Object keyAt(int position) {
+    return position < array.length
+        ? Values.box(position + 1)
+        : Objects.requireNonNull(nodes[2 * (position - array.length)]);
   }
 
-  /** Whether this key lies at a place, which may be any number. */
-  public boolean isAt(int place, Object key) {
-    if (place < 0 || place >= array.length + nodes.length / 2) {
+  /** Whether this key is at the given position, which may be out of range. */
+  public boolean isAt(int position, Object key) {
+    if (position < 0 || position >= array.length + nodes.length / 2) {
       return false;
     }
-    return place < array.length
-        ? key instanceof Double number && number.doubleValue() == place + 1
-        : nodes[2 * (place - array.length)] == key;
+    return position < array.length
+        ? key instanceof Double number && number.doubleValue() == position + 1
+        : nodes[2 * (position - array.length)] == key;
   }
 
-  /** The value at a place that {@link #next} has answered. */
-  public @Nullable Object valueAt(int place) {
-    return place < array.length ? array[place] : nodes[2 * (place - array.length) + 1];
+  /** The value at a position returned by {@link #next}. */
+  public @Nullable Object valueAt(int position) {
+    return position < array.length ? array[position] : nodes[2 * (position - array.length) + 1];
   }
 
   /**
-   * The place of a key, from which {@link #next} goes on; -1 for nil, the beginning.
+   * Returns a key's position, from which {@link #next} continues; -1, the start, for nil.
    *
    * @throws LuaError if there is no such key
    */
-  public int placeOf(@Nullable Object key) {
+  public int positionOf(@Nullable Object key) {
     if (key == null) {
       return -1;
     }
-    int place = arrayPlace(key);
-    if (place >= 0 && place < array.length) {
-      return place;
+    int index = arrayIndex(key);
+    if (index >= 0 && index < array.length) {
+      return index;
     }
     int node = nodeOfAny(key);
     if (node < 0) {

@@ -9,51 +9,51 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Numbers as text, as C reads and writes them: {@code strtod} one way, {@code %e}, {@code %f} and
- * {@code %g} the other. Lua writes a number as {@code %.14g}.
+ * Converts between numbers and text as C does: {@code strtod} for parsing, and {@code %e}, {@code
+ * %f} and {@code %g} for formatting. Lua formats numbers with {@code %.14g}.
  *
- * <p>C rounds the exact value of a double, ties to even; so does {@code BigDecimal}. Most numbers
- * need no such care: if the shortest digits that read back are at most 14, they are the ones that
- * {@code %.14g} writes, since the double lies closer to them than to any other 14 digits.
+ * <p>C rounds the exact value of a double half to even, as {@code BigDecimal} does. Most numbers
+ * take a fast path: if the shortest round-trip representation has at most 14 digits, {@code %.14g}
+ * prints the same digits, because the double is closer to them than to any other 14 digits.
  *
- * <p>What is no number is written {@code -nan}: on the processors that Redis mostly runs on, {@code
- * 0/0} has its sign set. Its true sign would differ between machines.
+ * <p>NaN is formatted as {@code -nan}, because {@code 0/0} has its sign bit set on the CPUs that
+ * Redis usually runs on. The actual sign would differ between hosts.
  */
 public final class NumberText {
   private static final int STEPS = 4;
 
-  /** For one that may have to be rounded as a {@code BigDecimal}. */
+  /** Cost of a number that may have to be rounded as a {@code BigDecimal}. */
   private static final int ROUNDING_STEPS = 80;
 
   private static final int DIGITS = 14;
-  private static final double FIRST_WITH_EXPONENT = 1e14;
+  private static final double EXPONENT_THRESHOLD = 1e14;
 
   private NumberText() {}
 
-  /** What it costs to write a number: the more, the farther it is from one. */
+  /** The cost of formatting a number, which grows with the magnitude of its exponent. */
   public static int steps(double number) {
     return isPlainInteger(number) ? STEPS : ROUNDING_STEPS + Math.abs(Math.getExponent(number)) / 4;
   }
 
   private static boolean isPlainInteger(double number) {
-    return number == Math.rint(number) && Math.abs(number) < FIRST_WITH_EXPONENT;
+    return number == Math.rint(number) && Math.abs(number) < EXPONENT_THRESHOLD;
   }
 
-  /** A number as {@code tostring}, {@code ..} and {@code table.concat} write it. */
+  /** Formats a number as {@code tostring}, {@code ..} and {@code table.concat} do. */
   public static String format(double number) {
     if (isPlainInteger(number)) {
       return number == 0 && 1 / number < 0 ? "-0" : Long.toString((long) number);
     }
-    if (Math.abs(number) >= 1e-4 && Math.abs(number) < FIRST_WITH_EXPONENT) {
+    if (Math.abs(number) >= 1e-4 && Math.abs(number) < EXPONENT_THRESHOLD) {
       String shortest = Doubles.format(number);
-      if (shortest.indexOf('e') < 0 && significant(shortest) <= DIGITS) {
+      if (shortest.indexOf('e') < 0 && significantDigits(shortest) <= DIGITS) {
         return shortest;
       }
     }
     return general(number, DIGITS, false);
   }
 
-  private static int significant(String decimal) {
+  private static int significantDigits(String decimal) {
     int digits = 0;
     for (int i = 0; i < decimal.length(); i++) {
       char c = decimal.charAt(i);
@@ -64,7 +64,7 @@ public final class NumberText {
     return digits;
   }
 
-  /** {@code %.<precision>g}; with {@code #}, zeros at the end stay. */
+  /** {@code %.<precision>g}; the {@code #} flag keeps trailing zeros. */
   public static String general(double number, int precision, boolean keepZeros) {
     if (isSpecial(number)) {
       return special(number);
@@ -73,10 +73,10 @@ public final class NumberText {
     Scientific value = Scientific.of(number, digits);
     String text =
         value.exponent < -4 || value.exponent >= digits ? value.withExponent() : value.plain();
-    return keepZeros || text.indexOf('.') < 0 ? text : withoutZeros(text);
+    return keepZeros || text.indexOf('.') < 0 ? text : stripTrailingZeros(text);
   }
 
-  private static String withoutZeros(String text) {
+  private static String stripTrailingZeros(String text) {
     int mantissa = text.indexOf('e') < 0 ? text.length() : text.indexOf('e');
     int end = mantissa;
     while (text.charAt(end - 1) == '0') {
@@ -119,7 +119,10 @@ public final class NumberText {
     return number < 0 || (number == 0 && 1 / number < 0);
   }
 
-  /** So many significant digits, the first of them before the point, times ten to a power. */
+  /**
+   * Scientific notation: significant digits, the first of them before the point, times a power of
+   * ten.
+   */
   private record Scientific(boolean negative, String digits, int exponent) {
     static Scientific of(double number, int count) {
       boolean negative = isNegative(number);
@@ -146,20 +149,23 @@ public final class NumberText {
           .toString();
     }
 
-    /** Without an exponent, where it is from -4 to the number of digits less one. */
+    /** Formats without an exponent, which must be from -4 to the digit count minus one. */
     String plain() {
       String sign = negative ? "-" : "";
       if (exponent < 0) {
         return sign + "0." + "0".repeat(-exponent - 1) + digits;
       }
-      String whole = sign + digits.substring(0, exponent + 1);
-      return exponent + 1 == digits.length() ? whole : whole + "." + digits.substring(exponent + 1);
+      String integerPart = sign + digits.substring(0, exponent + 1);
+      return exponent + 1 == digits.length()
+          ? integerPart
+          : integerPart + "." + digits.substring(exponent + 1);
     }
   }
 
   /**
-   * The number that the bytes spell, with white space around it, or null. What C reads counts, so
-   * {@code 0x10}, {@code inf} and {@code nan} do, and bytes behind a zero byte do not.
+   * Parses the bytes, allowing surrounding whitespace; returns null if they are not a number. As in
+   * C, {@code 0x10}, {@code inf} and {@code nan} are accepted, and bytes after a zero byte are
+   * ignored.
    */
   public static @Nullable Double parse(byte[] bytes) {
     int end = 0;
@@ -181,12 +187,14 @@ public final class NumberText {
       return Values.box(small);
     }
     byte[] number = Arrays.copyOfRange(bytes, start, end);
-    double value = Doubles.bound(number);
+    double value = Doubles.parseRangeBound(number);
     if (!Double.isNaN(value)) {
       return value;
     }
     int sign = number[0] == '-' || number[0] == '+' ? 1 : 0;
-    return Ascii.spells(Arrays.copyOfRange(number, sign, number.length), "NAN") ? Double.NaN : null;
+    return Ascii.equalsIgnoreCase(Arrays.copyOfRange(number, sign, number.length), "NAN")
+        ? Double.NaN
+        : null;
   }
 
   private static double smallInteger(byte[] bytes, int start, int end) {
@@ -203,7 +211,7 @@ public final class NumberText {
     return value;
   }
 
-  /** What C's {@code isspace} takes for white space. */
+  /** Whether C's {@code isspace} treats the byte as whitespace. */
   public static boolean isSpace(int b) {
     return b == ' ' || (b >= '\t' && b <= '\r');
   }

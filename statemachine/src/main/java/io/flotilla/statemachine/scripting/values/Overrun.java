@@ -1,20 +1,20 @@
 package io.flotilla.statemachine.scripting.values;
 
 /**
- * The end of a script that has used up its {@link Budget}. It is an {@code Error}, and no library
- * catches it: what a script can catch ({@code pcall}, {@code coroutine.resume}) is {@link LuaError}
- * only, so that a runaway ends at the same step on each replica.
+ * Aborts a script that has exhausted its {@link Budget}. It is an {@code Error}, and no library
+ * catches it: {@code pcall} and {@code coroutine.resume} catch only {@link LuaError}, so a runaway
+ * script stops at the same step on every replica.
  */
 public final class Overrun extends Error {
   private static final long serialVersionUID = 1;
 
-  /** An overrun with words for the client. */
-  public Overrun(String words) {
-    super(words, null, false, false);
+  /** Creates an overrun with a message for the client. */
+  public Overrun(String message) {
+    super(message, null, false, false);
   }
 
-  /** What was used up, in words for the client. */
-  public String words() {
+  /** The message for the client, which names the exhausted resource. */
+  public String message() {
     return String.valueOf(getMessage());
   }
 }

@@ -1,4 +1,4 @@
-/** What Lua computes with: strings, tables, functions, numbers as text; and what it costs. */
+/** Lua values (strings, tables, functions), number conversion, and the execution budget. */
 @NullMarked
 package io.flotilla.statemachine.scripting.values;
 

@@ -7,18 +7,18 @@ import java.util.Random;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 
-/** The few cells of a search against the dumb way: measuring every place. */
+/** Compares a search's covering cells with brute force, which measures every position. */
 class GeoShapeTest {
-  private static final int PLACES = 300;
+  private static final int POSITIONS = 300;
 
-  /** Redis's own cover loses places farther north: a degree there is too short for its estimate. */
+  /** Farther north, Redis's own cover misses positions: a degree is too short for its estimate. */
   private static final double NORTH = 65;
 
-  /** Half of this to either side stays clear of the pole, behind which a bound is none. */
+  /** Half this distance in either direction stays clear of the pole, where bounds are invalid. */
   private static final double LARGEST_METERS = 2_000_000;
 
   @Property(tries = 500)
-  void coverHoldsEveryPlaceWithin(@ForAll long seed) {
+  void coverContainsEveryPositionInShape(@ForAll long seed) {
     Random random = new Random(seed);
     double longitude = random.nextDouble() * 360 - 180;
     double latitude = (random.nextDouble() * 2 - 1) * NORTH;
@@ -31,16 +31,16 @@ class GeoShapeTest {
     List<GeoCell> cover = shape.cover();
     assertThat(cover).hasSizeBetween(1, 9).doesNotHaveDuplicates();
     double degrees = size / 111_000;
-    for (int i = 0; i < PLACES; i++) {
+    for (int i = 0; i < POSITIONS; i++) {
       double x = longitude + random.nextGaussian() * degrees;
       double y = latitude + random.nextGaussian() * degrees / 2;
       x = x > 180 ? x - 360 : x < -180 ? x + 360 : x;
       if (!GeoCell.covers(x, y)) {
         continue;
       }
-      GeoCell place = GeoCell.of(x, y, GeoCell.FINEST);
-      double score = place.firstScore();
-      if (!Double.isNaN(shape.distance(place.longitude(), place.latitude()))) {
+      GeoCell position = GeoCell.of(x, y, GeoCell.FINEST);
+      double score = position.firstScore();
+      if (!Double.isNaN(shape.distance(position.longitude(), position.latitude()))) {
         assertThat(cover)
             .as("%s covers %s, %s, seed %s", shape, x, y, seed)
             .anyMatch(cell -> cell.firstScore() <= score && score < cell.endScore());
@@ -49,7 +49,7 @@ class GeoShapeTest {
   }
 
   @Property
-  void aCellHoldsItsPlace(@ForAll long seed) {
+  void cellContainsItsPosition(@ForAll long seed) {
     Random random = new Random(seed);
     double longitude = random.nextDouble() * 360 - 180;
     double latitude = (random.nextDouble() * 2 - 1) * GeoCell.MAX_LATITUDE;
@@ -60,12 +60,12 @@ class GeoShapeTest {
     GeoCell finest = GeoCell.of(longitude, latitude, GeoCell.FINEST);
     assertThat(GeoCell.ofScore(finest.firstScore())).isEqualTo(finest);
     assertThat(finest.firstScore()).isBetween(cell.firstScore(), cell.endScore());
-    assertThat(cell.neighbour(1, -1).neighbour(-1, 1)).isEqualTo(cell);
+    assertThat(cell.neighbor(1, -1).neighbor(-1, 1)).isEqualTo(cell);
   }
 
-  /** The bits of a column and a row in turn, one by one. */
+  /** Compares with a bit-by-bit interleaving of column and row. */
   @Property
-  void bitsAreInTurn(@ForAll long seed) {
+  void bitsAreInterleaved(@ForAll long seed) {
     Random random = new Random(seed);
     GeoCell cell = new GeoCell(random.nextInt(1 << 26), random.nextInt(1 << 26), GeoCell.FINEST);
     long bits = 0;

@@ -1,0 +1,82 @@
+package io.flotilla.bench;
+
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.FlotillaTarget;
+import io.flotilla.bench.server.Subprocesses;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Describes the host and software versions that a result was measured on. */
+final class HostInfo {
+  private HostInfo() {}
+
+  /** Returns the host properties by name, in display order. */
+  static Map<String, String> properties() {
+    Map<String, String> properties = new LinkedHashMap<>();
+    properties.put("time", Instant.now().toString());
+    properties.put(
+        "processor", cpu() + ", " + Runtime.getRuntime().availableProcessors() + " in use");
+    properties.put("memory", firstLine("/proc/meminfo").replaceAll("\\s+", " "));
+    properties.put("load before", firstLine("/proc/loadavg"));
+    properties.put(
+        "system", System.getProperty("os.name") + " " + System.getProperty("os.version"));
+    properties.put("disk", fileSystem());
+    properties.put("java", String.valueOf(Runtime.version()));
+    properties.put("redis", outputOf("redis-server", "--version"));
+    properties.put(
+        "flotilla",
+        outputOf(FlotillaTarget.launcher().toString(), "--version").lines().findFirst().orElse(""));
+    properties.put("commit", commit());
+    for (String variable : List.of("FLOTILLA_NODE_OPTS")) {
+      properties.put(variable, System.getenv().getOrDefault(variable, ""));
+    }
+    return properties;
+  }
+
+  private static String cpu() {
+    try {
+      return Files.readAllLines(Path.of("/proc/cpuinfo")).stream()
+          .filter(l -> l.startsWith("model name"))
+          .map(l -> l.substring(l.indexOf(':') + 1).strip())
+          .findFirst()
+          .orElse(System.getProperty("os.arch"));
+    } catch (IOException e) {
+      return System.getProperty("os.arch");
+    }
+  }
+
+  private static String fileSystem() {
+    try {
+      return Files.getFileStore(Path.of(System.getProperty("java.io.tmpdir"))).type();
+    } catch (IOException e) {
+      return "unknown: " + e;
+    }
+  }
+
+  private static String firstLine(String file) {
+    try {
+      return Files.readAllLines(Path.of(file)).getFirst().strip();
+    } catch (IOException e) {
+      return "unknown";
+    }
+  }
+
+  private static String outputOf(String... command) {
+    return Subprocesses.run(Duration.ofMinutes(5), Path.of("."), List.of(command)).strip();
+  }
+
+  /** Relies on bin/bench running in the root of the source tree. */
+  private static String commit() {
+    try {
+      return outputOf("git", "describe", "--always", "--dirty");
+    } catch (BenchException e) {
+      return "not a git tree";
+    }
+  }
+}

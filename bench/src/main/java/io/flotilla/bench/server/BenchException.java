@@ -1,0 +1,14 @@
+package io.flotilla.bench.server;
+
+/** Fatal benchmark error. The message is shown to the user. */
+public final class BenchException extends RuntimeException {
+  private static final long serialVersionUID = 1L;
+
+  public BenchException(String message) {
+    super(message);
+  }
+
+  public BenchException(String message, Throwable cause) {
+    super(message, cause);
+  }
+}

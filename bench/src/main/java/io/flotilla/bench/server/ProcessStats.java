@@ -1,0 +1,42 @@
+package io.flotilla.bench.server;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** Reads process statistics from Linux's /proc. */
+public final class ProcessStats {
+  /** USER_HZ, which Linux fixes regardless of the kernel's tick rate. */
+  private static final double TICKS_PER_SECOND = 100;
+
+  private ProcessStats() {}
+
+  /** Returns the user plus system CPU seconds that the process has used. */
+  public static double cpuSeconds(ProcessHandle process) {
+    String stat = read(process, "stat");
+    // The name, in parentheses, may contain spaces. utime and stime are the 12th and 13th fields
+    // after it.
+    String[] cells = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+    return (Long.parseLong(cells[11]) + Long.parseLong(cells[12])) / TICKS_PER_SECOND;
+  }
+
+  /** Returns the current resident set size in bytes. */
+  public static long residentBytes(ProcessHandle process) {
+    for (String line : read(process, "status").lines().toList()) {
+      if (line.startsWith("VmRSS:")) {
+        return Long.parseLong(line.replaceAll("\\D", "")) * 1024;
+      }
+    }
+    throw new BenchException("process " + process.pid() + " reports no VmRSS");
+  }
+
+  private static String read(ProcessHandle process, String file) {
+    try {
+      return Files.readString(
+          Path.of("/proc/" + process.pid() + "/" + file), StandardCharsets.UTF_8);
+    } catch (IOException e) {
+      throw new BenchException("process " + process.pid() + " has exited: " + e, e);
+    }
+  }
+}

@@ -1,0 +1,190 @@
+package io.flotilla.bench.server;
+
+import io.flotilla.testing.TestPorts;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+
+/** A standalone redis-server, or a Redis Cluster of three masters with one replica each. */
+public final class RedisTarget implements Target {
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final int BUS_OFFSET = 10_000;
+
+  private static final int MASTERS = 3;
+
+  private final String name;
+  private final String description;
+  private final int leaders;
+  private final int port;
+  private final List<Process> servers = new ArrayList<>();
+
+  private RedisTarget(String name, String description, int leaders, int port) {
+    this.name = name;
+    this.description = description;
+    this.leaders = leaders;
+    this.port = port;
+  }
+
+  /** Starts a server that fsyncs each write before replying. */
+  public static RedisTarget aofAlways(Workspace workspace) {
+    return aofAlways(workspace, "redis-aof");
+  }
+
+  /** Starts a server that fsyncs each write, with a name to distinguish it from others. */
+  public static RedisTarget aofAlways(Workspace workspace, String name) {
+    return standalone(workspace, name, "--save  --appendonly yes --appendfsync always");
+  }
+
+  /** Starts a server without persistence, the baseline for reads. */
+  public static RedisTarget noPersistence(Workspace workspace) {
+    return loaded(workspace, "redis-memory");
+  }
+
+  /** Starts a server that loads dump.rdb from the workspace directory with this name. */
+  public static RedisTarget loaded(Workspace workspace, String name) {
+    return standalone(workspace, name, "--save  --appendonly no");
+  }
+
+  /** Starts a replica that also fsyncs each write. Returns once its link to the master is up. */
+  public static RedisTarget replicaOf(Workspace workspace, String name, RedisTarget master) {
+    RedisTarget replica =
+        standalone(
+            workspace,
+            name,
+            "--save  --appendonly yes --appendfsync always --replicaof 127.0.0.1 " + master.port);
+    Workspace.await(
+        "the replica is in sync",
+        TIMEOUT,
+        () -> query(replica.port, "INFO", "replication").contains("master_link_status:up"));
+    return replica;
+  }
+
+  /** Starts a standalone server with these options. */
+  public static RedisTarget standalone(Workspace workspace, String name, String options) {
+    RedisTarget target = new RedisTarget(name, "redis-server " + options, 1, TestPorts.one());
+    target.launch(workspace.directory(name), target.port, options);
+    return target;
+  }
+
+  /**
+   * Starts three masters and three replicas, each with its own fsynced AOF. Replication is
+   * asynchronous.
+   */
+  public static RedisTarget cluster(Workspace workspace) {
+    return cluster(workspace, 1);
+  }
+
+  /** Starts three masters with the given number of replicas each. */
+  public static RedisTarget cluster(Workspace workspace, int replicas) {
+    int nodes = MASTERS * (1 + replicas);
+    String options = "--save  --appendonly yes --appendfsync always --cluster-enabled yes";
+    int port = TestPorts.ranges(nodes, 0, BUS_OFFSET);
+    RedisTarget target =
+        new RedisTarget(
+            "redis-cluster",
+            nodes
+                + " x redis-server "
+                + options
+                + ", 3 masters + "
+                + (nodes - MASTERS)
+                + " replicas",
+            MASTERS,
+            port);
+    List<String> addresses = new ArrayList<>();
+    for (int i = 0; i < nodes; i++) {
+      target.launch(workspace.directory("redis-cluster-" + i), port + i, options);
+      addresses.add("127.0.0.1:" + (port + i));
+    }
+    List<String> create = new ArrayList<>(List.of("redis-cli", "--cluster", "create"));
+    create.addAll(addresses);
+    create.addAll(List.of("--cluster-replicas", Integer.toString(replicas), "--cluster-yes"));
+    Subprocesses.run(TIMEOUT, Path.of("."), create);
+    Workspace.await(
+        "Redis Cluster is up and its replicas are in sync",
+        TIMEOUT,
+        () ->
+            IntStream.range(0, nodes)
+                .allMatch(i ->
+                    query(port + i, "CLUSTER", "INFO").contains("cluster_state:ok")
+                        && !query(port + i, "INFO", "replication")
+                            .contains("master_link_status:down")));
+    return target;
+  }
+
+  private void launch(Path directory, int serverPort, String options) {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                "redis-server",
+                "--port",
+                Integer.toString(serverPort),
+                "--dir",
+                directory.toString()));
+    // A double space yields the empty argument that "--save" requires.
+    command.addAll(List.of(options.split(" ", -1)));
+    try {
+      servers.add(
+          new ProcessBuilder(command)
+              .redirectErrorStream(true)
+              .redirectOutput(directory.resolve("redis.log").toFile())
+              .start());
+    } catch (IOException e) {
+      throw new BenchException("cannot start redis-server: " + e, e);
+    }
+    Workspace.await(
+        "redis-server is listening on port " + serverPort,
+        TIMEOUT,
+        () -> query(serverPort, "PING").equals("+PONG"));
+  }
+
+  private static String query(int port, String... args) {
+    try (RespConnection connection = new RespConnection(port, Duration.ofSeconds(5))) {
+      return connection.call(args);
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  @Override
+  public String name() {
+    return name;
+  }
+
+  @Override
+  public String description() {
+    return description;
+  }
+
+  @Override
+  public int port() {
+    return port;
+  }
+
+  @Override
+  public int leaders() {
+    return leaders;
+  }
+
+  @Override
+  public List<ProcessHandle> processes() {
+    return servers.stream().map(Process::toHandle).toList();
+  }
+
+  @Override
+  public void close() {
+    servers.forEach(Process::destroyForcibly);
+    for (Process server : servers) {
+      try {
+        if (!server.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+          System.err.println("bench: redis-server " + server.pid() + " did not exit");
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

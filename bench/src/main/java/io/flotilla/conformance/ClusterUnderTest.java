@@ -1,0 +1,149 @@
+package io.flotilla.conformance;
+
+import io.flotilla.testing.TestPorts;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * A Flotilla cluster started with {@code flotilla up} and removed on close.
+ *
+ * <p>The suite's client does not follow MOVED, so with one shard it connects to the leader. With
+ * several shards it is patched to follow redirects and starts at any leader. Leaders must not
+ * change, so the election timeout is longer than a busy host can stall a leader.
+ */
+final class ClusterUnderTest implements ServerUnderTest {
+
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
+  /**
+   * The election timeout exceeds any observed pause, so that the shard keeps its leader for the
+   * whole run.
+   */
+  private static final List<String> SETTINGS =
+      List.of(
+          "client.debug-command=local",
+          "raft.election-min-millis=4000",
+          "raft.election-max-millis=5000");
+
+  private final Path directory;
+  private final int nodes;
+  private final int firstPort;
+
+  /** Shutdown hook that stops the nodes, which would otherwise outlive this process. */
+  private final Thread shutdownHook = new Thread(this::stop, "stop-cluster");
+
+  private ClusterUnderTest(Path directory, int nodes, int firstPort) {
+    this.directory = directory;
+    this.nodes = nodes;
+    this.firstPort = firstPort;
+    Runtime.getRuntime().addShutdownHook(shutdownHook);
+  }
+
+  static ClusterUnderTest start(Path work, int nodes, int shards) {
+    try {
+      Files.createDirectories(work);
+      ClusterUnderTest cluster =
+          new ClusterUnderTest(
+              Files.createTempDirectory(work, "cluster-"), nodes, TestPorts.cluster(nodes));
+      cluster.up(shards);
+      return cluster;
+    } catch (IOException e) {
+      throw new ConformanceException("cannot create the cluster directory: " + e, e);
+    }
+  }
+
+  private void up(int shards) {
+    List<String> args = new ArrayList<>(List.of("up", "--shards", Integer.toString(shards)));
+    args.addAll(List.of("--nodes", Integer.toString(nodes)));
+    args.addAll(List.of("--port", Integer.toString(firstPort)));
+    args.addAll(List.of("--timeout", TIMEOUT.toSeconds() + "s"));
+    for (String setting : SETTINGS) {
+      args.addAll(List.of("--set", setting));
+    }
+    try {
+      flotilla(args);
+    } catch (ConformanceException e) {
+      close();
+      throw e;
+    }
+  }
+
+  private void flotilla(List<String> args) {
+    String launcher = System.getProperty("flotilla.launcher", "");
+    if (launcher.isEmpty()) {
+      throw new ConformanceException(
+          "cannot find bin/flotilla; run the suite with bin/conformance");
+    }
+    List<String> command = new ArrayList<>(List.of(launcher));
+    command.addAll(args);
+    try {
+      Path output = directory.resolve("flotilla.out");
+      ProcessBuilder builder =
+          new ProcessBuilder(command)
+              .directory(directory.toFile())
+              .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")))
+              .redirectErrorStream(true)
+              .redirectOutput(output.toFile());
+      builder.environment().put("FLOTILLA_DIR", ".flotilla");
+      Process process = builder.start();
+      if (!process.waitFor(TIMEOUT.plusSeconds(30).toMillis(), TimeUnit.MILLISECONDS)) {
+        process.destroyForcibly();
+        throw new ConformanceException("flotilla " + args.getFirst() + " timed out");
+      }
+      if (process.exitValue() != 0) {
+        throw new ConformanceException(
+            "flotilla " + args.getFirst() + ": " + Files.readString(output));
+      }
+    } catch (IOException e) {
+      throw new ConformanceException("cannot run flotilla: " + e, e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new ConformanceException("interrupted", e);
+    }
+  }
+
+  /**
+   * Returns the leader for the key of the suite's pipelining test, which bypasses the suite's
+   * client and so cannot follow redirects.
+   */
+  @Override
+  public Endpoint leader() {
+    List<String> replies = new ArrayList<>();
+    for (int node = 0; node < nodes; node++) {
+      Endpoint endpoint = new Endpoint("127.0.0.1", firstPort + node);
+      String reply = endpoint.call("DEL k1");
+      if (reply.startsWith(":")) {
+        return endpoint;
+      }
+      replies.add(endpoint.port() + ": " + reply);
+    }
+    throw new ConformanceException("no node accepts writes: " + replies);
+  }
+
+  @Override
+  public void close() {
+    Runtime.getRuntime().removeShutdownHook(shutdownHook);
+    stop();
+  }
+
+  private void stop() {
+    if (Files.exists(directory.resolve(".flotilla/cluster.json"))) {
+      flotilla(List.of("down", "--force"));
+    }
+    try (Stream<Path> files = Files.walk(directory)) {
+      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+        Files.deleteIfExists(file);
+      }
+    } catch (IOException e) {
+      System.err.println("conformance: " + directory + " could not be removed: " + e);
+    }
+  }
+}

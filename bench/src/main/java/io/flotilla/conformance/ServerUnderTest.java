@@ -1,0 +1,11 @@
+package io.flotilla.conformance;
+
+/** The server that the suite runs against. */
+interface ServerUnderTest extends AutoCloseable {
+  /** Returns the endpoint that accepts writes. */
+  Endpoint leader();
+
+  /** Stops the server if it was started for this run. */
+  @Override
+  default void close() {}
+}

@@ -1,0 +1,55 @@
+package io.flotilla.bench.load;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.RedisTarget;
+import io.flotilla.bench.server.RespConnection;
+import io.flotilla.bench.server.Subprocesses;
+import io.flotilla.bench.server.Workspace;
+import io.flotilla.testing.TestTimeouts;
+import java.io.IOException;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Checks against a real redis-server that the mixed load sends the right commands and counts them
+ * correctly.
+ */
+@Tag("slow")
+final class PipelineLoadTest {
+  @BeforeEach
+  void installed() {
+    assumeTrue(Subprocesses.isInstalled("redis-server"), "redis-server is not installed");
+  }
+
+  @Test
+  void mixedLoadSendsEqualReadsAndWrites() throws IOException {
+    try (Workspace workspace = new Workspace();
+        RedisTarget redis = RedisTarget.noPersistence(workspace);
+        RespConnection probe = new RespConnection(redis.port(), TestTimeouts.WAIT)) {
+      Load load = new Load(Load.Kind.MIXED, 10, 16, 50);
+      Sample sample = PipelineLoad.run(redis, load, 10_000);
+      assertThat(sample.perSecond()).isPositive();
+      assertThat(sample.p50Millis()).isPositive().isLessThanOrEqualTo(sample.p99Millis());
+      String stats = probe.call("INFO", "commandstats");
+      assertThat(stats).contains("cmdstat_set:calls=5000,").contains("cmdstat_get:calls=5000,");
+      assertThat(probe.call("DBSIZE")).isEqualTo(":50");
+    }
+  }
+
+  @Test
+  void errorReplyAbortsRun() throws IOException {
+    try (Workspace workspace = new Workspace();
+        RedisTarget redis = RedisTarget.noPersistence(workspace);
+        RespConnection probe = new RespConnection(redis.port(), TestTimeouts.WAIT)) {
+      probe.call("RPUSH", "key:000000000000", "x");
+      assertThatThrownBy(() -> PipelineLoad.run(redis, new Load(Load.Kind.GET, 5, 16, 1), 1_000))
+          .isInstanceOf(BenchException.class)
+          .hasMessageContaining("WRONGTYPE");
+    }
+  }
+}

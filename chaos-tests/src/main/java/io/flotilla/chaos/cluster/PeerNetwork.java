@@ -1,0 +1,262 @@
+package io.flotilla.chaos.cluster;
+
+import io.flotilla.testing.TestPorts;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * A partitionable network between node processes on one host. Every node-to-node port is behind a
+ * TCP relay, and nodes advertise the relays' ports.
+ *
+ * <pre>
+ *   n1 ──→ relay of n2's raft port ──→ n2        the relay identifies the calling node via /proc
+ * </pre>
+ *
+ * <p>A partition acts like a firewall that drops packets: nothing is refused or closed, traffic in
+ * the blocked direction stalls, and a new connection gets no response if either direction is
+ * blocked. After healing, traffic resumes as if TCP had retransmitted it. Connections from
+ * processes other than nodes are never blocked.
+ */
+public final class PeerNetwork implements NodeNetwork, Closeable {
+  private static final int BUFFER_BYTES = 1 << 16;
+  private static final int OWNER_ATTEMPTS = 4;
+  private static final Duration OWNER_PAUSE = Duration.ofMillis(10);
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+
+  /** A caller that is not a node, such as an admin client. */
+  private static final int NOT_A_NODE = -1;
+
+  private final Map<Integer, Long> pids = new ConcurrentHashMap<>();
+  private final SocketOwners sockets = new SocketOwners(pids);
+  private final Set<Direction> blockedDirections = new HashSet<>();
+  private final List<Closeable> open = new ArrayList<>();
+  private final Map<Integer, Relay> relays = new ConcurrentHashMap<>();
+  private Duration delay = Duration.ZERO;
+  private Duration jitter = Duration.ZERO;
+  private int breaksPerMille;
+  private final AtomicInteger stalled = new AtomicInteger();
+  private boolean closed;
+
+  private record Relay(ServerSocket server, CompletableFuture<Void> accepting) {}
+
+  /** Starts a relay to a node's port and returns the port to advertise. */
+  int relay(int node, int port) throws IOException {
+    return relay(node, port, TestPorts.one());
+  }
+
+  /** Starts a relay at a given port, which may be that of a stopped relay to another node. */
+  int relay(int node, int port, int at) throws IOException {
+    ServerSocket server = new ServerSocket(at, 128, InetAddress.getLoopbackAddress());
+    track(server);
+    relays.put(
+        server.getLocalPort(),
+        new Relay(
+            server,
+            CompletableFuture.runAsync(
+                () -> accept(server, node, port), Thread::startVirtualThread)));
+    return server.getLocalPort();
+  }
+
+  /** Stops the relay at this port. */
+  void stopRelay(int relay) {
+    Relay ended = relays.remove(relay);
+    if (ended == null) {
+      throw new IllegalArgumentException("no relay at port " + relay);
+    }
+    close(ended.server());
+    // A closed socket keeps listening until the pending accept() returns.
+    ended.accepting().join();
+  }
+
+  /** Records the current process ID of a node. */
+  void setPid(int node, long pid) {
+    pids.put(node, pid);
+  }
+
+  private synchronized void track(Closeable each) {
+    open.add(each);
+  }
+
+  @Override
+  public synchronized void partition(Collection<Direction> directions) {
+    blockedDirections.addAll(directions);
+  }
+
+  /** Blocks traffic from one node to another. */
+  void partition(int from, int to) {
+    partition(List.of(new Direction(from, to)));
+  }
+
+  @Override
+  public synchronized String slowDown(Duration perMessage) {
+    delay = perMessage;
+    return perMessage.toMillis() + " ms delay per message";
+  }
+
+  @Override
+  public synchronized String makeLossy(int perMille, Duration maxDelay) {
+    breaksPerMille = perMille;
+    jitter = maxDelay;
+    return perMille
+        + " of 1000 messages break their connection, all are delayed by up to "
+        + maxDelay.toMillis()
+        + " ms";
+  }
+
+  @Override
+  public synchronized void heal() {
+    blockedDirections.clear();
+    delay = Duration.ZERO;
+    jitter = Duration.ZERO;
+    breaksPerMille = 0;
+    notifyAll();
+  }
+
+  /** Returns the number of new connections stalled by a partition. */
+  int stalled() {
+    return stalled.get();
+  }
+
+  private synchronized boolean isBlocked(int from, int to) {
+    return blockedDirections.contains(new Direction(from, to));
+  }
+
+  private synchronized Duration delay() {
+    long maxNanos = jitter.toNanos();
+    return maxNanos == 0 ? delay : delay.plusNanos(ThreadLocalRandom.current().nextLong(maxNanos));
+  }
+
+  private synchronized boolean breaks() {
+    return breaksPerMille > 0 && ThreadLocalRandom.current().nextInt(1000) < breaksPerMille;
+  }
+
+  private synchronized void awaitOpen(int from, int to) throws InterruptedException {
+    while (!closed && blockedDirections.contains(new Direction(from, to))) {
+      wait();
+    }
+  }
+
+  private void accept(ServerSocket server, int node, int port) {
+    int relay = server.getLocalPort();
+    while (true) {
+      try {
+        Socket caller = server.accept();
+        Thread.ofVirtual().start(() -> serve(caller, relay, node, port));
+      } catch (IOException e) {
+        return; // closed
+      }
+    }
+  }
+
+  private void serve(Socket caller, int relay, int node, int port) {
+    track(caller);
+    try {
+      int from = callerOf(caller.getPort(), relay);
+      boolean blocked = from != NOT_A_NODE && (isBlocked(from, node) || isBlocked(node, from));
+      if (blocked) {
+        stalled.incrementAndGet();
+        awaitOpen(from, node);
+        awaitOpen(node, from);
+        stalled.decrementAndGet();
+        caller.close(); // the caller has to reconnect
+        return;
+      }
+      Socket callee = new Socket();
+      track(callee);
+      callee.setTcpNoDelay(true);
+      caller.setTcpNoDelay(true);
+      callee.connect(
+          new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
+          Math.toIntExact(CONNECT_TIMEOUT.toMillis()));
+      Thread.ofVirtual().start(() -> pump(callee, caller, node, from));
+      pump(caller, callee, from, node);
+    } catch (IOException e) {
+      close(caller);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      close(caller);
+    }
+  }
+
+  private int callerOf(int port, int relay) throws IOException {
+    for (int attempt = 0; attempt < OWNER_ATTEMPTS; attempt++) {
+      switch (sockets.ownerOf(port, relay, System.nanoTime())) {
+        case SocketOwners.Owner.Known known -> {
+          return known.number();
+        }
+        case SocketOwners.Owner.Other other -> {
+          return NOT_A_NODE;
+        }
+        case SocketOwners.Owner.Gone gone -> LockSupport.parkNanos(OWNER_PAUSE.toNanos());
+      }
+    }
+    throw new IOException("the caller disconnected");
+  }
+
+  private void pump(Socket source, Socket sink, int from, int to) {
+    byte[] buffer = new byte[BUFFER_BYTES];
+    try (source;
+        sink) {
+      InputStream in = source.getInputStream();
+      OutputStream out = sink.getOutputStream();
+      for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
+        Duration wait = delay();
+        if (!wait.isZero() && from != NOT_A_NODE && to != NOT_A_NODE) {
+          pause(wait);
+        }
+        awaitOpen(from, to);
+        if (from != NOT_A_NODE && to != NOT_A_NODE && breaks()) {
+          return;
+        }
+        out.write(buffer, 0, read);
+      }
+    } catch (IOException e) {
+      // One end closed, so close the other.
+      close(sink);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Waits for the whole time: {@code parkNanos} may return early. */
+  private static void pause(Duration time) {
+    long endNanos = System.nanoTime() + time.toNanos();
+    for (long left = time.toNanos(); left > 0; left = endNanos - System.nanoTime()) {
+      LockSupport.parkNanos(left);
+    }
+  }
+
+  private static void close(Closeable each) {
+    try {
+      each.close();
+    } catch (IOException e) {
+      throw new AssertionError("cannot close socket", e);
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    notifyAll();
+    open.forEach(PeerNetwork::close);
+    open.clear();
+  }
+}

@@ -1,0 +1,224 @@
+package io.flotilla.chaos.harness;
+
+import io.flotilla.chaos.cluster.Launcher;
+import io.flotilla.chaos.nemesis.Faults;
+import io.flotilla.chaos.workload.Workloads;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Entry point of {@code bin/chaos}. */
+@Command(
+    name = "chaos",
+    description =
+        "Injects faults into a cluster of node processes or containers under client"
+            + " load, and checks the recorded histories.",
+    mixinStandardHelpOptions = true,
+    exitCodeListHeading = "Exit codes:%n",
+    exitCodeList = {
+      "0:no violations were found",
+      "1:a violation was found, or the run could not be checked",
+      "2:invalid command line"
+    })
+public final class Chaos implements Callable<Integer> {
+  private static final int FAILED = 1;
+  private static final int USAGE = 2;
+
+  @Option(
+      names = "--time",
+      paramLabel = "S",
+      description = "Duration of fault injection, in seconds. Default: ${DEFAULT-VALUE}.")
+  private int seconds = 120;
+
+  @Option(
+      names = "--nodes",
+      paramLabel = "N",
+      description = "Number of nodes. Default: ${DEFAULT-VALUE}.")
+  private int nodes = 5;
+
+  @Option(
+      names = "--faults",
+      paramLabel = "LIST",
+      split = ",",
+      description =
+          "Faults to inject, or none. Default: all except those that --list shows as opt-in.")
+  private List<String> faults = List.of();
+
+  @Option(
+      names = "--workloads",
+      paramLabel = "LIST",
+      split = ",",
+      description = "Workloads to run. Default: all.")
+  private List<String> workloads = List.copyOf(Workloads.all().keySet());
+
+  @Option(
+      names = "--containers",
+      description =
+          "Run nodes in containers on a private network, with additional faults. Requires"
+              + " a Docker engine.")
+  private boolean containers;
+
+  @Option(
+      names = "--seed",
+      paramLabel = "N",
+      description = "Random seed. Default: a new one for each run.")
+  private @Nullable Long seed;
+
+  @Option(
+      names = "--set",
+      paramLabel = "KEY=VALUE",
+      description =
+          "Node setting. On a busy host, raise raft.election-min-millis and"
+              + " raft.election-max-millis.")
+  private Map<String, String> settings = Map.of();
+
+  @Option(
+      names = "--report",
+      paramLabel = "DIR",
+      description = "Directory for the report. Default: ${DEFAULT-VALUE}.")
+  private Path report = Path.of("target/chaos");
+
+  @Option(
+      names = "--self-test",
+      arity = "0..1",
+      fallbackValue = "all",
+      split = ",",
+      paramLabel = "NAMES",
+      description =
+          "Inject each seeded bug, or the named ones, into a copy of the product and"
+              + " verify that it is detected. Takes a few minutes per bug.")
+  private List<String> selfTest = List.of();
+
+  @Option(
+      names = "--summary",
+      paramLabel = "DIR",
+      description = "Summarize the reports in a directory as Markdown tables and exit.")
+  private @Nullable Path summary;
+
+  @Option(names = "--list", description = "List the faults and workloads and exit.")
+  private boolean list;
+
+  public static void main(String[] arguments) {
+    System.exit(new CommandLine(new Chaos()).execute(arguments));
+  }
+
+  @Override
+  public Integer call() throws IOException {
+    if (list) {
+      System.out.println("faults: " + String.join(", ", Faults.all().keySet()));
+      Faults.all().keySet().stream()
+          .filter(name -> !Faults.isAvailable(name, true) || !Faults.isAvailable(name, false))
+          .forEach(name ->
+              System.out.println(
+                  (Faults.isAvailable(name, true) ? "only with" : "only without")
+                      + " --containers: "
+                      + name));
+      Faults.optIn()
+          .forEach((name, reason) -> System.out.println("opt-in: " + name + ": " + reason));
+      System.out.println("workloads: " + String.join(", ", Workloads.all().keySet()));
+      SeededFault.all()
+          .forEach(
+              each -> System.out.println("seeded: " + each.name() + ": " + each.description()));
+      return 0;
+    }
+    if (summary != null) {
+      System.out.print(Summary.of(summary));
+      return 0;
+    }
+    if (!selfTest.isEmpty()) {
+      return runSelfTest();
+    }
+    if (faults.isEmpty()) {
+      faults = Faults.defaults(containers);
+    }
+    for (String each : faults) {
+      Optional<String> unsupported = Faults.unsupportedReason(each);
+      if (unsupported.isPresent()) {
+        System.out.println(unsupported.get());
+        return USAGE;
+      }
+    }
+    Plan plan;
+    try {
+      plan =
+          new Plan(
+              containers,
+              nodes,
+              Duration.ofSeconds(seconds),
+              faults.equals(List.of("none")) ? List.of() : List.copyOf(faults),
+              List.copyOf(workloads),
+              seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31),
+              settings);
+    } catch (IllegalArgumentException e) {
+      System.out.println(e.getMessage());
+      return USAGE;
+    }
+    Files.createDirectories(report);
+    Path directory = Files.createTempDirectory(report.toAbsolutePath(), "nodes-");
+    Map<String, String> environment =
+        InstrumentedBuilds.build(
+            Faults.extras(plan.faults()),
+            Path.of("").toAbsolutePath(),
+            Launcher.distribution(),
+            directory.resolve("edition"));
+    Result result = new ChaosRun(plan, directory, environment, System.out).run();
+    Path page = Report.write(result, report);
+    result.violations().forEach(each -> System.out.println("VIOLATION: " + each));
+    System.out.printf(
+        "%d s, %d ok, %d fail, %d info, %d faults, %d violations%nliveness: %s%nreport:"
+            + " %s%nrepeat: %s%n",
+        result.tookSeconds(),
+        result.ok(),
+        result.fail(),
+        result.info(),
+        result.faultsDone(),
+        result.violations().size(),
+        result.liveness(),
+        page,
+        result.command());
+    if (result.passes()) {
+      Directories.remove(directory);
+      return 0;
+    }
+    System.out.println("node files kept in: " + directory);
+    return FAILED;
+  }
+
+  private int runSelfTest() throws IOException {
+    List<SeededFault> faults =
+        SeededFault.all().stream()
+            .filter(f -> selfTest.contains("all") || selfTest.contains(f.name()))
+            .toList();
+    if (faults.isEmpty()) {
+      System.out.println("unknown seeded fault (see --list): " + String.join(",", selfTest));
+      return USAGE;
+    }
+    Files.createDirectories(report);
+    Path work = Files.createTempDirectory(report.toAbsolutePath(), "self-test-");
+    List<SelfTest.Detection> all =
+        new SelfTest(
+                Path.of("").toAbsolutePath(), Launcher.distribution(), work, settings, System.out)
+            .run(faults, seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 31));
+    Directories.remove(work);
+    all.forEach(found ->
+        System.out.printf(
+            "%-24s %-9s attempt %d: %s%n",
+            found.fault().name(),
+            found.isFound() ? "found" : "NOT FOUND",
+            found.attempts(),
+            found.evidence()));
+    long missed = all.stream().filter(f -> !f.isFound()).count();
+    System.out.printf("%d seeded faults, %d found%n", all.size(), all.size() - missed);
+    return missed == 0 ? 0 : FAILED;
+  }
+}

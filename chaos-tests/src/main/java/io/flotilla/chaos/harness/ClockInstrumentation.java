@@ -1,0 +1,65 @@
+package io.flotilla.chaos.harness;
+
+import io.flotilla.chaos.cluster.NodeProcesses;
+import java.util.List;
+
+/**
+ * Source edits that make a node's wall clock settable from outside. They are applied like a {@link
+ * SeededFault}, because releases have no such hook. (Under libfaketime, the nodes' JVMs stalled for
+ * most of a minute.)
+ *
+ * <p>The offset affects everything that uses wall-clock time: the leader's timestamps, which drive
+ * key expiration, and the replies of TIME and CLIENT. Timeouts and elections use {@code nanoTime},
+ * which cannot be set.
+ */
+final class ClockInstrumentation {
+  private static final String CLOCKS =
+      "node/src/main/java/io/flotilla/node/shard/hooks/Clocks.java";
+  private static final String CLIENT_SERVER =
+      "node/src/main/java/io/flotilla/node/server/ClientServer.java";
+
+  private ClockInstrumentation() {}
+
+  static List<SeededFault.Edit> edits() {
+    return List.of(
+        new SeededFault.Edit(
+            CLOCKS,
+            "new Clocks(System::nanoTime, System::currentTimeMillis);",
+            """
+            new Clocks(System::nanoTime, Clocks::setFromOutside);
+
+              private static volatile long aheadMillis;
+
+              private static long setFromOutside() {
+                return System.currentTimeMillis() + aheadMillis;
+              }
+
+              private static void look(java.nio.file.Path file) {
+                try {
+                  aheadMillis = Long.parseLong(java.nio.file.Files.readString(file).strip());
+                } catch (java.io.IOException | NumberFormatException e) {
+                  return; // It stays as it was.
+                }
+              }
+
+              static {
+                String name = System.getenv("%s");
+                if (name != null) {
+                  java.nio.file.Path file = java.nio.file.Path.of(name);
+                  look(file);
+                  Thread.ofPlatform().daemon().start(() -> {
+                    while (true) {
+                      look(file);
+                      java.util.concurrent.locks.LockSupport.parkNanos(20_000_000);
+                    }
+                  });
+                }
+              }
+            """
+                .formatted(NodeProcesses.CLOCK)),
+        new SeededFault.Edit(
+            CLIENT_SERVER,
+            "            System::currentTimeMillis);",
+            "            io.flotilla.node.shard.hooks.Clocks.SYSTEM.wallMillis());"));
+  }
+}

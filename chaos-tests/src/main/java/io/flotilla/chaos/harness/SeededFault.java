@@ -1,0 +1,412 @@
+package io.flotilla.chaos.harness;
+
+import io.flotilla.chaos.nemesis.LivenessCheck;
+import io.flotilla.chaos.nemesis.StalledTruncation;
+import java.util.List;
+
+/**
+ * A bug injected into a copy of the product to verify that a chaos run detects it.
+ *
+ * <p>The product has no switch for it: the harness edits a copy of a source file, compiles it
+ * against a distribution, and runs nodes from a copied distribution with those classes. Releases
+ * therefore never contain the bug. If the source no longer matches, the build fails with an error,
+ * which fails the self-test.
+ *
+ * @param description a one-sentence description of the bug
+ * @param edits the source edits
+ * @param faults the faults of the run that detects it
+ * @param workloads the workloads of that run
+ * @param seconds the duration of one attempt
+ * @param foundBy a violation proves detection only if it contains one of these strings, because a
+ *     busy host can cause other violations
+ */
+record SeededFault(
+    String name,
+    String description,
+    List<Edit> edits,
+    List<String> faults,
+    List<String> workloads,
+    int seconds,
+    List<String> foundBy) {
+  /**
+   * One edit of one source file.
+   *
+   * @param file a path relative to the repository root, or a patched source below {@link #RATIS}
+   * @param find text that must occur exactly once
+   * @param replace the replacement text
+   */
+  record Edit(String file, String find, String replace) {}
+
+  /** Violations in which a write reported as failed was read or is in the log. */
+  private static final List<String> FAILED_BUT_APPLIED =
+      List.of(
+          "G1A: ",
+          "failed write is in the log",
+          "times, expected at most",
+          "although its add failed",
+          "although its push failed");
+
+  private static final List<String> STALE =
+      List.of(
+          "not linearizable",
+          "read matches no log position allowed by real-time order",
+          "_REALTIME: ",
+          "does not contain it");
+
+  private static final String DIGESTS_DIFFER = "VERIFY_VERDICT_DIFFER";
+
+  private static final String NODE = "node/src/main/java/io/flotilla/node/";
+  private static final String STATE_MACHINE =
+      "statemachine/src/main/java/io/flotilla/statemachine/";
+
+  /** The prefix of Ratis's sources, which the build generates by applying the patches. */
+  static final String RATIS = "org/apache/ratis/";
+
+  /** Returns all seeded faults in the order in which they run. */
+  static List<SeededFault> all() {
+    return List.of(
+        new SeededFault(
+            "reply-before-commit",
+            "a SET is acknowledged when its entry is submitted to the log",
+            List.of(
+                new Edit(
+                    NODE + "proposal/ShardProposer.java",
+                    """
+                              log.propose(batch);
+                            }
+                          } catch (RuntimeException | Error e) {
+                    """,
+                    """
+                              log.propose(batch);
+                              boolean onlySets =
+                                  batch.batch().items().stream()
+                                      .allMatch(item ->
+                                          item instanceof io.flotilla.statemachine.log.BatchItem.Single one
+                                              && one.argv()[0].length == 3
+                                              && (one.argv()[0][0] | 32) == 's');
+                              if (onlySets && ended(batch)) {
+                                Reply[] told = new Reply[batch.count];
+                                java.util.Arrays.fill(told, Reply.OK);
+                                batch.answer(told);
+                              }
+                            }
+                          } catch (RuntimeException | Error e) {
+                    """)),
+            List.of("pause", "transfer"),
+            List.of("register"),
+            40,
+            List.of(
+                "not linearizable",
+                "acknowledged",
+                "read matches no log position allowed by real-time order")),
+        new SeededFault(
+            "read-without-round",
+            "a leader serves reads without confirming its leadership, as Ratis's own read"
+                + " path did",
+            List.of(
+                new Edit(
+                    NODE + "proposal/ConfirmationRounds.java",
+                    "          if (question.isAnswered()) {",
+                    "          if (question.isAnswered() || point.term() >= 0) {"),
+                new Edit(
+                    NODE + "raft/Watchdog.java",
+                    "  private void look() {",
+                    "  private void look() {\n    if (System.nanoTime() != 0) {\n      return;\n    }")),
+            List.of("isolate"),
+            List.of("pinned"),
+            60,
+            STALE),
+        new SeededFault(
+            "not-leader-for-appended",
+            "a write already submitted to the log gets MOVED when leadership is lost",
+            List.of(
+                new Edit(
+                    NODE + "proposal/ShardProposer.java",
+                    """
+                        failWaiting(new Failure.NotLeader(log.leader()), false);
+                    """,
+                    """
+                        failWaiting(new Failure.NotLeader(log.leader()), false);
+                        List<WriteBatch> told = new ArrayList<>();
+                        synchronized (lock) {
+                          for (WriteBatch batch : open.values()) {
+                            batch.settled = true;
+                            told.add(batch);
+                          }
+                          open.clear();
+                        }
+                        for (WriteBatch batch : told) {
+                          batch.fail(new Failure.NotLeader(log.leader()));
+                        }
+                    """)),
+            List.of("pause", "isolate"),
+            List.of("append", "set", "queue"),
+            90,
+            FAILED_BUT_APPLIED),
+        new SeededFault(
+            "unknown-as-failure",
+            "an unknown outcome is reported as CLUSTERDOWN, which clients retry",
+            List.of(
+                new Edit(
+                    NODE + "session/Refusals.java",
+                    "Reply.error(\"TIMEOUT outcome unknown: \" + unknown.why());",
+                    "CLUSTER_DOWN;")),
+            List.of("pause", "isolate", "halves"),
+            List.of("append", "set", "counter"),
+            60,
+            FAILED_BUT_APPLIED),
+        new SeededFault(
+            "replica-read",
+            "replicas serve reads on connections that did not send READONLY",
+            List.of(
+                new Edit(
+                    NODE + "session/CommandPath.java",
+                    "entry.readsReplicas() && client.isReadOnly());",
+                    "entry.readsReplicas());")),
+            List.of("isolate", "transfer"),
+            List.of("append", "register", "set"),
+            60,
+            STALE),
+        new SeededFault(
+            "local-clock",
+            "each replica uses its local clock instead of the replicated clock",
+            List.of(
+                new Edit(
+                    STATE_MACHINE + "apply/ShardMachine.java",
+                    "Math.max(state.machineTimeMillis, entry.stampMillis());",
+                    "Math.max(state.machineTimeMillis, System.currentTimeMillis());")),
+            List.of("stutter"),
+            List.of("ttl"),
+            20,
+            List.of(DIGESTS_DIFFER)),
+        new SeededFault(
+            "chance-spop",
+            "SPOP picks a different random member on each replica",
+            List.of(
+                new Edit(
+                    STATE_MACHINE + "commands/sets/RandomMembers.java",
+                    "      for (long rank : Sample.distinct(set.size(), count, context.dice())) {",
+                    "      for (long rank :\n          new long[] {"
+                        + "java.util.concurrent.ThreadLocalRandom.current().nextLong(set.size())}) {")),
+            List.of("transfer"),
+            List.of("pop"),
+            20,
+            List.of(DIGESTS_DIFFER, "was delivered")),
+        new SeededFault(
+            "ttl-lost-in-snapshot",
+            "keys lose their TTL when loaded from a snapshot",
+            List.of(
+                new Edit(
+                    STATE_MACHINE + "snapshot/KeyCodec.java",
+                    "ValueCodec.decode(source, to.hash()), deadline, version);",
+                    "ValueCodec.decode(source, to.hash()), deadline < 0 ? deadline : Expirable.NEVER, version);")),
+            List.of("kill", "snapshot"),
+            List.of("ttl"),
+            45,
+            List.of(DIGESTS_DIFFER, "still exists")),
+        new SeededFault(
+            "snapshot-time-ahead",
+            "a snapshot's replicated clock is ahead of its data",
+            List.of(
+                new Edit(
+                    STATE_MACHINE + "apply/ShardState.java",
+                    ".setMachineTimeMillis(machineTimeMillis)",
+                    ".setMachineTimeMillis(machineTimeMillis + 60_000)")),
+            List.of("kill", "snapshot"),
+            List.of("ttl"),
+            45,
+            List.of(DIGESTS_DIFFER)),
+        new SeededFault(
+            "snapshot-off-by-one",
+            "a snapshot's index is one too low, so its last entry is applied twice",
+            List.of(
+                new Edit(
+                    STATE_MACHINE + "apply/ShardState.java",
+                    "            .setIndex(index)\n            .setMachineTimeMillis",
+                    "            .setIndex(index - 1)\n            .setMachineTimeMillis"),
+                new Edit(
+                    STATE_MACHINE + "apply/ShardSnapshot.java",
+                    "    this.index = index;",
+                    "    this.index = index - 1;")),
+            List.of("kill", "snapshot"),
+            List.of("append", "counter", "queue"),
+            60,
+            List.of(DIGESTS_DIFFER, "DUPLICATE: ", "was delivered")),
+        new SeededFault(
+            "truncated-log",
+            "a log that is shorter than its recorded durable index is accepted",
+            List.of(
+                new Edit(
+                    NODE + "raft/LogPreflight.java",
+                    "    if (end < mark.index()) {",
+                    "    if (end < -1 - mark.index()) {"),
+                new Edit(
+                    NODE + "raft/LogPreflight.java",
+                    "    boolean mayBeTorn = last && s.open && next > mark.index();",
+                    "    boolean mayBeTorn = last && s.open;")),
+            List.of("forget"),
+            List.of("append", "register", "set"),
+            60,
+            List.of(
+                "LOST_APPEND: ",
+                "not linearizable",
+                "but in the log 0 times",
+                "does not contain it")),
+        new SeededFault(
+            "append-before-disk",
+            "a retransmitted append is acknowledged while its entries are only queued for"
+                + " the disk",
+            List.of(
+                new Edit(
+                    NODE + "raft/AppendAnswers.java",
+                    "    if (request.getEntriesCount() == 0) {",
+                    "    if (request.getEntriesCount() >= 0) {")),
+            List.of("still-disk"),
+            List.of("append", "register", "set"),
+            60,
+            List.of(
+                "LOST_APPEND: ",
+                "not linearizable",
+                "but in the log 0 times",
+                "does not contain it")),
+        new SeededFault(
+            "torn-tail-refused",
+            "a node rejects a log whose unsynced sectors reached the disk out of order",
+            List.of(new Edit(NODE + "raft/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
+            List.of("power-loss"),
+            List.of("append", "register"),
+            60,
+            List.of("exited unexpectedly with exit code 65")),
+        new SeededFault(
+            "stale-flush-index",
+            "a leader counts itself toward the quorum using the flush index from before a"
+                + " queued truncation",
+            List.of(
+                new Edit(
+                    RATIS + "server/raftlog/segmented/SegmentedRaftLogWorker.java",
+                    "return Math.min(flushIndexLimit, flushIndex.get());",
+                    "return flushIndex.get();"),
+                // Otherwise the marker rises to the stale index, and the node refuses to restart.
+                new Edit(
+                    NODE + "raft/Watchdog.java",
+                    "raiseTo(raftLog::getFlushIndex, term)",
+                    "raiseTo(() -> -1, term)")),
+            List.of("stalled-truncation"),
+            List.of("register"),
+            60,
+            List.of(StalledTruncation.LOST, "but in the log 0 times")),
+        new SeededFault(
+            "vote-by-configuration",
+            "a voter rejects a candidate that is not in its own, outdated configuration",
+            List.of(
+                new Edit(
+                    RATIS + "server/impl/VoteContext.java",
+                    "return RaftPeer.newBuilder().setId(candidateId).build();",
+                    "return null;")),
+            List.of("lose-after-change"),
+            List.of("register"),
+            10,
+            List.of(LivenessCheck.NO_SERVICE)),
+        new SeededFault(
+            "unserved-after-sweep",
+            "a sweep leaves blocked clients to the next command, which may be a read on the leader",
+            List.of(
+                new Edit(
+                    STATE_MACHINE + "apply/ShardMachine.java",
+                    "state.featureLevel >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY",
+                    "state.featureLevel < 0"),
+                new Edit(
+                    STATE_MACHINE + "apply/ShardMachine.java",
+                    "!(item instanceof Item.LocalRead)",
+                    "item != null")),
+            List.of("clients"),
+            List.of("stream"),
+            30,
+            List.of(DIGESTS_DIFFER, "were never delivered")),
+        new SeededFault(
+            "cut-one-by-one",
+            "a backup pauses and snapshots the shards one at a time",
+            List.of(
+                new Edit(
+                    NODE + "backup/ClusterCut.java",
+                    "      MakeCutResponse made = ",
+                    "      nodes.hold(part.leader, part.request, NO_HOLD);"
+                        + " java.util.concurrent.locks.LockSupport.parkNanos(part.shard.getNumber() * 100_000_000L);"
+                        + " nodes.hold(part.leader, part.request, HOLD); MakeCutResponse made = ")),
+            List.of("transfer"),
+            List.of("backup"),
+            30,
+            List.of("is missing write")),
+        slotMoveFault(
+            "no-slot-check",
+            "a shard applies writes to a slot that it has frozen or no longer owns",
+            new Edit(
+                STATE_MACHINE + "apply/Execution.java",
+                "return state.ownership.owns(slot) ? OWNED : slot;",
+                "return OWNED;")),
+        slotMoveFault(
+            "late-thaw",
+            "the source briefly serves slots again after their copy is sealed, as if a"
+                + " timer had fired",
+            new Edit(
+                NODE + "migration/SlotMover.java",
+                "reached(Point.SEALED, batch);",
+"""
+rpc.step(shard(shardId), finishStep(batch), CUT_OVER_STEP_TIMEOUT);
+source.sleep(Duration.ofMillis(200));
+MoveStep.Builder again = MoveStep.newBuilder().setNumber(batch.getNumber() + 1);
+again.getFreezeBuilder().addAllSlots(EntryCodec.ranges(SlotRanges.slots(batch.getSlotsList())));
+rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
+"""),
+            new Edit(
+                NODE + "migration/SlotMover.java",
+                "reached(Point.TOLD_BOTH, decided);",
+                "rpc.step(shard(shardId), step.toBuilder().setNumber(step.getNumber() + 1).build(), CUT_OVER_STEP_TIMEOUT);")),
+        slotMoveFault(
+            "lost-tail",
+            "writes made while slots are copied do not reach the destination",
+            new Edit(
+                STATE_MACHINE + "apply/SlotExport.java", "if (ours == 0) {", "if (ours >= 0) {"),
+            new Edit(
+                NODE + "migration/SlotMover.java",
+                "throw new SlotExport.Broken(\"the copy differs from the slots\");",
+                "")),
+        new SeededFault(
+            "out-of-order-apply",
+            "followers apply the commands of an entry in reverse order",
+            List.of(
+                new Edit(
+                    NODE + "proposal/ShardReplica.java",
+                    "          applyControl(term, index, entry);\n        }",
+                    """
+                      applyControl(
+                          term,
+                          index,
+                          entry instanceof Entry.Batch b
+                              ? new Entry.Batch(
+                                  b.id(), b.stampMillis(), b.items().reversed())
+                              : entry);
+                    }\
+                    """)),
+            List.of("kill", "transfer"),
+            List.of("append", "queue"),
+            45,
+            List.of(DIGESTS_DIFFER, "INCOMPATIBLE_ORDER: ", "was delivered")));
+  }
+
+  private static SeededFault slotMoveFault(String name, String description, Edit... edits) {
+    return new SeededFault(
+        name,
+        description,
+        List.of(edits),
+        List.of("clients"),
+        List.of("slots", "register", "set", "queue"),
+        20,
+        List.of("not linearizable", "but in the log 0 times", "does not contain it"));
+  }
+
+  /** Whether this violation is evidence of this particular bug. */
+  boolean isDetectedBy(String violation) {
+    return foundBy.stream().anyMatch(violation::contains);
+  }
+}

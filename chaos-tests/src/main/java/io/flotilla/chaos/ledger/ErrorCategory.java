@@ -1,0 +1,26 @@
+package io.flotilla.chaos.ledger;
+
+/**
+ * Classifies an error reply by what it implies about the command, following the table in the
+ * architecture's section on writes.
+ */
+public enum ErrorCategory {
+  /** Not executed; retry at the node named in the error. */
+  MOVED,
+  /** Not executed; a retry may succeed shortly. */
+  NOT_NOW,
+  /** The outcome is indeterminate. */
+  UNKNOWN,
+  /** The command was executed, and the error is its result. */
+  ANSWER;
+
+  public static ErrorCategory of(String error) {
+    String code = error.split(" ", 2)[0];
+    return switch (code) {
+      case "MOVED" -> MOVED;
+      case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "UNBLOCKED" -> NOT_NOW;
+      case "TIMEOUT" -> UNKNOWN;
+      default -> ANSWER;
+    };
+  }
+}

@@ -1,0 +1,81 @@
+package io.flotilla.chaos.nemesis;
+
+import io.flotilla.chaos.witness.LogRecords;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/**
+ * Finds the data that a killed node needs in order to restart, in which it must detect any
+ * corruption.
+ */
+final class RequiredFiles {
+  record DurableEntry(Path file, LogRecords.Location location) {}
+
+  /** Offset of the index in the file that records how far a log is durable. */
+  private static final int DURABLE_INDEX_OFFSET = 8;
+
+  private static final String SNAPSHOT = ".*/groups/[^/]+/sm/snapshot\\.\\d+_\\d+";
+  private static final String LOG = ".*/groups/[^/]+/current/log_[^/]+";
+
+  private RequiredFiles() {}
+
+  /** Returns each group's newest snapshot, which is the one loaded at startup. */
+  static List<Path> newestSnapshots(Path data) throws IOException {
+    Map<Path, Path> newest = new LinkedHashMap<>();
+    for (Path file : files(data, SNAPSHOT)) {
+      newest.merge(file.getParent(), file, (a, b) -> index(a) > index(b) ? a : b);
+    }
+    return List.copyOf(newest.values());
+  }
+
+  private static long index(Path snapshot) {
+    String name = snapshot.getFileName().toString();
+    return Long.parseLong(name.substring(name.lastIndexOf('_') + 1));
+  }
+
+  /**
+   * Returns all entries that the node recorded as durable and that none of its snapshots covers.
+   */
+  static List<DurableEntry> durableEntries(Path data) throws IOException {
+    List<DurableEntry> entries = new ArrayList<>();
+    for (Path file : files(data, LOG)) {
+      Path group = parent(parent(file));
+      long durable = durableIndex(group.resolve("flotilla").resolve("durable"));
+      long covered =
+          files(group, SNAPSHOT).stream().mapToLong(RequiredFiles::index).max().orElse(-1);
+      for (LogRecords.Location location : LogRecords.locations(Files.readAllBytes(file))) {
+        if (location.entry().index() > covered && location.entry().index() <= durable) {
+          entries.add(new DurableEntry(file, location));
+        }
+      }
+    }
+    return entries;
+  }
+
+  private static Path parent(Path path) {
+    return Objects.requireNonNull(path.getParent());
+  }
+
+  private static long durableIndex(Path file) throws IOException {
+    return Files.exists(file)
+        ? ByteBuffer.wrap(Files.readAllBytes(file)).getLong(DURABLE_INDEX_OFFSET)
+        : -1;
+  }
+
+  private static List<Path> files(Path directory, String paths) throws IOException {
+    if (!Files.isDirectory(directory)) {
+      return List.of();
+    }
+    try (Stream<Path> files = Files.walk(directory)) {
+      return files.filter(file -> file.toString().matches(paths)).sorted().toList();
+    }
+  }
+}

@@ -1,0 +1,220 @@
+package io.flotilla.chaos.witness;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.WireFormat;
+import io.flotilla.proto.log.ControlEntry;
+import io.flotilla.proto.log.MoveStep;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Parses the records of a log segment from its bytes, without using any product code.
+ *
+ * <pre>
+ *   file    := "RaftLog1" record* zeros
+ *   record  := length:varint body crc:u32        body: Ratis' LogEntryProto, term = 1, index = 2, ours in 3.1
+ *   ours    := 0x01 batch | 0x02 ControlEntry | 0x03 budget:varint[4] batch
+ *   batch   := node[20] incarnation:u64 number:varint stamp:varint count:varint item*
+ *   item    := argc&lt;&lt;1:varint argument*
+ *            | commands&lt;&lt;1|1:varint watched:varint (block version:zigzag)* (argc argument*)*
+ * </pre>
+ *
+ * <p>Budgets are skipped: the workloads are too cheap for an entry to defer a command.
+ */
+public final class LogRecords {
+  private static final int HEADER_BYTES = 8;
+  private static final int CRC_BYTES = 4;
+  private static final int BATCH = 1;
+  private static final int CONTROL = 2;
+  private static final int BATCH_WITH_BUDGET = 3;
+  private static final int BUDGET_FIELDS = 4;
+  private static final int NODE_AND_INCARNATION_BYTES = 20 + 8;
+
+  private static final int TERM = 1;
+  private static final int INDEX = 2;
+  private static final int STATE_MACHINE_ENTRY = 3;
+  private static final int LOG_DATA = 1;
+
+  private LogRecords() {}
+
+  /**
+   * A log entry.
+   *
+   * @param timestampMillis the leader's timestamp; 0 if the entry has none
+   * @param items the client requests, in order
+   * @param move a slot migration step; usually empty
+   */
+  public record Entry(
+      long term, long index, long timestampMillis, List<Item> items, MoveStep move) {
+    Entry(long term, long index, long timestampMillis, List<Item> items) {
+      this(term, index, timestampMillis, items, MoveStep.getDefaultInstance());
+    }
+  }
+
+  /**
+   * A client request: a command or a transaction.
+   *
+   * @param watched the watched keys and their expected versions
+   */
+  public record Item(
+      List<List<String>> commands, boolean isTransaction, Map<String, Long> watched) {
+    /** Returns an item for a single command. */
+    static Item of(List<String> command) {
+      return new Item(List.of(command), false, Map.of());
+    }
+  }
+
+  /**
+   * A complete record and its byte range in the file.
+   *
+   * @param from the offset of its first byte
+   * @param to the offset after its last byte
+   */
+  public record Location(Entry entry, int from, int to) {}
+
+  private record Data(long timestampMillis, List<Item> items, MoveStep move) {
+    Data(long timestampMillis, List<Item> items) {
+      this(timestampMillis, items, MoveStep.getDefaultInstance());
+    }
+  }
+
+  /** Returns the entries of all complete records, ignoring anything after the last one. */
+  static List<Entry> read(byte[] file) throws IOException {
+    return locations(file).stream().map(Location::entry).toList();
+  }
+
+  /** Like {@link #read}, but with each record's byte range. */
+  public static List<Location> locations(byte[] file) throws IOException {
+    List<Location> locations = new ArrayList<>();
+    int offset = HEADER_BYTES;
+    while (offset < file.length && file[offset] != 0) {
+      CodedInputStream length = CodedInputStream.newInstance(file, offset, file.length - offset);
+      int bytes = length.readRawVarint32();
+      int body = offset + length.getTotalBytesRead();
+      if (bytes < 0 || (long) body + bytes + CRC_BYTES > file.length) {
+        break; // torn
+      }
+      CRC32C crc = new CRC32C();
+      crc.update(file, offset, body + bytes - offset);
+      if ((int) crc.getValue() != ByteBuffer.wrap(file).getInt(body + bytes)) {
+        break; // torn write in a file preallocated with zeros
+      }
+      int end = body + bytes + CRC_BYTES;
+      locations.add(
+          new Location(entry(CodedInputStream.newInstance(file, body, bytes)), offset, end));
+      offset = end;
+    }
+    return locations;
+  }
+
+  private static Entry entry(CodedInputStream in) throws IOException {
+    long term = 0;
+    long index = 0;
+    Data data = new Data(0, List.of());
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      switch (WireFormat.getTagFieldNumber(tag)) {
+        case TERM -> term = in.readUInt64();
+        case INDEX -> index = in.readUInt64();
+        case STATE_MACHINE_ENTRY -> {
+          byte[] bytes = logData(in.readByteArray());
+          data = bytes == null || bytes.length == 0 ? data : data(bytes);
+        }
+        default -> in.skipField(tag);
+      }
+    }
+    return new Entry(term, index, data.timestampMillis, data.items, data.move);
+  }
+
+  private static byte @Nullable [] logData(byte[] stateMachineEntry) throws IOException {
+    CodedInputStream in = CodedInputStream.newInstance(stateMachineEntry);
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      if (WireFormat.getTagFieldNumber(tag) == LOG_DATA) {
+        return in.readByteArray();
+      }
+      in.skipField(tag);
+    }
+    return null;
+  }
+
+  /** Entries of the metadata group start with a different byte and are ignored. */
+  private static Data data(byte[] bytes) throws IOException {
+    return switch (bytes[0]) {
+      case BATCH -> batch(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+      case BATCH_WITH_BUDGET -> {
+        ByteBuffer in = ByteBuffer.wrap(bytes, 1, bytes.length - 1);
+        for (int i = 0; i < BUDGET_FIELDS; i++) {
+          varint(in);
+        }
+        yield batch(in);
+      }
+      case CONTROL -> {
+        ControlEntry control = ControlEntry.parseFrom(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+        yield new Data(
+            control.getStampMillis(), List.of(), control.getMove().toBuilder().clearCopy().build());
+      }
+      default -> new Data(0, List.of());
+    };
+  }
+
+  private static Data batch(ByteBuffer in) throws IOException {
+    in.position(in.position() + NODE_AND_INCARNATION_BYTES);
+    varint(in); // number
+    final long timestamp = varint(in);
+    long count = varint(in);
+    List<Item> items = new ArrayList<>();
+    for (long i = 0; i < count; i++) {
+      long head = varint(in);
+      if ((head & 1) == 0) {
+        items.add(Item.of(arguments(in, head >>> 1)));
+        continue;
+      }
+      Map<String, Long> watched = new LinkedHashMap<>();
+      for (long w = varint(in); w > 0; w--) {
+        String key = block(in);
+        long zigzag = varint(in);
+        watched.put(key, zigzag >>> 1 ^ -(zigzag & 1));
+      }
+      List<List<String>> commands = new ArrayList<>();
+      for (long c = 0; c < head >>> 1; c++) {
+        commands.add(arguments(in, varint(in)));
+      }
+      items.add(new Item(List.copyOf(commands), true, watched));
+    }
+    if (in.hasRemaining()) {
+      throw new IOException(in.remaining() + " trailing bytes in a log entry");
+    }
+    return new Data(timestamp, items);
+  }
+
+  private static List<String> arguments(ByteBuffer in, long count) {
+    List<String> arguments = new ArrayList<>();
+    for (long i = 0; i < count; i++) {
+      arguments.add(block(in));
+    }
+    return arguments;
+  }
+
+  private static String block(ByteBuffer in) {
+    byte[] bytes = new byte[Math.toIntExact(varint(in))];
+    in.get(bytes);
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+
+  private static long varint(ByteBuffer in) {
+    long value = 0;
+    for (int shift = 0; ; shift += 7) {
+      byte b = in.get();
+      value |= (long) (b & 0x7f) << shift;
+      if (b >= 0) {
+        return value;
+      }
+    }
+  }
+}

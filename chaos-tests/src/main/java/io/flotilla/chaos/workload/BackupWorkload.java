@@ -1,0 +1,161 @@
+package io.flotilla.chaos.workload;
+
+import static io.flotilla.chaos.resp.RespValue.elements;
+import static io.flotilla.chaos.resp.RespValue.number;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.chaos.check.PointInTimeChecker;
+import io.flotilla.chaos.cluster.Cluster;
+import io.flotilla.chaos.cluster.RedisServer;
+import io.flotilla.chaos.history.Completion;
+import io.flotilla.chaos.history.History;
+import io.flotilla.chaos.history.Operation;
+import io.flotilla.chaos.resp.RespConnection;
+import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.proto.admin.AdminGrpc.AdminBlockingStub;
+import io.flotilla.proto.admin.BackupRequest;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Takes backups during faults while other clients add numbers to sets on all shards. A real Redis
+ * loads each file, and {@link PointInTimeChecker} checks its content.
+ *
+ * <p>A backup may fail during a fault, but the final one must succeed.
+ */
+public final class BackupWorkload implements Workload {
+  /** Enough keys for each of five shards to get some. */
+  private static final int ACTIVE_KEYS = 16;
+
+  private static final int USES_PER_KEY = 100;
+  private static final Duration INTERVAL = Duration.ofSeconds(10);
+
+  /**
+   * Per-node timeout. Covers several elections, yet five of them are shorter than a run's wait for
+   * its clients.
+   */
+  private static final Duration TIMEOUT = Duration.ofSeconds(8);
+
+  private final RotatingKeys keys;
+  private final AtomicInteger numbers = new AtomicInteger();
+  private final History<Integer, Long> history;
+
+  // Accessed by the first worker, and then by the thread that has joined it.
+  private final List<PointInTimeChecker.Backup> backups = new ArrayList<>();
+  private int failed;
+  private long lastNanos = System.nanoTime();
+  private @Nullable Source source;
+
+  private record Source(Cluster cluster, Path directory) {}
+
+  public BackupWorkload(String run, AtomicInteger processes) {
+    this.keys = new RotatingKeys(run + ":backup", ACTIVE_KEYS, USES_PER_KEY);
+    this.history = new History<>(processes);
+  }
+
+  /** Sets the cluster to back up and the output directory. Call before the run. */
+  public void setSource(Cluster cluster, Path directory) {
+    source = RedisServer.isInstalled() ? new Source(cluster, directory) : null;
+  }
+
+  @Override
+  public String name() {
+    return "backup";
+  }
+
+  @Override
+  public void step(ClientWorker worker) {
+    if (worker.number() > 0) {
+      int number = numbers.incrementAndGet();
+      String key = keys.next(worker.random());
+      worker.perform(
+          history,
+          number,
+          () -> worker.client().send("SADD", key, Integer.toString(number)),
+          RespValue::number);
+    } else if (source != null && System.nanoTime() - lastNanos > INTERVAL.toNanos()) {
+      backUp(source);
+      lastNanos = System.nanoTime();
+    }
+  }
+
+  @Override
+  public boolean finish(ClientWorker worker) {
+    Source from = source;
+    return from == null || Retries.untilOk(() -> backUp(from));
+  }
+
+  private Completion<PointInTimeChecker.Backup> backUp(Source from) {
+    long requestedNanos = System.nanoTime();
+    Optional<ByteString> file = from.cluster().tryCall(TIMEOUT, BackupWorkload::file);
+    if (file.isEmpty()) {
+      failed++;
+      return new Completion.Fail<>(from.cluster().lastFailure());
+    }
+    long completedNanos = System.nanoTime();
+    try {
+      Path directory = Files.createDirectories(from.directory().resolve("" + backups.size()));
+      Files.write(directory.resolve("dump.rdb"), file.get().toByteArray());
+      backups.add(
+          new PointInTimeChecker.Backup(requestedNanos, completedNanos, numbersIn(directory)));
+    } catch (IOException e) {
+      throw new UncheckedIOException("backup " + backups.size() + " cannot be read", e);
+    }
+    return new Completion.Ok<>(backups.getLast());
+  }
+
+  private static ByteString file(AdminBlockingStub admin) {
+    List<ByteString> chunks = new ArrayList<>();
+    admin
+        .backup(BackupRequest.getDefaultInstance())
+        .forEachRemaining(part -> chunks.add(part.getData()));
+    return ByteString.copyFrom(chunks);
+  }
+
+  private BitSet numbersIn(Path directory) throws IOException {
+    BitSet found = new BitSet();
+    try (RedisServer redis = RedisServer.onDump(directory);
+        RespConnection reference =
+            RespConnection.open("127.0.0.1", redis.address().getPort(), TIMEOUT)) {
+      for (RespValue key : elements(reference.call("KEYS", keys.prefix() + ":*"))) {
+        for (RespValue member : elements(reference.call("SMEMBERS", RespValue.text(key)))) {
+          found.set(Integer.parseInt(RespValue.text(member)));
+        }
+      }
+    }
+    return found;
+  }
+
+  @Override
+  public List<String> check() {
+    List<Operation<Integer, Long>> writes = operations();
+    List<String> violations = new ArrayList<>();
+    for (int i = 0; i < backups.size(); i++) {
+      for (String violation : PointInTimeChecker.check(writes, backups.get(i))) {
+        violations.add("backup " + i + " " + violation);
+      }
+    }
+    return violations;
+  }
+
+  @Override
+  public String summary() {
+    return source == null
+        ? "no backup was taken: redis-server is not installed"
+        : backups.size() + " backups checked, " + failed + " failed";
+  }
+
+  @Override
+  public List<Operation<Integer, Long>> operations() {
+    return history.operations();
+  }
+}

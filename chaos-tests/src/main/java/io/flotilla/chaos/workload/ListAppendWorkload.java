@@ -1,0 +1,155 @@
+package io.flotilla.chaos.workload;
+
+import static io.flotilla.chaos.resp.RespValue.elements;
+import static io.flotilla.chaos.resp.RespValue.number;
+
+import io.flotilla.chaos.check.ListAppend;
+import io.flotilla.chaos.check.Transaction;
+import io.flotilla.chaos.check.Transaction.Result;
+import io.flotilla.chaos.history.Completion;
+import io.flotilla.chaos.history.History;
+import io.flotilla.chaos.history.Operation;
+import io.flotilla.chaos.resp.RespValue;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * List-append workload: transactions of RPUSH and LRANGE on lists in one slot, checked for strict
+ * serializability.
+ *
+ * <p>As in Jepsen's Redis-Raft test, a transaction has one to four steps and uses MULTI and EXEC if
+ * it has more than one, and a list is retired after about a hundred appends. The lists of a group
+ * share a hash tag; the groups are spread over several shards.
+ */
+public final class ListAppendWorkload implements Workload {
+  private static final int GROUPS = 4;
+  private static final int LISTS_PER_GROUP = 3;
+  private static final int APPENDS_PER_LIST = 100;
+  private static final int MAX_STEPS = 4;
+
+  private final String run;
+  private final History<Transaction, Result> history;
+  private final AtomicLong values = new AtomicLong();
+  private final Map<String, AtomicInteger> appends = new ConcurrentHashMap<>();
+  private final Map<String, AtomicInteger> generations = new ConcurrentHashMap<>();
+  private final Set<String> used = ConcurrentHashMap.newKeySet();
+
+  public ListAppendWorkload(String run, AtomicInteger processes) {
+    this.run = run;
+    this.history = new History<>(processes);
+  }
+
+  @Override
+  public String name() {
+    return "append";
+  }
+
+  @Override
+  public int clients(int nodes) {
+    return 4;
+  }
+
+  private String list(Random random) {
+    return "{" + run + ":append:" + random.nextInt(GROUPS) + "}:" + random.nextInt(LISTS_PER_GROUP);
+  }
+
+  /** Returns the key of the current generation of this list. */
+  private String current(String baseKey) {
+    String key =
+        baseKey + ":" + generations.computeIfAbsent(baseKey, p -> new AtomicInteger()).get();
+    used.add(key);
+    return key;
+  }
+
+  private void appended(String baseKey) {
+    int count = appends.computeIfAbsent(baseKey, p -> new AtomicInteger()).incrementAndGet();
+    if (count % APPENDS_PER_LIST == 0) {
+      generations.computeIfAbsent(baseKey, p -> new AtomicInteger()).incrementAndGet();
+    }
+  }
+
+  @Override
+  public void step(ClientWorker worker) {
+    Random random = worker.random();
+    String first = list(random);
+    String group = first.substring(0, first.indexOf('}') + 1);
+    boolean readOnly = worker.isReadOnly();
+    List<Transaction.Step> steps = new ArrayList<>();
+    for (int i = random.nextInt(MAX_STEPS); i >= 0; i--) {
+      String baseKey = group + ":" + random.nextInt(LISTS_PER_GROUP);
+      if (!readOnly && random.nextBoolean()) {
+        steps.add(new Transaction.Append(current(baseKey), values.incrementAndGet()));
+        appended(baseKey);
+      } else {
+        steps.add(new Transaction.Read(current(baseKey)));
+      }
+    }
+    perform(worker, new Transaction(List.copyOf(steps), false));
+  }
+
+  private Completion<Result> perform(ClientWorker worker, Transaction transaction) {
+    List<String[]> commands =
+        transaction.steps().stream().map(ListAppendWorkload::command).toList();
+    return worker.perform(
+        history,
+        transaction,
+        () ->
+            commands.size() == 1
+                ? worker.client().send(commands.getFirst())
+                : worker.client().transaction(commands.getFirst()[1], commands),
+        reply -> toResult(transaction, commands.size() == 1 ? List.of(reply) : elements(reply)));
+  }
+
+  private static String[] command(Transaction.Step step) {
+    return switch (step) {
+      case Transaction.Append append ->
+          new String[] {"RPUSH", append.key(), Long.toString(append.value())};
+      case Transaction.Read read -> new String[] {"LRANGE", read.key(), "0", "-1"};
+    };
+  }
+
+  private static Result toResult(Transaction transaction, List<RespValue> replies) {
+    if (replies.size() != transaction.steps().size()) {
+      throw new AssertionError(replies.size() + " replies to " + transaction);
+    }
+    List<List<Long>> reads = new ArrayList<>();
+    for (int i = 0; i < replies.size(); i++) {
+      switch (transaction.steps().get(i)) {
+        case Transaction.Append append -> {
+          if (number(replies.get(i)) < 1) {
+            throw new AssertionError("invalid list length: " + replies.get(i));
+          }
+        }
+        case Transaction.Read read ->
+            reads.add(
+                elements(replies.get(i)).stream()
+                    .map(RespValue::text)
+                    .map(Long::parseLong)
+                    .toList());
+      }
+    }
+    return new Result(List.copyOf(reads));
+  }
+
+  @Override
+  public boolean finish(ClientWorker worker) {
+    return used.stream()
+        .allMatch(key -> Retries.untilOk(() -> perform(worker, Transaction.finalRead(key))));
+  }
+
+  @Override
+  public List<String> check() {
+    return ListAppend.check(operations()).stream().map(Object::toString).toList();
+  }
+
+  @Override
+  public List<Operation<Transaction, Result>> operations() {
+    return history.operations();
+  }
+}

@@ -1,0 +1,216 @@
+package io.flotilla.chaos.workload;
+
+import io.flotilla.chaos.history.Completion;
+import io.flotilla.chaos.ledger.ErrorCategory;
+import io.flotilla.chaos.ledger.SlotClient;
+import io.flotilla.chaos.resp.RespConnection;
+import io.flotilla.chaos.resp.RespValue;
+import io.flotilla.chaos.witness.RecordedRequest;
+import io.flotilla.chaos.witness.Transcript;
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client that sends each command once, without retrying or following redirects. A MOVED reply
+ * only routes the next command. Not thread-safe, except for {@link #closeConnections}.
+ *
+ * <p>Completions follow the architecture's table: an error reply that guarantees that the command
+ * was not executed is a {@link Completion.Fail}; any failure to get a reply after the first byte
+ * was written is an {@link Completion.Info}, whatever the cause.
+ */
+public final class RawClient implements Closeable {
+  private final List<InetSocketAddress> nodes;
+  private final Duration timeout;
+  private final Random random;
+  private final Transcript transcript;
+  private final Map<InetSocketAddress, RespConnection> connections = new ConcurrentHashMap<>();
+  private final Map<Integer, InetSocketAddress> owners = new ConcurrentHashMap<>();
+
+  /**
+   * @param nodes all nodes of the cluster
+   * @param timeout the timeout for connecting and for each reply
+   * @param transcript records every request
+   */
+  public RawClient(
+      List<InetSocketAddress> nodes, Duration timeout, Random random, Transcript transcript) {
+    this.nodes = List.copyOf(nodes);
+    this.timeout = timeout;
+    this.random = random;
+    this.transcript = transcript;
+  }
+
+  /** All nodes of the cluster. */
+  List<InetSocketAddress> nodes() {
+    return nodes;
+  }
+
+  /**
+   * Returns another client for the same nodes, for commands that the log checker does not model.
+   */
+  RawClient unrecorded() {
+    return new RawClient(nodes, timeout, random, new Transcript());
+  }
+
+  Transcript transcript() {
+    return transcript;
+  }
+
+  /** A request-reply exchange on one connection. */
+  interface Exchange {
+    RespValue run(RespConnection connection) throws IOException;
+  }
+
+  /** Sends a command whose key is its first argument. */
+  public Completion<RespValue> send(String... command) {
+    return sendForKey(command[1], command);
+  }
+
+  /** Sends a command to the node that serves this key. */
+  Completion<RespValue> sendForKey(String key, String... command) {
+    return exchange(key, List.of(List.of(command)), false, connection -> connection.call(command));
+  }
+
+  /** Sends a command to this node, which may reject it if it does not serve the key. */
+  Completion<RespValue> sendTo(int node, String... command) {
+    InetSocketAddress address = nodes.get(node);
+    long invoked = System.nanoTime();
+    Completion<RespValue> completion = execute(address, connection -> connection.call(command));
+    recordRequest(List.of(List.of(command)), false, completion, invoked);
+    return completion;
+  }
+
+  /** Pipelines MULTI, the commands and EXEC. The result is EXEC's reply. */
+  public Completion<RespValue> transaction(String key, List<String[]> commands) {
+    return exchange(key, lists(commands), true, connection -> transaction(connection, commands));
+  }
+
+  static List<List<String>> lists(List<String[]> commands) {
+    return commands.stream().map(List::of).toList();
+  }
+
+  /**
+   * Runs an exchange with the presumed owner of the key's slot. If connecting fails, nothing was
+   * executed; once connected, anything may have been.
+   *
+   * @param commands the commands that the reply belongs to
+   */
+  Completion<RespValue> exchange(
+      String key, List<List<String>> commands, boolean isTransaction, Exchange exchange) {
+    int slot = SlotClient.slotOf(key);
+    InetSocketAddress node =
+        owners.computeIfAbsent(slot, s -> nodes.get(random.nextInt(nodes.size())));
+    long invoked = System.nanoTime();
+    Completion<RespValue> completion = execute(node, exchange);
+    recordRequest(commands, isTransaction, completion, invoked);
+    String reason =
+        switch (completion) {
+          case Completion.Ok<RespValue> ok -> "";
+          case Completion.Fail<RespValue> fail -> fail.reason();
+          case Completion.Info<RespValue> info -> info.reason();
+        };
+    if (ErrorCategory.of(reason) == ErrorCategory.MOVED) {
+      owners.put(slot, SlotClient.addressIn(reason));
+    } else if (!(completion instanceof Completion.Ok<RespValue>)) {
+      owners.remove(slot);
+    }
+    return completion;
+  }
+
+  private void recordRequest(
+      List<List<String>> commands,
+      boolean isTransaction,
+      Completion<RespValue> completion,
+      long invokedNanos) {
+    transcript.add(
+        RecordedRequest.of(
+            commands, isTransaction, completion, false, invokedNanos, System.nanoTime()));
+  }
+
+  private Completion<RespValue> execute(InetSocketAddress node, Exchange exchange) {
+    RespConnection connection;
+    try {
+      connection = connection(node);
+    } catch (IOException e) {
+      return new Completion.Fail<>("cannot connect to " + node + ": " + e.getMessage());
+    }
+    RespValue reply;
+    try {
+      reply = exchange.run(connection);
+    } catch (IOException e) {
+      close(node);
+      return new Completion.Info<>(node + ": " + e);
+    }
+    if (!(reply instanceof RespValue.Failure failure)) {
+      return new Completion.Ok<>(reply);
+    }
+    return switch (ErrorCategory.of(failure.text())) {
+      case MOVED, NOT_NOW -> new Completion.Fail<>(failure.text());
+      case UNKNOWN -> new Completion.Info<>(failure.text());
+      case ANSWER -> new Completion.Ok<>(reply);
+    };
+  }
+
+  /**
+   * Nothing in a transaction runs before EXEC, so an error while queuing determines the outcome:
+   * EXEC then returns EXECABORT.
+   */
+  static RespValue transaction(RespConnection connection, List<String[]> commands)
+      throws IOException {
+    connection.write("MULTI");
+    for (String[] command : commands) {
+      connection.write(command);
+    }
+    connection.write("EXEC");
+    connection.flush();
+    RespValue rejection = null;
+    for (int i = 0; i <= commands.size(); i++) {
+      RespValue queued = connection.read();
+      rejection = rejection == null && queued instanceof RespValue.Failure ? queued : rejection;
+    }
+    RespValue exec = connection.read();
+    boolean aborted =
+        exec instanceof RespValue.Failure failure && failure.text().startsWith("EXECABORT");
+    return aborted && rejection != null ? rejection : exec;
+  }
+
+  private RespConnection connection(InetSocketAddress node) throws IOException {
+    RespConnection open = connections.get(node);
+    if (open == null) {
+      open = RespConnection.open(node.getHostString(), node.getPort(), timeout);
+      connections.put(node, open);
+    }
+    return open;
+  }
+
+  private void close(InetSocketAddress node) {
+    close(connections.remove(node));
+  }
+
+  private static void close(@Nullable RespConnection connection) {
+    if (connection != null) {
+      try {
+        connection.close();
+      } catch (IOException e) {
+        throw new AssertionError("cannot close socket", e);
+      }
+    }
+  }
+
+  /** Closes all connections, even those with requests in flight. May be called from any thread. */
+  public void closeConnections() {
+    connections.values().forEach(RawClient::close);
+  }
+
+  @Override
+  public void close() {
+    closeConnections();
+    connections.clear();
+  }
+}

@@ -1,0 +1,36 @@
+package io.flotilla.chaos.workload;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiFunction;
+
+/** Registry of all workloads. */
+public final class Workloads {
+  private Workloads() {}
+
+  /** Returns the workload factories by name. Probes are created separately. */
+  public static Map<String, BiFunction<String, AtomicInteger, Workload>> all() {
+    Map<String, BiFunction<String, AtomicInteger, Workload>> all = new LinkedHashMap<>();
+    all.put("append", ListAppendWorkload::new);
+    all.put("register", RegisterWorkload::registers);
+    all.put("watch", RegisterWorkload::watches);
+    all.put("counter", CounterWorkload::new);
+    all.put("set", SetWorkload::new);
+    all.put("queue", QueueWorkload::queues);
+    all.put("blpop", QueueWorkload::blocking);
+    all.put("stream", ExpiringStreamWorkload::new);
+    all.put("pop", PopWorkload::new);
+    all.put("bank", BankWorkload::new);
+    all.put("ttl", ExpiryWorkload::new);
+    all.put("script", RegisterWorkload::scripts);
+    all.put("function", RegisterWorkload::functions);
+    all.put("pinned", PinnedWorkload::new);
+    all.put("pubsub", PubSubWorkload::new);
+    all.put("backup", BackupWorkload::new);
+    all.put("slots", (run, processes) -> new SlotsWorkload(processes));
+    all.put("jedis", ClientLibraryWorkload::jedis);
+    all.put("lettuce", ClientLibraryWorkload::lettuce);
+    return all;
+  }
+}

@@ -1,0 +1,183 @@
+package io.flotilla.chaos.workload;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.flotilla.chaos.check.Fifo;
+import io.flotilla.chaos.check.Register;
+import io.flotilla.chaos.cluster.RedisServer;
+import io.flotilla.chaos.history.Completion;
+import io.flotilla.chaos.history.Operation;
+import io.flotilla.chaos.witness.Transcript;
+import io.flotilla.testing.TestSeed;
+import io.flotilla.testing.TestTimeouts;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Runs the blocking, Pub/Sub and Lua workloads against a real Redis. One server without faults is
+ * always correct, so any violation is a bug in the workload. Each workload must also cover all its
+ * cases, or it would find nothing in a chaos run.
+ */
+@Tag("cluster")
+final class WorkloadsAgainstRedisTest {
+  private static final int STEPS = 150;
+
+  @TempDir private Path directory = Path.of("");
+  private @Nullable RedisServer redis;
+
+  @BeforeEach
+  void start() throws Exception {
+    assumeTrue(RedisServer.isInstalled(), "redis-server is not installed");
+    redis = RedisServer.start(directory, "--save", "", "--appendonly", "no");
+  }
+
+  @AfterEach
+  void stop() {
+    if (redis != null) {
+      redis.close();
+    }
+  }
+
+  /** Collects unexpected replies. */
+  private static final class RecordingListener implements ClientWorker.CompletionListener {
+    private final List<String> unexpected = new ArrayList<>();
+
+    @Override
+    public void completed(Completion<?> completion, long latencyNanos) {}
+
+    @Override
+    public synchronized void unexpected(String description) {
+      unexpected.add(description);
+    }
+  }
+
+  /**
+   * Runs a workload and checks its history. The run is extended until {@code coverage} passes,
+   * because the interleaving of the clients decides which cases occur.
+   */
+  private Workload run(String name, Consumer<Workload> coverage) throws Exception {
+    long seed = TestSeed.get();
+    AtomicInteger processes = new AtomicInteger();
+    Workload workload = Objects.requireNonNull(Workloads.all().get(name)).apply("run", processes);
+    assertThat(workload.name()).isEqualTo(name);
+    RecordingListener listener = new RecordingListener();
+    Map<Integer, ClientWorker> workers = new LinkedHashMap<>();
+    for (int i = 0; i < workload.clients(3); i++) {
+      Random random = new Random(seed + i);
+      RawClient client =
+          new RawClient(
+              List.of(Objects.requireNonNull(redis).address()),
+              TestTimeouts.WAIT,
+              random,
+              new Transcript());
+      workers.put(i, new ClientWorker(i, client, random, listener));
+    }
+    ClientWorker first = Objects.requireNonNull(workers.get(0));
+    workload.setUp(first);
+    // Run one step per worker first, so that subscribers exist before the publishers can finish.
+    workers.values().forEach(workload::step);
+    Awaitility.await(name + " covers its cases")
+        .pollInSameThread()
+        .pollDelay(Duration.ZERO)
+        .untilAsserted(() -> {
+          runRound(workload, workers.values());
+          coverage.accept(workload);
+        });
+    assertThat(workload.finish(first)).isTrue();
+    workers.values().forEach(worker -> worker.client().close());
+    assertThat(listener.unexpected).as("seed %d", seed).isEmpty();
+    assertThat(workload.check()).as("seed %d", seed).isEmpty();
+    assertThat(workload.operations())
+        .as("seed %d", seed)
+        .allMatch(each -> each.completion() instanceof Completion.Ok<?>);
+    return workload;
+  }
+
+  private static void runRound(Workload workload, Collection<ClientWorker> workers)
+      throws InterruptedException, ExecutionException {
+    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+      List<Future<?>> running = new ArrayList<>();
+      for (ClientWorker worker : workers) {
+        running.add(
+            threads.submit(() -> {
+              for (int step = 0; step < STEPS; step++) {
+                workload.step(worker);
+              }
+            }));
+      }
+      for (Future<?> each : running) {
+        each.get();
+      }
+    }
+  }
+
+  @Test
+  void blockingPopsAreServedOrTimeOut() throws Exception {
+    run("blpop", WorkloadsAgainstRedisTest::assertServedAndTimedOut);
+  }
+
+  private static void assertServedAndTimedOut(Workload workload) {
+    List<Operation<Fifo.Action, Long>> all = ((QueueWorkload) workload).operations();
+    assertThat(all)
+        .as("a blocked pop was served by a later push")
+        .anyMatch(pop ->
+            pop.action() instanceof Fifo.Pop
+                && pop.completion() instanceof Completion.Ok<Long> got
+                && all.stream()
+                    .anyMatch(push ->
+                        push.action() instanceof Fifo.Push pushed
+                            && pushed.value() == got.result()
+                            && push.invokedNanos() > pop.invokedNanos()));
+    assertThat(all)
+        .as("a blocked pop timed out")
+        .anyMatch(pop ->
+            pop.action() instanceof Fifo.Pop
+                && pop.completion().equals(new Completion.Ok<>(Fifo.NOTHING)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"script", "function"})
+  void scriptsCompareAndSet(String name) throws Exception {
+    run(name, WorkloadsAgainstRedisTest::assertBothCompareAndSetResults);
+  }
+
+  private static void assertBothCompareAndSetResults(Workload workload) {
+    List<Operation<Register.Action, Long>> all = ((RegisterWorkload) workload).operations();
+    for (long result : new long[] {0, 1}) {
+      assertThat(all)
+          .as("a compare-and-set that returned %d", result)
+          .anyMatch(each ->
+              each.action() instanceof Register.CompareAndSet
+                  && each.completion().equals(new Completion.Ok<>(result)));
+    }
+  }
+
+  @Test
+  void messagesAreDeliveredOnce() throws Exception {
+    Workload workload = run("pubsub", unused -> {});
+    assertThat(workload.summary()).matches("([1-9]\\d*) of \\1 deliveries of [1-9]\\d* messages");
+  }
+}

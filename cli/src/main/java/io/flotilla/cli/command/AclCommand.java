@@ -1,0 +1,80 @@
+package io.flotilla.cli.command;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.proto.admin.ImportUsersRequest;
+import io.flotilla.proto.admin.ImportUsersResponse;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.time.Duration;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code flotilla acl}. */
+@Command(name = "acl", description = "Import ACL users from Redis.")
+public final class AclCommand {
+  /** {@code flotilla acl import}. */
+  @Command(
+      name = "import",
+      description =
+          "Import users from a Redis ACL file or saved ACL LIST output. Users not in the"
+              + " file are unchanged.")
+  public static final class Import extends ClusterCommand {
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
+    /** Enough for ten thousand users with long rules. */
+    private static final int MAX_FILE_BYTES = 8 << 20;
+
+    @Parameters(
+        index = "0",
+        paramLabel = "FILE",
+        description = "ACL file to import, for example users.acl.")
+    private String file = "";
+
+    public Import(CliContext context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      ImportUsersRequest request =
+          ImportUsersRequest.newBuilder().setFile(ByteString.copyFrom(read())).build();
+      try (AdminSession session = connection.open(context, TIMEOUT)) {
+        ImportUsersResponse response = session.change(s -> s.importUsers(request));
+        ViewCommands.show(
+            context,
+            output,
+            response,
+            p ->
+                response.getUsersCount() == 0
+                    ? "No users found in the file.\n"
+                    : "Users imported and active on all nodes: "
+                        + String.join(", ", response.getUsersList())
+                        + ".\n");
+        return ExitCode.OK.number();
+      }
+    }
+
+    private byte[] read() {
+      try (InputStream in = Files.newInputStream(context.workingDirectory().resolve(file))) {
+        byte[] bytes = in.readNBytes(MAX_FILE_BYTES + 1);
+        if (bytes.length > MAX_FILE_BYTES) {
+          throw new CliException(
+              ExitCode.USAGE, "bad-file", file + " is too large for an ACL file (limit: 8 MiB).");
+        }
+        return bytes;
+      } catch (IOException | InvalidPathException e) {
+        throw new CliException(
+            ExitCode.USAGE,
+            "bad-file",
+            "Cannot read " + file + ". Check that the file exists and is readable.",
+            e);
+      }
+    }
+  }
+}

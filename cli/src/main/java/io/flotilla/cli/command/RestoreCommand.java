@@ -1,0 +1,158 @@
+package io.flotilla.cli.command;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.rdb.PipedDump;
+import io.flotilla.proto.admin.ImportBegin;
+import io.flotilla.proto.admin.ImportCheckpoint;
+import io.flotilla.proto.admin.ImportDeadlines;
+import io.flotilla.proto.admin.ImportReport;
+import io.flotilla.proto.admin.ListShardsRequest;
+import io.flotilla.proto.admin.ShardStatus;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/**
+ * {@code flotilla restore}: an import with support for backups. An empty cluster becomes a copy of
+ * the backed-up one; a cluster with keys gets only the requested data.
+ *
+ * <p>A file is validated in full before loading starts. A pipe cannot be, so it is only restored
+ * into an empty cluster, where a partial restore damages nothing.
+ */
+@Command(
+    name = "restore",
+    description = {
+      "Restore a backup, or any Redis RDB file, into a running cluster with any"
+          + " number of shards.",
+      "Function libraries are restored with the keys. An empty cluster also gets the"
+          + " backup's settings and ACL users. Restoring into a cluster that has keys"
+          + " requires --existing. Use - as FILE to read standard input; the cluster must"
+          + " then be empty, because a pipe cannot be validated first.",
+      "Every key reported as loaded has been acknowledged by the cluster. To continue"
+          + " an interrupted restore, run the same command with --resume.",
+      "Exits with 0 if everything was loaded, 10 if some data could not be loaded, 11"
+          + " if the restore stopped partway, or 12 if the file was rejected."
+    })
+public final class RestoreCommand extends ImportCommand {
+  /** How to restore TTLs. */
+  enum TtlMode {
+    KEEP(ImportDeadlines.IMPORT_DEADLINES_UNSPECIFIED),
+    SHIFT(ImportDeadlines.IMPORT_DEADLINES_SHIFT),
+    DROP(ImportDeadlines.IMPORT_DEADLINES_DROP);
+
+    private final ImportDeadlines message;
+
+    TtlMode(ImportDeadlines message) {
+      this.message = message;
+    }
+
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  private final long restoreTimeMillis = System.currentTimeMillis();
+  @Spec private CommandSpec spec = CommandSpec.create();
+
+  @Option(
+      names = "--match",
+      paramLabel = "GLOB",
+      description =
+          "Restore only keys that match this KEYS-style pattern, for example 'user:17:*'."
+              + " Repeatable. Settings, users and function libraries are not restored.")
+  private List<String> patterns = new ArrayList<>();
+
+  @Option(
+      names = {"--ttl", "--deadlines"},
+      paramLabel = "keep|shift|drop",
+      description =
+          "How to restore TTLs. keep: use the original expiration times and skip keys"
+              + " that have since expired. shift: extend them by the age of the backup. drop:"
+              + " remove them. Default: ${DEFAULT-VALUE}.",
+      defaultValue = "keep")
+  private TtlMode ttlMode = TtlMode.KEEP;
+
+  public RestoreCommand(CliContext context) {
+    super(context);
+  }
+
+  @Override
+  ImportBegin begin() {
+    ImportBegin.Builder begin =
+        super.begin().toBuilder().setDeadlines(ttlMode.message).setMomentMillis(restoreTimeMillis);
+    patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
+    return begin.build();
+  }
+
+  @Override
+  ImportBegin initialBegin() {
+    long keys = keys();
+    if (keys > 0 && !spec.commandLine().getParseResult().hasMatchedOption("--existing")) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "not-empty",
+          "The cluster already has "
+              + keys
+              + " keys. Choose how to handle conflicting keys with --existing replace, skip or"
+              + " fail. Nothing was loaded.");
+    }
+    return begin().toBuilder().setSharedState(keys == 0 && patterns.isEmpty()).build();
+  }
+
+  /** Returns the number of keys in the cluster, as counted by the leaders. */
+  private long keys() {
+    try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
+      return session
+          .query(s -> s.listShards(ListShardsRequest.getDefaultInstance()))
+          .getShardsList()
+          .stream()
+          .mapToLong(ShardStatus::getKeys)
+          .sum();
+    }
+  }
+
+  @Override
+  public Integer call() {
+    if (!file.toString().equals("-")) {
+      return super.call();
+    }
+    checkOptions();
+    long startNanos = System.nanoTime();
+    PipedDump dump = new PipedDump(System.in);
+    ImportReport.Builder report = ImportReport.newBuilder().setFile("-");
+    boolean incomplete = checkOnly ? check(dump, report) : load(dump, report);
+    return printReport(report.setFileSize(dump.size()), incomplete, startNanos);
+  }
+
+  private boolean load(PipedDump dump, ImportReport.Builder report) {
+    if (resume || restart) {
+      throw new CliException(
+          ExitCode.USAGE,
+          "bad-options",
+          "--resume and --restart cannot be used with standard input. Empty the cluster"
+              + " (FLUSHALL) and run the restore again.");
+    }
+    long keys = keys();
+    if (keys > 0) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "not-empty",
+          "The cluster already has "
+              + keys
+              + " keys, and standard input cannot be validated before loading. Save the backup"
+              + " to a file and restore from that. Nothing was loaded.");
+    }
+    ImportCheckpoint begin =
+        ImportCheckpoint.newBuilder().setClusterId(clusterId()).setBegin(initialBegin()).build();
+    return addResults(run(dump, null, begin), List.of(), report);
+  }
+}

@@ -1,0 +1,109 @@
+package io.flotilla.cli.command;
+
+import io.flotilla.cli.client.AdminSession;
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.proto.admin.FinalizeUpgradeRequest;
+import io.flotilla.proto.admin.FinalizeUpgradeResponse;
+import io.flotilla.proto.admin.GetUpgradeRequest;
+import io.flotilla.proto.admin.NodeProgram;
+import io.flotilla.proto.admin.UpgradeStatus;
+import java.util.List;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+
+/**
+ * {@code flotilla upgrade}: shows the state of a version upgrade and performs its last,
+ * irreversible step.
+ */
+@Command(name = "upgrade", description = "Check or finalize a version upgrade.")
+public final class UpgradeCommand {
+
+  /** {@code flotilla upgrade status}. */
+  @Command(
+      name = "status",
+      description =
+          "Show the cluster's feature level and the highest level that each node supports.")
+  public static final class Status extends ClusterCommand {
+
+    public Status(CliContext context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      try (AdminSession session = connection.open(context)) {
+        UpgradeStatus status =
+            session.query(s -> s.getUpgrade(GetUpgradeRequest.getDefaultInstance()));
+        ViewCommands.show(
+            context,
+            output,
+            status,
+            p -> p.nodeVersions(status.getNodesList()) + "\n" + nextStep(status) + "\n");
+        return ExitCode.OK.number();
+      }
+    }
+  }
+
+  /** {@code flotilla upgrade finalize}. */
+  @Command(
+      name = "finalize",
+      description = {
+        "Finalize an upgrade by enabling the new version's features.",
+        "This cannot be undone: the nodes can no longer run the previous version."
+      })
+  public static final class Finalize extends ClusterCommand {
+
+    public Finalize(CliContext context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      try (AdminSession session = connection.open(context)) {
+        FinalizeUpgradeResponse response =
+            session.change(s -> s.finalizeUpgrade(FinalizeUpgradeRequest.getDefaultInstance()));
+        ViewCommands.show(context, output, response, p -> outcome(response));
+        return ExitCode.OK.number();
+      }
+    }
+  }
+
+  /** Returns advice on the operator's next step. */
+  public static String nextStep(UpgradeStatus status) {
+    int level = status.getFeatureLevel();
+    int newest = status.getNewestLevel();
+    if (newest == level) {
+      return "The cluster is at feature level " + level + ", the highest that its nodes support.";
+    }
+    List<String> old =
+        status.getNodesList().stream()
+            .filter(node -> node.getFeatureLevel() < newest)
+            .map(NodeProgram::getName)
+            .toList();
+    return "The cluster is at feature level "
+        + level
+        + ". Nodes can still be rolled back to the previous version.\n"
+        + (old.isEmpty()
+            ? "All nodes support level "
+                + newest
+                + ". Run `flotilla upgrade finalize` to enable it. This cannot be undone."
+            : "To enable level " + newest + ", first upgrade " + String.join(", ", old) + ".");
+  }
+
+  private static String outcome(FinalizeUpgradeResponse response) {
+    String level = "The cluster is at feature level " + response.getFeatureLevel();
+    String was =
+        response.getPreviousLevel() == response.getFeatureLevel()
+            ? " (unchanged).\n"
+            : " (was " + response.getPreviousLevel() + ").\n";
+    if (response.getShardsBehindCount() == 0) {
+      return level + was;
+    }
+    return level
+        + was
+        + response.getShardsBehindList().stream()
+            .map(shard -> "Shard " + shard + " will be upgraded as soon as it has a leader.\n")
+            .collect(Collectors.joining());
+  }
+}

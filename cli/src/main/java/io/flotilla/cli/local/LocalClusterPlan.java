@@ -1,0 +1,187 @@
+package io.flotilla.cli.local;
+
+import io.flotilla.cli.client.HostPort;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * Layout of a local cluster: its nodes and their ports, and the shard and replica counts. Has no
+ * side effects and does not inspect the host.
+ *
+ * <p>Node i (from 0) listens on P + i for clients, P + 100 + i for Raft, P + 200 + i for peers, P +
+ * 300 + i for admin calls and P + 400 + i for HTTP. With the default of 7000, all ports stay below
+ * 32768, where Linux's ephemeral range starts and a port might already be taken.
+ */
+public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
+  public static final int DEFAULT_NODES = 3;
+  public static final int DEFAULT_PORT = 7000;
+
+  /** Distance between the ports of one node, and therefore also the maximum number of nodes. */
+  static final int PORT_STRIDE = 100;
+
+  /** Maximum voters per shard. More would only slow down every write. */
+  static final int MAX_REPLICAS = 7;
+
+  /** The upper limit of the cluster.shards setting. */
+  static final int MAX_SHARDS = 1000;
+
+  static final String HOST = "127.0.0.1";
+
+  public LocalClusterPlan {
+    nodes = List.copyOf(nodes);
+  }
+
+  /**
+   * Creates a plan. Exception messages are suitable for users.
+   *
+   * @param shards 0 for one per node
+   * @param replicas 0 for three, or the number of nodes if fewer
+   */
+  public static LocalClusterPlan of(int nodes, int shards, int replicas, int port) {
+    if (nodes < 1 || nodes > PORT_STRIDE) {
+      throw new IllegalArgumentException(
+          "--nodes " + nodes + " must be between 1 and " + PORT_STRIDE);
+    }
+    if (shards < 0 || shards > MAX_SHARDS) {
+      throw new IllegalArgumentException(
+          "--shards " + shards + " must be between 1 and " + MAX_SHARDS);
+    }
+    if (replicas < 0 || replicas > Math.min(nodes, MAX_REPLICAS)) {
+      throw new IllegalArgumentException(
+          "--replicas "
+              + replicas
+              + " must be between 1 and "
+              + Math.min(nodes, MAX_REPLICAS)
+              + ": each replica of a shard needs its own node");
+    }
+    int highest = port + (NodePlan.portNames().size() - 1) * PORT_STRIDE + nodes - 1;
+    if (port < 1 || highest > 65_535) {
+      throw new IllegalArgumentException(
+          "--port "
+              + port
+              + " requires ports up to "
+              + highest
+              + ", but ports must be between 1 and 65535");
+    }
+    List<NodePlan> list = new ArrayList<>();
+    for (int i = 0; i < nodes; i++) {
+      int first = port + i;
+      list.add(
+          new NodePlan(
+              "n" + (i + 1),
+              HOST,
+              first,
+              first + PORT_STRIDE,
+              first + 2 * PORT_STRIDE,
+              first + 3 * PORT_STRIDE,
+              first + 4 * PORT_STRIDE));
+    }
+    return new LocalClusterPlan(
+        list, shards == 0 ? nodes : shards, replicas == 0 ? Math.min(3, nodes) : replicas);
+  }
+
+  /** Returns the plan extended to {@code count} nodes. New nodes get the next unused names. */
+  public LocalClusterPlan grownTo(int count, Predicate<NodePlan> taken) {
+    List<NodePlan> all = new ArrayList<>(nodes);
+    int firstPort = port() + 1 - Integer.parseInt(nodes.getFirst().name().substring(1));
+    for (int number = 1; all.size() < count; number++) {
+      NodePlan next = of(number, 0, 0, firstPort).nodes().getLast();
+      if (!taken.test(next) && all.stream().noneMatch(node -> node.name().equals(next.name()))) {
+        all.add(next);
+      }
+    }
+    return new LocalClusterPlan(all, shards, replicas);
+  }
+
+  /**
+   * Returns the configuration for a node that joins later. It has no member list, and copies the
+   * additional sections of another node's configuration.
+   */
+  public String configurationLike(String other, NodePlan node, Path data) {
+    return without("cluster", configurationOf(node, data, List.of()))
+        + without(
+            "node|cluster|listen|advertise",
+            other.replaceAll("\\uFEFF|\\r", "").replaceAll("(?m)^(#.*|---)\\n?", ""));
+  }
+
+  private static String without(String sections, String yaml) {
+    return yaml.replaceAll("(?m)^(" + sections + ")[.:].*\\n?(^([ \\t-].*)?(\\n|\\z))*", "");
+  }
+
+  public int port() {
+    return nodes.getFirst().client();
+  }
+
+  /**
+   * Returns a node's configuration file.
+   *
+   * @param data the node's absolute data directory
+   * @param settings additional {@code name=value} settings, such as {@code write.linger-micros=300}
+   */
+  public String configurationOf(NodePlan node, Path data, List<String> settings) {
+    StringBuilder yaml = new StringBuilder();
+    yaml.append("# Local cluster node. Generated once by `flotilla up`; safe to edit.\n");
+    yaml.append("# Available settings: docs/reference/config.md\n");
+    yaml.append("node:\n");
+    yaml.append("  name: ").append(quoted(node.name())).append('\n');
+    yaml.append("  directory: ").append(quoted(data.toString())).append('\n');
+    yaml.append("cluster:\n  members:\n");
+    for (NodePlan member : nodes) {
+      yaml.append("    - ")
+          .append(quoted(member.name() + "=" + member.adminEndpoint()))
+          .append('\n');
+    }
+    yaml.append("  shards: ").append(shards).append('\n');
+    yaml.append("  replicas: ").append(replicas).append('\n');
+    yaml.append("listen:\n");
+    node.ports()
+        .forEach((listener, port) ->
+            yaml.append("  ")
+                .append(listener)
+                .append(": ")
+                .append(quoted(new HostPort(node.host(), port).toString()))
+                .append('\n'));
+    settings.forEach(LocalClusterPlan::validateSetting);
+    settings.stream()
+        .map(s -> s.substring(0, s.indexOf('.')))
+        .distinct()
+        .forEach(section -> {
+          yaml.append(section).append(":\n");
+          for (String setting : settings) {
+            if (setting.startsWith(section + ".")) {
+              int equals = setting.indexOf('=');
+              yaml.append("  ")
+                  .append(setting, section.length() + 1, equals)
+                  .append(": ")
+                  .append(quoted(setting.substring(equals + 1)))
+                  .append('\n');
+            }
+          }
+        });
+    return yaml.toString();
+  }
+
+  private static void validateSetting(String setting) {
+    int equals = setting.indexOf('=');
+    int dot = setting.indexOf('.');
+    if (dot <= 0 || equals <= dot + 1) {
+      throw new IllegalArgumentException(
+          "--set "
+              + setting
+              + " must have the form section.name=value, for example write.linger-micros=300");
+    }
+    if (List.of("node", "cluster", "listen").contains(setting.substring(0, dot))) {
+      throw new IllegalArgumentException(
+          "--set "
+              + setting
+              + " is not allowed: `flotilla up` manages the node, cluster and listen sections");
+    }
+  }
+
+  /** Quotes text as a YAML scalar. */
+  private static String quoted(String text) {
+    return "'" + text.replace("'", "''") + "'";
+  }
+}

@@ -1,0 +1,96 @@
+package io.flotilla.cli.local;
+
+import io.flotilla.cli.output.MessageJson;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.ReplicaStatus;
+import io.flotilla.proto.admin.ShardStatus;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+/** Checks whether a newly started cluster is ready, and if not, why. Has no side effects. */
+public final class Readiness {
+  private static final int ALL_SLOTS = 16_384;
+
+  private Readiness() {}
+
+  /**
+   * Returns one message per unmet condition. The list is empty when every slot has a serving leader
+   * and each of these nodes is serving or drained.
+   */
+  public static List<String> problems(ClusterStatus status, Set<String> nodeNames) {
+    List<String> problems = new ArrayList<>();
+    for (String name : nodeNames.stream().sorted().toList()) {
+      NodeStatus node =
+          status.getNodesList().stream()
+              .filter(n -> n.getName().equals(name))
+              .findFirst()
+              .orElse(null);
+      if (node == null || !node.getReachable()) {
+        problems.add(name + " is unreachable from the other nodes");
+      } else if (node.getPhase() != NodePhase.NODE_PHASE_SERVING
+          && node.getPhase() != NodePhase.NODE_PHASE_DRAINED) { // drained on purpose
+        problems.add(name + " is " + MessageJson.enumName(node.getPhase().getValueDescriptor()));
+      }
+    }
+    if (status.getSlotsAssigned() != ALL_SLOTS) {
+      problems.add(status.getSlotsAssigned() + " of " + ALL_SLOTS + " slots are assigned");
+    }
+    if (status.getSlotsServed() != ALL_SLOTS) {
+      problems.add(status.getSlotsServed() + " of " + ALL_SLOTS + " slots are served");
+    }
+    return problems;
+  }
+
+  /**
+   * Returns one message for each replica on these nodes that has not yet applied what was committed
+   * in {@code earlier}. A node can serve some shards while it replays another, and that replay can
+   * still fail.
+   */
+  public static List<String> replaying(
+      ClusterStatus status, ClusterStatus earlier, Set<String> nodeNames) {
+    List<String> replaying = new ArrayList<>();
+    for (ShardStatus shard : status.getShardsList()) {
+      long committed =
+          earlier.getShardsList().stream()
+              .filter(each -> each.getShardId().equals(shard.getShardId()))
+              .flatMap(each -> each.getGroup().getReplicasList().stream())
+              .filter(ReplicaStatus::getReachable)
+              .mapToLong(ReplicaStatus::getCommittedIndex)
+              .max()
+              .orElse(-1);
+      for (ReplicaStatus replica : shard.getGroup().getReplicasList()) {
+        if (nodeNames.contains(replica.getNodeName())
+            && replica.getVoter()
+            && replica.getAppliedIndex() < committed) {
+          replaying.add(
+              "%s is replaying shard %d (entry %d of %d)"
+                  .formatted(
+                      replica.getNodeName(),
+                      shard.getNumber(),
+                      replica.getAppliedIndex(),
+                      committed));
+        }
+      }
+    }
+    return replaying;
+  }
+
+  /** Returns whether every slot has an owner with a serving leader. */
+  public static boolean servesAll(ClusterStatus status) {
+    return status.getSlotsAssigned() == ALL_SLOTS && status.getSlotsServed() == ALL_SLOTS;
+  }
+
+  /**
+   * Returns whether every shard is led by its preferred leader. A newly started cluster transfers
+   * leadership until this holds, and each transfer redirects clients.
+   */
+  public static boolean isSettled(ClusterStatus status) {
+    return status.getShardsList().stream()
+        .allMatch(shard ->
+            shard.getPreferredLeaderId().isEmpty()
+                || shard.getPreferredLeaderId().equals(shard.getGroup().getLeaderId()));
+  }
+}

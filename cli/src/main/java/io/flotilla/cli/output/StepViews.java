@@ -1,0 +1,67 @@
+package io.flotilla.cli.output;
+
+import io.flotilla.cli.client.Terminal;
+import io.flotilla.cli.command.OperationCommands;
+import io.flotilla.proto.admin.OperationStatus;
+import io.flotilla.proto.admin.StepStatus;
+import java.util.Locale;
+import java.util.function.ToLongFunction;
+
+/** Renders multi-step operations as text. */
+public final class StepViews {
+  private StepViews() {}
+
+  public static long sum(OperationStatus operation, ToLongFunction<StepStatus> field) {
+    return operation.getStepsList().stream().mapToLong(field).sum();
+  }
+
+  public static String plan(OperationStatus operation, Terminal terminal) {
+    if (operation.getStepsCount() == 0) {
+      return summary(operation);
+    }
+    Table table =
+        new Table().number("STEP", 2).number("DATA", 1).number("TIME", 3).column("WHAT", 0);
+    for (int i = 0; i < operation.getStepsCount(); i++) {
+      StepStatus step = operation.getSteps(i);
+      table.row(
+          i + 1,
+          step.getBytesExpected() == 0
+              ? CellFormat.DASH
+              : CellFormat.bytes(step.getBytesExpected()),
+          OperationCommands.time(step.getExpectedMillis()),
+          step.getWhat());
+    }
+    return table.render(terminal)
+        + "\nDry run: this would move "
+        + CellFormat.bytes(sum(operation, StepStatus::getBytesExpected))
+        + " in about "
+        + OperationCommands.time(sum(operation, StepStatus::getExpectedMillis))
+        + ". Nothing was changed.\n";
+  }
+
+  public static String summary(OperationStatus operation) {
+    if (operation.getStepsCount() == 0) {
+      return "Nothing to move.\n";
+    }
+    return String.format(
+        Locale.ROOT,
+        "Operation %d (%s), %s: %d of %d steps, %s moved, in %.1f s%s.\n",
+        operation.getNumber(),
+        operation.getWhat(),
+        OperationCommands.state(operation),
+        operation.getStepsDone(),
+        operation.getStepsCount(),
+        CellFormat.bytes(sum(operation, StepStatus::getBytesMoved)),
+        operation.getTookMillis() / 1000.0,
+        operation.getNote().isEmpty() ? "" : "; " + operation.getNote());
+  }
+
+  /** Describes the operation, and its current step if it has not finished. */
+  public static String describe(OperationStatus operation) {
+    return operation.getWhat()
+        + (operation.getAutomatic() ? " (automatic)" : "")
+        + (operation.getStepsDone() < operation.getStepsCount()
+            ? ": " + operation.getSteps(operation.getStepsDone()).getWhat()
+            : "");
+  }
+}

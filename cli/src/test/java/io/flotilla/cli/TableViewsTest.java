@@ -1,0 +1,95 @@
+package io.flotilla.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.cli.client.Terminal;
+import io.flotilla.cli.output.CellFormat;
+import io.flotilla.cli.output.CellStyle;
+import io.flotilla.cli.output.TableViews;
+import io.flotilla.proto.admin.Health;
+import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.VerifyVerdict;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Test;
+
+/** Golden tests of table output, so that any change is visible in the commit. */
+final class TableViewsTest {
+  private static final TableViews VIEWS =
+      new TableViews(Terminal.PLAIN, id -> id.substring(0, Math.min(8, id.length())));
+
+  private static void golden(String name, String page) {
+    Golden.assertEquals("src/test/resources/pages/" + name + ".txt", page);
+  }
+
+  @Test
+  void status() {
+    golden("status", VIEWS.status(Examples.status()));
+  }
+
+  @Test
+  void shardsAndTheirReplicas() {
+    golden("shards", VIEWS.shards(Examples.status().getShardsList()));
+    golden("replicas", VIEWS.replicas(Examples.status().getShardsList()));
+  }
+
+  @Test
+  void slotsWithGapAndMigration() {
+    golden("slots", VIEWS.slots(Examples.slots()));
+  }
+
+  @Test
+  void snapshots() {
+    golden("snapshots", VIEWS.snapshots(Examples.snapshots()));
+  }
+
+  @Test
+  void verification() {
+    golden(
+        "verify",
+        VIEWS.verification(Examples.verification(VerifyVerdict.VERIFY_VERDICT_AGREE))
+            + VIEWS.verification(Examples.verification(VerifyVerdict.VERIFY_VERDICT_DIFFER))
+            + VIEWS.verification(Examples.verification(VerifyVerdict.VERIFY_VERDICT_INCOMPLETE)));
+  }
+
+  @Test
+  void config() {
+    golden("config", VIEWS.config(Examples.config()));
+  }
+
+  @Test
+  void outputFitsEightyColumns() {
+    String page =
+        new TableViews(new Terminal(false, 80), UnaryOperator.identity())
+            .nodes(Examples.status().getNodesList());
+    assertThat(page.lines().toList())
+        .allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
+    assertThat(page).contains("unreachable").contains("(hidden columns:");
+  }
+
+  @Test
+  void nodesSortNumerically() {
+    List<NodeStatus> nodes =
+        List.of(
+            Examples.node(Examples.N1, "n10", 9),
+            Examples.node(Examples.N2, "n2", 1),
+            Examples.node(Examples.N3, "n1", 0));
+    assertThat(VIEWS.nodes(nodes).lines().map(l -> l.split(" ", 2)[0]))
+        .containsExactly("NODE", "n1", "n2", "n10");
+  }
+
+  @Test
+  void showsFullIdsOnRequest() {
+    assertThat(
+            new TableViews(Terminal.PLAIN, UnaryOperator.identity())
+                .nodes(List.of(Examples.lost())))
+        .contains(Examples.N3);
+  }
+
+  @Test
+  void healthColorReflectsSeverity() {
+    assertThat(CellFormat.health(Health.HEALTH_OK).style()).isEqualTo(CellStyle.GOOD);
+    assertThat(CellFormat.health(Health.HEALTH_DEGRADED).style()).isEqualTo(CellStyle.WARNING);
+    assertThat(CellFormat.health(Health.HEALTH_DOWN).style()).isEqualTo(CellStyle.BAD);
+  }
+}

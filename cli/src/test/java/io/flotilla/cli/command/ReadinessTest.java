@@ -1,0 +1,73 @@
+package io.flotilla.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.cli.Examples;
+import io.flotilla.cli.local.Readiness;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.NodePhase;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** Tests the conditions that {@code up} waits for, and how it reports unmet ones. */
+final class ReadinessTest {
+  private static final Set<String> ALL = Set.of("n1", "n2", "n3");
+
+  @Test
+  void healthyClusterIsReady() {
+    assertThat(Readiness.problems(Examples.healthy(), ALL)).isEmpty();
+    assertThat(Readiness.isSettled(Examples.healthy())).isTrue();
+  }
+
+  /** Otherwise {@code up} would time out waiting for it although all slots are served. */
+  @Test
+  void drainedNodeCountsAsReady() {
+    ClusterStatus.Builder status = Examples.healthy().toBuilder();
+    status.setNodes(0, status.getNodes(0).toBuilder().setPhase(NodePhase.NODE_PHASE_DRAINED));
+    assertThat(Readiness.problems(status.build(), ALL)).isEmpty();
+  }
+
+  @Test
+  void reportsEachUnmetCondition() {
+    ClusterStatus status =
+        Examples.status().toBuilder()
+            .setNodes(
+                0,
+                Examples.node(Examples.N1, "n1", 0).toBuilder()
+                    .setPhase(NodePhase.NODE_PHASE_LOADING))
+            .setSlotsServed(8192)
+            .build();
+    assertThat(Readiness.problems(status, ALL))
+        .containsExactly(
+            "n1 is loading",
+            "n3 is unreachable from the other nodes",
+            "8192 of 16384 slots are served");
+    assertThat(Readiness.problems(Examples.status(), Set.of("n1", "n2"))).isEmpty();
+  }
+
+  @Test
+  void reportsReplayingReplica() {
+    ClusterStatus earlier = Examples.healthy();
+    ClusterStatus.Builder now = earlier.toBuilder();
+    now.getShardsBuilderList().stream()
+        .flatMap(shard -> shard.getGroupBuilder().getReplicasBuilderList().stream())
+        .forEach(replica -> replica.setCommittedIndex(300_000).setAppliedIndex(200_000));
+    assertThat(Readiness.replaying(now.build(), earlier, ALL)).as("later writes").isEmpty();
+
+    now.getShardsBuilder(0).getGroupBuilder().getReplicasBuilder(1).setAppliedIndex(0);
+    assertThat(Readiness.replaying(now.build(), earlier, ALL))
+        .singleElement()
+        .asString()
+        .startsWith("n2 is replaying shard ");
+    assertThat(Readiness.replaying(now.build(), earlier, Set.of("n1", "n3"))).isEmpty();
+  }
+
+  @Test
+  void pendingLeaderTransferIsUnsettled() {
+    ClusterStatus status =
+        Examples.healthy().toBuilder()
+            .setShards(1, Examples.shard(1).toBuilder().setPreferredLeaderId(Examples.N3))
+            .build();
+    assertThat(Readiness.isSettled(status)).isFalse();
+  }
+}

@@ -1,0 +1,62 @@
+package io.flotilla.cli.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.flotilla.cli.client.CliException;
+import io.flotilla.cli.client.ExitCode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A local cluster's directory is either read back exactly as written, or rejected. */
+final class LocalClusterTest {
+  @TempDir private Path directory = Path.of("");
+
+  @Test
+  void planRoundTrips() {
+    LocalClusterPlan plan = LocalClusterPlan.of(3, 5, 2, 7000);
+    LocalCluster cluster = LocalCluster.at(directory);
+    assertThat(cluster.read()).isNull();
+    cluster.create(plan, List.of());
+    assertThat(cluster.read()).isEqualTo(plan);
+    assertThat(cluster.configurationOf(plan.nodes().getFirst())).content().contains("name: 'n1'");
+  }
+
+  @Test
+  void rejectsMovedDirectory() throws IOException {
+    LocalCluster.at(directory.resolve("old")).create(LocalClusterPlan.of(1, 0, 0, 7000), List.of());
+    Files.move(directory.resolve("old"), directory.resolve("new"));
+    assertThatThrownBy(() -> LocalCluster.at(directory.resolve("new")).read())
+        .isInstanceOfSatisfying(
+            CliException.class,
+            e -> {
+              assertThat(e.exitCode()).isEqualTo(ExitCode.LOCAL_FAILURE);
+              assertThat(e.userMessage()).contains("was created in " + directory.resolve("old"));
+            });
+  }
+
+  @Test
+  void rejectsCorruptOrNewerFile() throws IOException {
+    Path file = directory.resolve("cluster.json");
+    Files.writeString(file, "{");
+    assertThatThrownBy(() -> LocalCluster.at(directory).read())
+        .hasMessageContaining("cannot be read");
+    Files.writeString(file, "{\"format\": 2}");
+    assertThatThrownBy(() -> LocalCluster.at(directory).read())
+        .hasMessageContaining("has format 2");
+  }
+
+  @Test
+  void lockExcludesConcurrentCommands() {
+    LocalCluster cluster = LocalCluster.at(directory);
+    try (LocalCluster.Lock held = cluster.lock()) {
+      assertThat(held.channel().isOpen()).isTrue();
+      assertThatThrownBy(cluster::lock).hasMessageContaining("is running in " + directory);
+    }
+    cluster.lock().close();
+  }
+}

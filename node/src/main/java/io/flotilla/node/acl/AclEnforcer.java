@@ -1,0 +1,194 @@
+package io.flotilla.node.acl;
+
+import io.flotilla.node.metrics.LogThrottle;
+import io.flotilla.node.session.Authenticator;
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.NodeFeature;
+import io.flotilla.node.session.RequestGate;
+import io.flotilla.node.session.RequestGate.Stage;
+import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Printable;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.reply.Reply;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Enforces ACLs on one node: authenticates clients, authorizes their commands and logs denials. */
+public final class AclEnforcer implements NodeFeature, Authenticator, RequestGate {
+  /** ACL and its subcommands. */
+  public static final List<CommandGroup> COMMAND_GROUPS =
+      List.of(CommandGroup.of("server", List.of(AclCommands.SPECS)));
+
+  private static final Logger log = LoggerFactory.getLogger(AclEnforcer.class);
+
+  /** Commands that a node accepts while it is still joining. */
+  private static final Set<String> ALLOWED_WHILE_JOINING =
+      Set.of("auth", "hello", "info", "ping", "quit");
+
+  private final NodeUsers users;
+  private final ClusterUsers cluster;
+  private final Function<Session, String> clientInfo;
+  private final AclLog denials = new AclLog();
+  private final LogThrottle failedLoginThrottle = new LogThrottle(Duration.ofSeconds(1));
+
+  /**
+   * Creates an enforcer for the given users.
+   *
+   * @param clientInfo formats a client as in CLIENT LIST
+   */
+  public AclEnforcer(NodeUsers users, ClusterUsers cluster, Function<Session, String> clientInfo) {
+    this.users = users;
+    this.cluster = cluster;
+    this.clientInfo = clientInfo;
+  }
+
+  @Override
+  public void bind(Bindings bindings) {
+    new AclCommands(users, cluster, denials).bind(bindings);
+    bindings
+        .authenticator(this)
+        .gate(this)
+        .clientFilter("USER", this::clientsOf)
+        .gauge("acl_access_denied_auth", () -> denials.count(Denial.Reason.AUTH))
+        .gauge("acl_access_denied_cmd", () -> denials.count(Denial.Reason.COMMAND))
+        .gauge("acl_access_denied_key", () -> denials.count(Denial.Reason.KEY))
+        .gauge("acl_access_denied_channel", () -> denials.count(Denial.Reason.CHANNEL));
+  }
+
+  private Predicate<Session> clientsOf(byte[] user) {
+    String name = Ascii.text(user);
+    if (!users.users().containsKey(name)) {
+      throw new CommandException("ERR No such user '" + name + "'");
+    }
+    return each -> Login.nameOf(each).equals(name);
+  }
+
+  private AclUser defaultUser() {
+    return Objects.requireNonNull(users.users().get(AclUser.DEFAULT_NAME));
+  }
+
+  @Override
+  public boolean isWithoutPassword(SessionContext sessionContext) {
+    return usesNodePassword() && sessionContext.settings().password().isEmpty();
+  }
+
+  @Override
+  public boolean usesNodePassword() {
+    return defaultUser().noPassword();
+  }
+
+  @Override
+  public boolean isOpen(SessionContext sessionContext) {
+    AclUser user = defaultUser().withRequirepass(sessionContext.settings().password());
+    return user.enabled() && user.noPassword();
+  }
+
+  @Override
+  public boolean authenticate(Session session, byte[] user, byte[] password) {
+    String name = Ascii.text(user);
+    AclUser account = users.users().get(name);
+    if (account != null
+        && account
+            .withRequirepass(session.context().settings().password())
+            .acceptsPassword(password)) {
+      Login.of(session, users).switchTo(account);
+      session.authenticate(true);
+      return true;
+    }
+    logDenial(session, new Denial(name, Denial.Reason.AUTH, "AUTH", 0), session.isInTransaction());
+    if (failedLoginThrottle.isDue(
+        session.context().nanoTime())) { // an unknown username may be a mistyped password
+      log.warn(
+          "authentication failed: client={} user={} total={}",
+          session.connection().remote(),
+          account == null ? "(unknown)" : Printable.quoted(user),
+          denials.count(Denial.Reason.AUTH));
+    }
+    return false;
+  }
+
+  @Override
+  public Permissions permissions(Session session) {
+    return Login.of(session, users).permissions();
+  }
+
+  @Override
+  public void deniedInScripts(Session session, List<Denial> denied) {
+    denied.forEach(denial -> logDenial(session, denial, "lua"));
+  }
+
+  @Override
+  public Stage stage() {
+    return Stage.PERMISSIONS;
+  }
+
+  @Override
+  public @Nullable Reply rejection(Session session, ClientRequest request) {
+    if (users.areUnknown()
+        && !ALLOWED_WHILE_JOINING.contains(request.entry().command().fullName())) {
+      return Reply.error("LOADING This node has not loaded the cluster's ACL users yet");
+    }
+    Login login = Login.of(session, users);
+    Permissions permissions = login.permissions();
+    boolean inMulti = session.client().queuedCommands() >= 0;
+    login.recordCheck(permissions, inMulti);
+    if (permissions.allowsAll()) {
+      return null;
+    }
+    long startNanos = session.context().nanoTime();
+    Denial denial = permissions.denial(request.entry().command(), request.arguments());
+    session.addBusyTime(session.context().nanoTime() - startNanos);
+    if (denial == null) {
+      return null;
+    }
+    logDenial(session, denial, inMulti);
+    return denial.reply();
+  }
+
+  @Override
+  public @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
+    if (Login.of(session, users).isQueueChecked()) {
+      return null;
+    }
+    Denial denial = permissions(session).denial(queued.entry().command(), queued.arguments());
+    if (denial == null) {
+      return null;
+    }
+    logDenial(session, denial, true);
+    return Reply.error(
+        "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call."
+            + " This command is no longer allowed for the following reason: no permission to "
+            + switch (denial.reason()) {
+              case KEY -> "touch the specified keys";
+              case CHANNEL -> "access one of the channels used as arguments";
+              case COMMAND, AUTH -> "execute the command or subcommand";
+            });
+  }
+
+  private void logDenial(Session session, Denial denial, boolean inTransaction) {
+    logDenial(session, denial, inTransaction ? "multi" : "toplevel");
+  }
+
+  private void logDenial(Session session, Denial denial, String context) {
+    SessionContext sessionContext = session.context();
+    denials.add(
+        denial,
+        context,
+        clientInfo.apply(session),
+        sessionContext.wallMillis(),
+        sessionContext.settings().denialLogLength());
+  }
+}

@@ -1,0 +1,154 @@
+package io.flotilla.node.admin;
+
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.MetadataRpc;
+import io.flotilla.node.migration.MoveException;
+import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.placement.PlacementRpc;
+import io.flotilla.node.placement.TopologyPlanner;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.RpcErrors;
+import io.flotilla.proto.admin.Endpoint;
+import io.flotilla.proto.admin.ReshapeRequest;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.Reshaping;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.nodes.GreetRequest;
+import io.flotilla.proto.nodes.Greeting;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.metadata.TopologySteps;
+import io.grpc.StatusRuntimeException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Validates, plans and starts an operator's request to change nodes or shards. */
+final class TopologyChangeHandler {
+  private static final Duration GREETING_TIMEOUT = Duration.ofSeconds(5);
+
+  private final LocalNode node;
+  private final GrpcNodeClient nodeClient;
+  private final PlacementRpc placement;
+  private final SlotOperations operations;
+
+  TopologyChangeHandler(
+      LocalNode node,
+      GrpcNodeClient nodeClient,
+      PlacementRpc placement,
+      SlotOperations operations) {
+    this.node = node;
+    this.nodeClient = nodeClient;
+    this.placement = placement;
+    this.operations = operations;
+  }
+
+  /** Returns the started operation or, for a dry run, one without a number or state. */
+  Operation run(ReshapeRequest request) {
+    MetadataState state = operations.newest();
+    checkPreconditions(state);
+    List<Node> newNodes =
+        request.getAddNodes().getAdminsList().stream()
+            .map(admin -> greet(admin, state))
+            .distinct()
+            .toList();
+    TopologyPlanner planner =
+        new TopologyPlanner(
+            state,
+            placement.survey(
+                Stream.concat(state.getNodesList().stream(), newNodes.stream()).toList(),
+                request.getBy()),
+            request.getBy(),
+            new SecureRandom());
+    Reshaping plan =
+        switch (request.getChangeCase()) {
+          case ADD_NODES -> planner.addNodes(newNodes, request.getAddNodes().getEmpty());
+          case REMOVE_NODE ->
+              planner.removeNode(DisplayNames.node(state, request.getRemoveNode()), false);
+          case ADD_SHARD ->
+              planner.addShard(
+                  request.getAddShard().getEmpty()
+                      ? List.of()
+                      : oneOrAll(state, request.getAddShard().getHalfOf()));
+          case REMOVE_SHARD ->
+              planner.removeShard(
+                  DisplayNames.shard(state, request.getRemoveShard().getShard()),
+                  oneOrAll(state, request.getRemoveShard().getInto()));
+          case REBALANCE -> planner.rebalance(request.getRebalance().getReplicas(), Long.MAX_VALUE);
+          case CHANGE_NOT_SET ->
+              throw new MoveException("invalid", "no topology change was specified");
+        };
+    return request.getDryRun()
+        ? Operation.newBuilder().setReshaping(plan).build()
+        : operations.begin(plan);
+  }
+
+  private void checkPreconditions(MetadataState state) {
+    if (state.getFeatureLevel() <= FeatureLevel.FIRST) {
+      throw new MoveException(
+          "old-level",
+          "adding or removing nodes and shards requires a finalized upgrade: see"
+              + " 'flotilla upgrade finalize'");
+    }
+    if (node.nodeSettings().stream()
+        .anyMatch(each ->
+            each.getName().equals(ConfigKeys.RAFT_TRANSPORT.name())
+                && each.getValue().equals("grpc"))) {
+      throw new MoveException(
+          "transport",
+          "moving replicas requires "
+              + ConfigKeys.RAFT_TRANSPORT
+              + " to be links: set it on all nodes");
+    }
+    String obstacle = TopologySteps.blocker(state.getOperationsList(), state.getNodesList());
+    if (obstacle != null) {
+      throw new MoveException("conflict", obstacle);
+    }
+  }
+
+  private static List<Shard> oneOrAll(MetadataState state, String shard) {
+    return shard.isEmpty() ? state.getShardsList() : List.of(DisplayNames.shard(state, shard));
+  }
+
+  private Node greet(Endpoint admin, MetadataState state) {
+    ClusterView.Endpoint endpoint = new ClusterView.Endpoint(admin.getHost(), admin.getPort());
+    Greeting greeting;
+    try {
+      nodeClient.resetBackoff(endpoint);
+      greeting =
+          nodeClient
+              .node(endpoint, GREETING_TIMEOUT)
+              .withWaitForReady()
+              .greet(GreetRequest.getDefaultInstance());
+    } catch (StatusRuntimeException e) {
+      throw new AdminException(
+          RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException
+              ? AdminException.Kind.FORBIDDEN_NOW
+              : AdminException.Kind.UNAVAILABLE,
+          "node-failed",
+          "node "
+              + endpoint
+              + ": "
+              + RpcErrors.describe(e.getStatus())
+              + ". Start it with an empty directory and this cluster's admin token, and specify"
+              + " its admin port");
+    }
+    if (!greeting.getClusterId().isEmpty()
+        && !greeting.getClusterId().equals(state.getClusterId())) {
+      throw new MoveException(
+          "foreign-node",
+          "the node at "
+              + endpoint
+              + " belongs to cluster "
+              + greeting.getClusterId()
+              + ": start it with an empty directory and without cluster.members");
+    }
+    return greeting.getNode();
+  }
+}

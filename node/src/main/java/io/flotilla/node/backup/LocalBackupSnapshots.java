@@ -1,0 +1,283 @@
+package io.flotilla.node.backup;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.ScheduledSnapshot;
+import io.flotilla.node.raft.storage.PinnedSnapshot;
+import io.flotilla.proto.admin.SlotRange;
+import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.nodes.CutPiece;
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.rdb.RdbKeyWriter;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks the backup snapshots of this node's replicas, from scheduling until release.
+ *
+ * <p>A backup snapshot is an ordinary snapshot taken at a specific log entry and pinned with a hard
+ * link. It occupies disk space for the duration of the backup, and costs the shard no more time
+ * than any other snapshot. It is read twice, on the caller's thread: first to validate it and count
+ * keys, because the RDB version and key count precede the keys in the file, and then to export it.
+ *
+ * <p>Thread-safe.
+ */
+public final class LocalBackupSnapshots implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(LocalBackupSnapshots.class);
+
+  /**
+   * Time allowed for a replica to apply the CHECK entry; the backup does not wait for a lagging
+   * replica.
+   */
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
+
+  /**
+   * Idle time after which a snapshot is released, on the assumption that the backup's coordinator
+   * is gone.
+   */
+  private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(10);
+
+  /** Interval between progress reports. */
+  private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(500);
+
+  private record SnapshotKey(GroupId group, long snapshotId) {}
+
+  /** A snapshot and the time of its last use. */
+  private static final class TrackedSnapshot {
+    final ScheduledSnapshot scheduled;
+    volatile long lastUsedNanos = System.nanoTime();
+    volatile int readers;
+
+    TrackedSnapshot(ScheduledSnapshot scheduled) {
+      this.scheduled = scheduled;
+    }
+  }
+
+  private final Map<SnapshotKey, TrackedSnapshot> snapshots = new ConcurrentHashMap<>();
+
+  /** Registers a scheduled snapshot under the given ID. */
+  public void add(GroupId group, long snapshotId, ScheduledSnapshot scheduled) throws IOException {
+    snapshots.put(new SnapshotKey(group, snapshotId), new TrackedSnapshot(scheduled));
+    try {
+      await(scheduled.scheduled(), START_TIMEOUT);
+    } catch (IOException e) {
+      release(group, snapshotId);
+      throw e;
+    }
+  }
+
+  /**
+   * Waits until the snapshot is pinned, then reads it and counts its keys.
+   *
+   * @param output receives progress reports and finally the total; an exception from it aborts the
+   *     count
+   */
+  public void count(
+      GroupId group, long snapshotId, List<SlotRange> slots, Consumer<CutCount> output)
+      throws IOException {
+    TrackedSnapshot tracked = tracked(group, snapshotId);
+    addReaders(tracked, 1);
+    try {
+      await(tracked.scheduled.started(), START_TIMEOUT);
+      PinnedSnapshot snapshot = null;
+      while (snapshot == null) {
+        snapshot = pollPinned(tracked.scheduled);
+        output.accept(CutCount.getDefaultInstance());
+      }
+      output.accept(countKeys(snapshot, slots, output));
+    } finally {
+      addReaders(tracked, -1);
+    }
+  }
+
+  private static CutCount countKeys(
+      PinnedSnapshot snapshot, List<SlotRange> slots, Consumer<CutCount> output)
+      throws IOException {
+    CutCount.Builder count =
+        CutCount.newBuilder().setOfBytes(snapshot.bytes()).setIndex(snapshot.position().index());
+    SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
+    long[] lastReportNanos = {System.nanoTime()};
+    SnapshotKeyReader keys =
+        SnapshotKeyReader.of(
+            slots,
+            (key, value, expiresAtMillis) -> {
+              count.setKeys(count.getKeys() + 1);
+              if (expiresAtMillis != Expirable.NEVER) {
+                count.setKeysWithDeadline(count.getKeysWithDeadline() + 1);
+              }
+              if (value instanceof HashValue hash && hash.expiringFields() > 0) {
+                count.setFieldDeadlines(true);
+              }
+              if (System.nanoTime() - lastReportNanos[0] > PROGRESS_INTERVAL.toNanos()) {
+                lastReportNanos[0] = System.nanoTime();
+                output.accept(count.setReadBytes(readerRef[0].readBytes()).build());
+              }
+            });
+    readerRef[0] = keys;
+    keys.read(snapshot);
+    ranges(keys.owned()).forEach(count::addOwned);
+    return count
+        .setReadBytes(snapshot.bytes())
+        .setPartsLeftOut(keys.skippedParts())
+        .setDone(true)
+        .build();
+  }
+
+  /**
+   * Streams the keys of a snapshot that has been counted. An exception from the output aborts the
+   * export.
+   */
+  public void export(
+      GroupId group, long snapshotId, List<SlotRange> slots, Consumer<CutPiece> output)
+      throws IOException {
+    TrackedSnapshot tracked = tracked(group, snapshotId);
+    addReaders(tracked, 1);
+    try {
+      PinnedSnapshot snapshot = pollPinned(tracked.scheduled);
+      if (snapshot == null) {
+        throw new IOException("the backup snapshot has not been counted");
+      }
+      SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
+      ChunkBuffer chunks =
+          new ChunkBuffer(bytes ->
+              output.accept(
+                  CutPiece.newBuilder()
+                      .setKeys(bytes)
+                      .setReadBytes(readerRef[0].readBytes())
+                      .build()));
+      RdbKeyWriter writer = new RdbKeyWriter(chunks);
+      readerRef[0] = SnapshotKeyReader.of(slots, writer::key);
+      readerRef[0].read(snapshot);
+      writer.flush();
+      chunks.flush();
+    } finally {
+      addReaders(tracked, -1);
+    }
+  }
+
+  /** Converts a set of slots to ascending ranges. */
+  static List<SlotRange> ranges(BitSet slots) {
+    List<SlotRange> ranges = new ArrayList<>();
+    for (int first = slots.nextSetBit(0); first >= 0; ) {
+      int end = slots.nextClearBit(first);
+      ranges.add(SlotRange.newBuilder().setFirst(first).setLast(end - 1).build());
+      first = slots.nextSetBit(end);
+    }
+    return ranges;
+  }
+
+  private TrackedSnapshot tracked(GroupId group, long snapshotId) throws IOException {
+    TrackedSnapshot tracked = snapshots.get(new SnapshotKey(group, snapshotId));
+    if (tracked == null) {
+      throw new IOException("this node has no such backup snapshot for group " + group);
+    }
+    return tracked;
+  }
+
+  private static void addReaders(TrackedSnapshot tracked, int delta) {
+    synchronized (tracked) {
+      tracked.readers += delta;
+      tracked.lastUsedNanos = System.nanoTime();
+    }
+  }
+
+  /** Returns the snapshot once it is written, or null after a short wait. */
+  private static @Nullable PinnedSnapshot pollPinned(ScheduledSnapshot scheduled)
+      throws IOException {
+    try {
+      return scheduled.pinned().get(PROGRESS_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException e) {
+      return null;
+    } catch (ExecutionException e) {
+      throw failed(e);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  private static void await(Future<Void> future, Duration timeout) throws IOException {
+    try {
+      Object unused = future.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException e) {
+      throw new IOException("the replica is lagging or stalled", e);
+    } catch (ExecutionException e) {
+      throw failed(e);
+    } catch (InterruptedException e) {
+      throw interrupted(e);
+    }
+  }
+
+  private static IOException failed(ExecutionException e) {
+    Throwable cause = e.getCause() == null ? e : e.getCause();
+    return new IOException(String.valueOf(cause.getMessage()), cause);
+  }
+
+  private static IOException interrupted(InterruptedException e) {
+    Thread.currentThread().interrupt();
+    return new IOException("interrupted", e);
+  }
+
+  /** Marks a snapshot as still in use. */
+  public void keepAlive(GroupId group, long snapshotId) throws IOException {
+    addReaders(tracked(group, snapshotId), 0);
+  }
+
+  /** Releases a snapshot at any stage. Does nothing if it does not exist. */
+  public void release(GroupId group, long snapshotId) {
+    TrackedSnapshot tracked = snapshots.remove(new SnapshotKey(group, snapshotId));
+    if (tracked == null) {
+      return;
+    }
+    tracked.scheduled.cancel();
+    tracked
+        .scheduled
+        .pinned()
+        .thenAccept(pinned -> {
+          try {
+            pinned.close();
+          } catch (IOException e) {
+            log.warn(
+                "cannot delete backup snapshot, it remains until the next start: group={}",
+                group,
+                e);
+          }
+        })
+        .exceptionally(e -> null);
+  }
+
+  /** Releases idle snapshots. Called periodically. */
+  public void releaseIdle() {
+    snapshots.forEach((snapshotKey, tracked) -> {
+      boolean idle;
+      synchronized (tracked) {
+        idle =
+            tracked.readers == 0
+                && System.nanoTime() - tracked.lastUsedNanos > IDLE_TIMEOUT.toNanos();
+      }
+      if (idle) {
+        log.warn(
+            "releasing idle backup snapshot: group={} idle={}", snapshotKey.group, IDLE_TIMEOUT);
+        release(snapshotKey.group, snapshotKey.snapshotId);
+      }
+    });
+  }
+
+  @Override
+  public void close() {
+    List.copyOf(snapshots.keySet())
+        .forEach(snapshotKey -> release(snapshotKey.group, snapshotKey.snapshotId));
+  }
+}

@@ -1,0 +1,100 @@
+package io.flotilla.node.clusterwide;
+
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
+import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionFeature;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs a command that waits for other nodes on a virtual thread. The connection processes no
+ * further requests meanwhile, so a call pipelined after a load sees what was loaded, and there are
+ * never more threads than clients.
+ *
+ * @param target {@code SHARDS} if a shard executes the command instead when it is in a transaction,
+ *     otherwise {@code NODE}
+ * @param work computes the reply from the arguments, or throws {@link CommandException}
+ */
+public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
+    implements CommandRunner {
+  private static final Logger log = LoggerFactory.getLogger(ClusterWideCommand.class);
+
+  @Override
+  public Ordering ordering() {
+    return Ordering.IN_ORDER;
+  }
+
+  @Override
+  public void run(Session session, ClientRequest request) {
+    runInExec(session, request, request);
+  }
+
+  @Override
+  public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
+    byte[][] argv = request.arguments();
+    session
+        .feature(TaskQueue.class, TaskQueue::new)
+        .add(new Task(() -> computeReply(argv), callback));
+  }
+
+  private record Task(Supplier<Reply> work, ReplyCallback callback) {}
+
+  /**
+   * Runs one connection's tasks sequentially; a transaction may queue several. Confined to the
+   * connection's event loop.
+   */
+  private static final class TaskQueue implements SessionFeature {
+    private final Session session;
+    private final Queue<Task> pending = new ArrayDeque<>();
+
+    TaskQueue(Session session) {
+      this.session = session;
+    }
+
+    void add(Task task) {
+      pending.add(task);
+      if (pending.size() == 1) {
+        session.hold(true);
+        start(task);
+      }
+    }
+
+    private void start(Task task) {
+      Thread.ofVirtual()
+          .name("errand")
+          .start(() -> {
+            Reply reply = task.work().get();
+            session.connection().loop().execute(() -> finish(reply));
+          });
+    }
+
+    private void finish(Reply reply) {
+      Task done = pending.remove();
+      if (pending.isEmpty()) {
+        session.hold(false);
+      } else {
+        start(pending.element());
+      }
+      done.callback().complete(reply);
+    }
+  }
+
+  private Reply computeReply(byte[][] argv) {
+    try {
+      return work.apply(argv);
+    } catch (CommandException rejected) {
+      return rejected.reply();
+    } catch (RuntimeException e) {
+      log.error("cluster-wide command failed", e);
+      return Reply.error("TIMEOUT outcome unknown: see the node's log");
+    }
+  }
+}

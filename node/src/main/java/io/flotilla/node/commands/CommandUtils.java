@@ -1,0 +1,61 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.session.NodeCommand;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.Arrays;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Argument parsing and reply helpers shared by the node commands. */
+final class CommandUtils {
+  private static final int MAX_LOOKUPS = 1024;
+  private static final int MAX_LOOKUP_BYTES = 64 << 10;
+  private static final Reply TOO_MANY_LOOKUPS =
+      Reply.error(
+          "ERR this command takes at most "
+              + MAX_LOOKUPS
+              + " arguments totaling "
+              + MAX_LOOKUP_BYTES
+              + " bytes");
+
+  private CommandUtils() {}
+
+  /** Returns the argument in upper case, for switching on keywords. */
+  static String upper(byte[] argument) {
+    return Ascii.text(argument).toUpperCase(Locale.ROOT);
+  }
+
+  /** Parses an integer in Redis's strict notation; returns null if it is invalid. */
+  static @Nullable Long integer(byte[] argument) {
+    return Integers.isStrict(argument) ? (Long) Integers.parseStrict(argument) : null;
+  }
+
+  /** Creates a verbatim text reply, as used by INFO and similar commands. */
+  static Reply text(String text) {
+    return new Reply.Verbatim("txt", text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
+  }
+
+  static Reply bulk(String text) {
+    return Reply.bulk(text);
+  }
+
+  /** Gives a lambda the type of a command that replies immediately, for overload resolution. */
+  static NodeCommand.Sync prompt(NodeCommand.Sync command) {
+    return command;
+  }
+
+  /**
+   * Like {@link #prompt}, but limits the arguments of a subcommand that searches a table or
+   * produces a large reply for each one.
+   */
+  static NodeCommand.Sync lookup(NodeCommand.Sync command) {
+    return (session, argv) ->
+        argv.length - 2 > MAX_LOOKUPS
+                || Arrays.stream(argv).skip(2).mapToLong(each -> each.length).sum()
+                    > MAX_LOOKUP_BYTES
+            ? TOO_MANY_LOOKUPS
+            : command.execute(session, argv);
+  }
+}

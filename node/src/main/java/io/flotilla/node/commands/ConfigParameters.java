@@ -1,0 +1,632 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.placement.PlacementSetting;
+import io.flotilla.node.session.ClientMemoryLimit;
+import io.flotilla.node.session.ClientType;
+import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.OutputLimit;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.session.SessionSettings;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.keyspace.EvictionPolicy;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
+import java.math.BigDecimal;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.LongConsumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The CONFIG parameters under their Redis names: the values each accepts and the effect of changing
+ * it.
+ *
+ * <p>There are four kinds. <i>Shared</i> parameters affect command replies, so they are
+ * cluster-wide: the metadata group commits a change, and every shard receives it as a log entry.
+ * <i>Local</i> parameters apply to this node's sessions. <i>Fixed</i> parameters report constant
+ * behavior or values that only the configuration file can change. <i>Stored</i> parameters tune
+ * mechanisms that Flotilla lacks; they are stored so that tools that set them keep working, and
+ * have no effect unless a feature subscribes with {@link #subscribe}.
+ *
+ * <p>Thread-safe.
+ */
+public final class ConfigParameters {
+  private static final long INT_MAX = Integer.MAX_VALUE;
+
+  /** Limited because INFO computes every percentile for every command. */
+  private static final int MAX_PERCENTILES = 100;
+
+  /** Validates a value; returns its normalized form or throws with Redis's error text. */
+  private interface Type {
+    String normalize(String value) throws BadValue;
+  }
+
+  static final class BadValue extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    BadValue(String message) {
+      super(message, null, false, false);
+    }
+  }
+
+  private sealed interface Kind {
+    /** Cluster-wide; the default depends on the feature level. */
+    record Shared(String sharedName, IntFunction<String> initial) implements Kind {}
+
+    /** Applies to this node's sessions. */
+    record Local(
+        Function<SessionSettings, String> read,
+        BiFunction<SessionSettings, String, SessionSettings> write)
+        implements Kind {}
+
+    /** Never changed by CONFIG SET. */
+    record Fixed(String value) implements Kind {}
+
+    /** Stored, but has no effect. */
+    record Stored(String initial) implements Kind {}
+
+    /** Like {@link Fixed}, but rejected with its own error message. */
+    record Rejected(String value, String reason) implements Kind {}
+  }
+
+  private record Parameter(Type type, Kind kind) {}
+
+  /** Returned only when requested by exact name, as in Redis. */
+  private static final Set<String> HIDDEN = Set.of("key-load-delay");
+
+  private final Map<String, Parameter> byName = new TreeMap<>();
+  private final Map<String, String> stored = new ConcurrentHashMap<>();
+  private final Map<String, LongConsumer> listeners = new ConcurrentHashMap<>();
+
+  /**
+   * Creates a node's parameters.
+   *
+   * @param host the listen address
+   * @param port the client port
+   * @param directory the data directory
+   * @param maxBulkBytes the maximum argument size
+   */
+  public ConfigParameters(String host, int port, String directory, long maxBulkBytes) {
+    shared(
+        "hash-max-listpack-entries",
+        "hash-max-ziplist-entries",
+        integer(0, Long.MAX_VALUE),
+        level -> Integer.toString(EncodingLimits.defaultHashEntries(level)));
+    shared("hash-max-listpack-value", "hash-max-ziplist-value", memory(0), "64");
+    shared(
+        "list-max-listpack-size",
+        "list-max-ziplist-size",
+        integer(Integer.MIN_VALUE, INT_MAX),
+        "-2");
+    shared("list-compress-depth", null, integer(0, INT_MAX), "0");
+    shared("set-max-intset-entries", null, integer(0, Long.MAX_VALUE), "512");
+    shared("set-max-listpack-entries", null, integer(0, Long.MAX_VALUE), "128");
+    shared("set-max-listpack-value", null, memory(0), "64");
+    shared(
+        "zset-max-listpack-entries", "zset-max-ziplist-entries", integer(0, Long.MAX_VALUE), "128");
+    shared("zset-max-listpack-value", "zset-max-ziplist-value", memory(0), "64");
+    shared("stream-node-max-bytes", null, memory(0), "4096");
+    shared("stream-node-max-entries", null, integer(0, Long.MAX_VALUE), "100");
+    shared("hll-sparse-max-bytes", null, memory(0), "3000");
+    shared(NotificationConfig.SETTING, null, ConfigParameters::notificationFlags, "");
+    shared("maxmemory", null, memory(0), "0");
+    shared("maxmemory-samples", null, integer(1, INT_MAX), "5");
+    shared("lfu-log-factor", null, integer(0, INT_MAX), "10");
+    shared("lfu-decay-time", null, integer(0, INT_MAX), "1");
+    shared(
+        Meter.MAX_STEPS_SETTING,
+        null,
+        integer(Meter.LOWEST_MAX_STEPS, Meter.HIGHEST_MAX_STEPS),
+        Long.toString(Meter.DEFAULT_MAX_STEPS));
+    shared("protected-mode", null, YES_NO, "no"); // set explicitly in new clusters
+    shared(PlacementSetting.REBUILD_AFTER, integer(0, INT_MAX));
+    shared(PlacementSetting.BALANCE_BY, choice("off", "slots", "keys", "bytes", "load"));
+    shared(PlacementSetting.BALANCE_BUDGET, memory(0));
+    shared(
+        "maxmemory-policy",
+        null,
+        choice(
+            Stream.of(EvictionPolicy.values())
+                .map(EvictionPolicy::configName)
+                .toArray(String[]::new)),
+        "noeviction");
+
+    local("requirepass", value -> value, SessionSettings::password, SessionSettings::withPassword);
+    local(
+        "maxclients",
+        integer(1, INT_MAX),
+        s -> "" + s.maxClients(),
+        (s, v) -> s.withMaxClients((int) number(v)));
+    local(
+        "timeout",
+        integer(0, INT_MAX),
+        s -> "" + s.timeoutSeconds(),
+        (s, v) -> s.withTimeoutSeconds(number(v)));
+    local(
+        "slowlog-log-slower-than",
+        integer(-1, Long.MAX_VALUE),
+        s -> "" + s.slowLogMicros(),
+        (s, v) -> s.withSlowLogMicros(number(v)));
+    local(
+        "acllog-max-len",
+        integer(0, INT_MAX),
+        s -> "" + s.denialLogLength(),
+        (s, v) -> s.withDenialLogLength((int) number(v)));
+    local(
+        "slowlog-max-len",
+        integer(0, INT_MAX),
+        s -> "" + s.slowLogLength(),
+        (s, v) -> s.withSlowLogLength((int) number(v)));
+    local(
+        "client-output-buffer-limit",
+        ConfigParameters::outputLimits,
+        ConfigParameters::showOutputLimits,
+        ConfigParameters::setOutputLimits);
+    local(
+        "maxmemory-clients",
+        ConfigParameters::memoryOrPercent,
+        s -> s.clientMemoryLimit().toString(),
+        (s, v) -> s.withClientMemoryLimit(ClientMemoryLimit.parse(v)));
+    local(
+        "flotilla-replica-reads",
+        choice("stale", "linearizable"),
+        s -> s.linearizableReplicaReads() ? "linearizable" : "stale",
+        (s, v) -> s.withLinearizableReplicaReads(v.equals("linearizable")));
+    byName.put(
+        "enable-debug-command",
+        new Parameter(
+            value -> value,
+            new Kind.Local(s -> s.debugCommand().name().toLowerCase(Locale.ROOT), (s, v) -> s)));
+
+    byName.put(
+        "port",
+        new Parameter(
+            value -> value,
+            new Kind.Rejected(
+                "" + port,
+                "Unable to listen on this port: change listen.client in the node's configuration file")));
+    fixed("bind", host);
+    fixed("dir", directory);
+    fixed("databases", "1");
+    fixed("appendonly", "yes");
+    fixed("appendfsync", "always");
+    fixed("cluster-enabled", "yes");
+    fixed("cluster-require-full-coverage", "no");
+    fixed("proto-max-bulk-len", "" + maxBulkBytes);
+
+    fixed("replicaof", "");
+    fixed("slaveof", "");
+    fixed("daemonize", "no");
+    fixed("io-threads", "1");
+    fixed("tcp-backlog", "511");
+
+    stored("save", ConfigParameters::savePoints, "");
+    stored("stop-writes-on-bgsave-error", YES_NO, "yes");
+    stored("repl-backlog-size", memory(1), "1048576");
+    stored("key-load-delay", integer(Integer.MIN_VALUE, INT_MAX), "0");
+    stored("tcp-keepalive", integer(0, INT_MAX), "300");
+    stored("maxmemory-eviction-tenacity", integer(0, 100), "10");
+    stored("hz", integer(1, 500), "10");
+    stored("dynamic-hz", YES_NO, "yes");
+    stored("latency-monitor-threshold", integer(0, Long.MAX_VALUE), "0");
+    stored("latency-tracking", YES_NO, "yes");
+    stored("latency-tracking-info-percentiles", ConfigParameters::percentiles, "50 99 99.9");
+    stored("lazyfree-lazy-eviction", YES_NO, "no");
+    stored("lazyfree-lazy-expire", YES_NO, "no");
+    stored("lazyfree-lazy-server-del", YES_NO, "no");
+    stored("lazyfree-lazy-user-del", YES_NO, "no");
+    stored("lazyfree-lazy-user-flush", YES_NO, "no");
+    stored("active-expire-effort", integer(1, 10), "1");
+    stored("activerehashing", YES_NO, "yes");
+    stored("activedefrag", YES_NO, "no");
+    stored("lua-time-limit", integer(0, Long.MAX_VALUE), "5000");
+    stored("busy-reply-threshold", integer(0, Long.MAX_VALUE), "5000");
+    stored("min-replicas-to-write", integer(0, INT_MAX), "0");
+    stored("min-replicas-max-lag", integer(0, INT_MAX), "10");
+    stored("min-slaves-to-write", integer(0, INT_MAX), "0");
+    stored("cluster-node-timeout", integer(0, Long.MAX_VALUE), "15000");
+    stored("cluster-allow-reads-when-down", YES_NO, "no");
+    stored("loglevel", choice("debug", "verbose", "notice", "warning", "nothing"), "notice");
+    stored("tracking-table-max-keys", integer(0, Long.MAX_VALUE), "1000000");
+    stored("client-query-buffer-limit", memory(1 << 20), "1073741824");
+    stored("list-max-ziplist-entries", integer(0, Long.MAX_VALUE), "512");
+  }
+
+  // ------------------------------------------------------------------ reading and changing
+
+  /**
+   * Returns the parameters that match any of the patterns, with their values. As in Redis, a name
+   * without wildcards is returned as the client spelled it.
+   */
+  Map<String, String> matching(SessionContext context, List<String> patterns, MatchBudget budget) {
+    Map<String, String> found = new TreeMap<>();
+    for (String pattern : patterns) {
+      if (byName.containsKey(pattern.toLowerCase(Locale.ROOT))) {
+        found.put(pattern, value(context, pattern.toLowerCase(Locale.ROOT)));
+        continue;
+      }
+      Predicate<String> matcher = NamePatterns.of(pattern, budget);
+      for (String name : byName.keySet()) {
+        if (!HIDDEN.contains(name) && matcher.test(name)) {
+          found.put(name, value(context, name));
+        }
+      }
+    }
+    return found;
+  }
+
+  /** Returns the value of a parameter. */
+  String value(SessionContext context, String name) {
+    Parameter parameter = byName.get(name);
+    if (parameter == null) {
+      throw new IllegalArgumentException("unknown parameter " + name);
+    }
+    return switch (parameter.kind()) {
+      case Kind.Shared shared -> {
+        String value = context.router().table().view().settings().values().get(shared.sharedName());
+        yield value == null
+            ? shared.initial().apply(context.router().table().view().featureLevel())
+            : value;
+      }
+      case Kind.Local local -> local.read().apply(context.settings());
+      case Kind.Fixed fixed -> fixed.value();
+      case Kind.Rejected rejected -> rejected.value();
+      case Kind.Stored initial -> {
+        String value = stored.get(name);
+        yield value == null ? initial.initial() : value;
+      }
+    };
+  }
+
+  /** Subscribes to a stored numeric parameter. The listener is called now and on every change. */
+  public void subscribe(String name, LongConsumer listener) {
+    if (!(parameter(name).kind() instanceof Kind.Stored kind)) {
+      throw new IllegalArgumentException(name + " is not a stored parameter");
+    }
+    listeners.put(name, listener);
+    listener.accept(number(stored.getOrDefault(name, kind.initial())));
+  }
+
+  /** Whether there is such a parameter. */
+  boolean exists(String name) {
+    return byName.containsKey(name);
+  }
+
+  /**
+   * Validates a change.
+   *
+   * @return the normalized value
+   * @throws BadValue with Redis's error text
+   */
+  String check(SessionContext context, String name, String value) throws BadValue {
+    Parameter parameter = parameter(name);
+    if (parameter.kind() instanceof Kind.Rejected rejected) {
+      if (!value.equals(rejected.value())) {
+        throw new BadValue(rejected.reason());
+      }
+      return value;
+    }
+    boolean fixed = parameter.kind() instanceof Kind.Fixed || name.equals("enable-debug-command");
+    if (fixed) {
+      if (!value.equals(value(context, name))) {
+        throw new BadValue("can't set immutable config");
+      }
+      return value;
+    }
+    String normalized = parameter.type().normalize(value);
+    int level = context.router().table().view().featureLevel();
+    if (name.equals(Meter.MAX_STEPS_SETTING) && level < FeatureLevel.ENTRY_BUDGET) {
+      throw new BadValue(
+          "requires feature level "
+              + FeatureLevel.ENTRY_BUDGET
+              + ", but the cluster is at level "
+              + level
+              + "; run 'flotilla upgrade finalize' first");
+    }
+    return normalized;
+  }
+
+  /** Returns the parameter's name in the cluster metadata, or null if it is not cluster-wide. */
+  @Nullable String sharedName(String name) {
+    return parameter(name).kind() instanceof Kind.Shared shared ? shared.sharedName() : null;
+  }
+
+  /** Applies a change that has passed {@link #check} and is not cluster-wide. */
+  void apply(SessionContext context, String name, String value) {
+    switch (parameter(name).kind()) {
+      case Kind.Local local -> context.settings(settings -> local.write().apply(settings, value));
+      case Kind.Stored remembered -> {
+        stored.put(name, value);
+        LongConsumer listener = listeners.get(name);
+        if (listener != null) {
+          listener.accept(number(value));
+        }
+      }
+      case Kind.Fixed fixed -> {}
+      case Kind.Rejected rejected -> {}
+      case Kind.Shared shared ->
+          throw new IllegalArgumentException(name + " is a cluster-wide parameter");
+    }
+  }
+
+  /** Returns the defaults of the cluster-wide parameters, keyed by their names in the metadata. */
+  public Map<String, String> shared(int featureLevel) {
+    Map<String, String> shared = new TreeMap<>();
+    for (Parameter parameter : byName.values()) {
+      if (parameter.kind() instanceof Kind.Shared s) {
+        shared.put(s.sharedName(), s.initial().apply(featureLevel));
+      }
+    }
+    return shared;
+  }
+
+  /**
+   * Returns the normalized form of a value, such as 1024 for 1kb.
+   *
+   * @throws IllegalArgumentException if the value is invalid
+   */
+  public String normalize(SessionContext context, String name, String value) {
+    try {
+      return check(context, name, value);
+    } catch (BadValue invalid) {
+      throw new IllegalArgumentException(invalid.getMessage(), invalid);
+    }
+  }
+
+  private Parameter parameter(String name) {
+    Parameter parameter = byName.get(name);
+    if (parameter == null) {
+      throw new IllegalArgumentException("unknown parameter " + name);
+    }
+    return parameter;
+  }
+
+  private void shared(PlacementSetting setting, Type type) {
+    shared(setting.key, null, type, setting.defaultValue);
+  }
+
+  private void shared(String name, @Nullable String alias, Type type, String initial) {
+    shared(name, alias, type, level -> initial);
+  }
+
+  private void shared(String name, @Nullable String alias, Type type, IntFunction<String> initial) {
+    Parameter parameter = new Parameter(type, new Kind.Shared(name, initial));
+    byName.put(name, parameter);
+    if (alias != null) {
+      byName.put(alias, parameter);
+    }
+  }
+
+  private void local(
+      String name,
+      Type type,
+      Function<SessionSettings, String> read,
+      BiFunction<SessionSettings, String, SessionSettings> write) {
+    byName.put(name, new Parameter(type, new Kind.Local(read, write)));
+  }
+
+  private void fixed(String name, String value) {
+    byName.put(name, new Parameter(text -> text, new Kind.Fixed(value)));
+  }
+
+  private void stored(String name, Type type, String initial) {
+    byName.put(name, new Parameter(type, new Kind.Stored(initial)));
+  }
+
+  // ------------------------------------------------------------------ types
+
+  private static final Type YES_NO =
+      value ->
+          switch (value.toLowerCase(Locale.ROOT)) {
+            case "yes" -> "yes";
+            case "no" -> "no";
+            default -> throw new BadValue("argument must be 'yes' or 'no'");
+          };
+
+  private static long number(String normalized) {
+    return Long.parseLong(normalized);
+  }
+
+  private static Type integer(long min, long max) {
+    return value -> {
+      long number;
+      try {
+        number = Long.parseLong(value);
+      } catch (NumberFormatException e) {
+        throw new BadValue("argument couldn't be parsed into an integer");
+      }
+      return inBounds(number, min, max);
+    };
+  }
+
+  private static String inBounds(long number, long min, long max) throws BadValue {
+    if (number < min || number > max) {
+      throw new BadValue("argument must be between " + min + " and " + max + " inclusive");
+    }
+    return Long.toString(number);
+  }
+
+  private static Type memory(long min) {
+    return value -> inBounds(bytes(value, "argument must be a memory value"), min, Long.MAX_VALUE);
+  }
+
+  /** Parses Redis's memory notation: 1k is 1000 and 1kb is 1024. */
+  private static long bytes(String value, String errorMessage) throws BadValue {
+    int digits = 0;
+    while (digits < value.length() && Character.isDigit(value.charAt(digits))) {
+      digits++;
+    }
+    if (digits == 0 || digits > 18) {
+      throw new BadValue(errorMessage);
+    }
+    long unit =
+        switch (value.substring(digits).toLowerCase(Locale.ROOT)) {
+          case "", "b" -> 1;
+          case "k" -> 1000;
+          case "kb" -> 1L << 10;
+          case "m" -> 1000_000;
+          case "mb" -> 1L << 20;
+          case "g" -> 1000_000_000;
+          case "gb" -> 1L << 30;
+          default -> throw new BadValue(errorMessage);
+        };
+    long number = Long.parseLong(value.substring(0, digits));
+    if (number > Long.MAX_VALUE / unit) {
+      throw new BadValue(errorMessage);
+    }
+    return number * unit;
+  }
+
+  private static String notificationFlags(String value) throws BadValue {
+    NotificationConfig choice = NotificationConfig.maybeOf(value);
+    if (choice == null) {
+      throw new BadValue("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+    }
+    return choice.shown();
+  }
+
+  private static String percentiles(String value) throws BadValue {
+    String[] tokens = value.isEmpty() ? new String[0] : value.split(" ", MAX_PERCENTILES + 1);
+    for (int i = 0; i < tokens.length; i++) {
+      double percent = Doubles.parse(Ascii.bytes(tokens[i]));
+      if (Double.isNaN(percent) || i == MAX_PERCENTILES) {
+        throw new BadValue("Invalid latency-tracking-info-percentiles parameters");
+      }
+      if (percent < 0 || percent > 100) {
+        throw new BadValue(
+            "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]");
+      }
+      tokens[i] = BigDecimal.valueOf(percent).stripTrailingZeros().toPlainString();
+    }
+    return String.join(" ", tokens);
+  }
+
+  /** Validates pairs of seconds and changes; an empty value disables saving. */
+  private static String savePoints(String value) throws BadValue {
+    String points = value.trim();
+    String[] tokens = points.isEmpty() ? new String[0] : points.split(" +", -1);
+    boolean pairs = tokens.length % 2 == 0;
+    for (int i = 0; i < tokens.length && pairs; i++) {
+      try {
+        pairs = Long.parseLong(tokens[i]) >= (i % 2 == 0 ? 1 : 0);
+      } catch (NumberFormatException e) {
+        pairs = false;
+      }
+    }
+    if (!pairs) {
+      throw new BadValue("Invalid save parameters");
+    }
+    return String.join(" ", tokens);
+  }
+
+  private static String memoryOrPercent(String value) throws BadValue {
+    String invalid = "argument must be a memory or percent value";
+    if (!value.endsWith("%")) {
+      return inBounds(bytes(value, invalid), 0, Long.MAX_VALUE);
+    }
+    try {
+      long percent = Long.parseLong(value.substring(0, value.length() - 1));
+      if (percent > 100) {
+        throw new BadValue("percentage argument must be less or equal to 100");
+      }
+      if (percent < 0) {
+        throw new BadValue(invalid);
+      }
+      return percent + "%";
+    } catch (NumberFormatException e) {
+      throw new BadValue(invalid);
+    }
+  }
+
+  private static Type choice(String... tokens) {
+    return value -> {
+      String token = value.toLowerCase(Locale.ROOT);
+      if (!List.of(tokens).contains(token)) {
+        throw new BadValue(
+            "argument(s) must be one of the following: " + String.join(", ", tokens));
+      }
+      return token;
+    };
+  }
+
+  // ------------------------------------------------------------------ client-output-buffer-limit
+
+  private static ClientType clientType(String token) {
+    return switch (token.toLowerCase(Locale.ROOT)) {
+      case "normal" -> ClientType.NORMAL;
+      case "slave", "replica" -> ClientType.REPLICA;
+      case "pubsub" -> ClientType.PUBSUB;
+      default -> throw new IllegalArgumentException(token);
+    };
+  }
+
+  private static String showOutputLimits(SessionSettings settings) {
+    return Stream.of("normal", "slave", "pubsub")
+        .map(token -> {
+          OutputLimit limit = settings.outputLimit(clientType(token));
+          return String.join(
+              " ",
+              token,
+              Long.toString(limit.hardBytes()),
+              Long.toString(limit.softBytes()),
+              Long.toString(limit.softSeconds()));
+        })
+        .collect(Collectors.joining(" "));
+  }
+
+  private static String outputLimits(String value) throws BadValue {
+    String[] tokens = value.trim().split(" +", -1);
+    if (tokens.length % 4 != 0) {
+      throw new BadValue("Wrong number of arguments in buffer limit configuration.");
+    }
+    for (int i = 0; i < tokens.length; i += 4) {
+      if (!List.of("normal", "slave", "replica", "pubsub")
+          .contains(tokens[i].toLowerCase(Locale.ROOT))) {
+        throw new BadValue("Invalid client class specified in buffer limit configuration.");
+      }
+      String invalid = "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
+      bytes(tokens[i + 1], invalid);
+      bytes(tokens[i + 2], invalid);
+      try {
+        if (Long.parseLong(tokens[i + 3]) < 0) {
+          throw new BadValue(invalid);
+        }
+      } catch (NumberFormatException e) {
+        throw new BadValue(invalid);
+      }
+    }
+    return value;
+  }
+
+  private static SessionSettings setOutputLimits(SessionSettings settings, String value) {
+    SessionSettings changed = settings;
+    String[] tokens = value.trim().split(" +", -1);
+    for (int i = 0; i < tokens.length; i += 4) {
+      try {
+        changed =
+            changed.withOutputLimit(
+                clientType(tokens[i]),
+                new OutputLimit(
+                    bytes(tokens[i + 1], ""),
+                    bytes(tokens[i + 2], ""),
+                    Long.parseLong(tokens[i + 3])));
+      } catch (BadValue e) {
+        throw new IllegalArgumentException(value, e);
+      }
+    }
+    return changed;
+  }
+}

@@ -1,0 +1,16 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.session.MatchBudget;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Glob;
+import java.util.function.Predicate;
+
+/** Matches names against Redis glob patterns, ignoring case. */
+final class NamePatterns {
+  private NamePatterns() {}
+
+  static Predicate<String> of(String pattern, MatchBudget budget) {
+    Glob glob = new Glob(Ascii.bytes(pattern), true);
+    return name -> budget.matches(glob, Ascii.bytes(name));
+  }
+}

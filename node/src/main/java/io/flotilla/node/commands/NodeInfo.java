@@ -1,0 +1,203 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.statemachine.apply.ScriptCounts;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.ids.ShardId;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The node state and operations that node commands need. Thread-safe and non-blocking; returned
+ * values may be slightly stale.
+ */
+public interface NodeInfo {
+  /** Returns this node's ID. */
+  NodeId self();
+
+  /** Returns the Flotilla version. */
+  String version();
+
+  /** Returns the process start time in Unix milliseconds. */
+  long startedMillis();
+
+  /** Returns the path of the node's configuration file, or an empty string if there is none. */
+  String configFile();
+
+  /** Whether any local replica is still replaying its log or loading a snapshot. */
+  boolean isLoading();
+
+  /**
+   * Returns a node's health as seen from this node. A node is loading until all of its replicas
+   * have caught up.
+   */
+  Health health(NodeId node);
+
+  /**
+   * Returns the number of entries a node is known to have applied, summed over its shards. Reported
+   * as Redis's replication offset.
+   */
+  long offset(NodeId node);
+
+  /** Returns the followers of the shards that this node leads; a node appears once per shard. */
+  List<Follower> followers();
+
+  /**
+   * Returns the time of the last message from another node in Unix milliseconds, or 0 if there was
+   * none.
+   */
+  long lastContactMillis(NodeId node);
+
+  /** The connections to other nodes, for CLUSTER LINKS. */
+  List<Link> links();
+
+  /**
+   * Requests current values for {@link #replicas} from the shard loops. Completes when they have
+   * arrived.
+   */
+  CompletableFuture<?> refresh();
+
+  /**
+   * Resets the shards' expired-key, hit and miss counters. Completes when {@link #replicas}
+   * reflects the reset on all shards.
+   */
+  CompletableFuture<?> resetCounts();
+
+  /** Returns the local replicas, ordered by shard number. */
+  List<Replica> replicas();
+
+  /** Returns the memory statistics for INFO. */
+  Memory memory();
+
+  /**
+   * Returns the counts of the replica that caches the most scripts; loaded scripts are present in
+   * every shard.
+   */
+  ScriptCounts scripts();
+
+  /** Returns the log and snapshot statistics of all local Raft groups. */
+  Storage storage();
+
+  /** Pauses or resumes the removal of expired keys in the shards that this node leads. */
+  void pauseSweeps(boolean paused);
+
+  /**
+   * Changes cluster-wide settings.
+   *
+   * @param done called on any thread, with null once the change is committed or else with the
+   *     failure
+   */
+  void changeSettings(Map<String, String> changes, Consumer<@Nullable SettingsFailure> done);
+
+  /**
+   * Starts shutting down the node's process.
+   *
+   * @param client the address of the requesting client, for the log
+   * @param drain whether to transfer leaderships and wait for pending replies first
+   */
+  void shutDown(String client, boolean drain);
+
+  /** A node's health, as named in CLUSTER SHARDS. */
+  enum Health {
+    ONLINE,
+    LOADING,
+    FAIL
+  }
+
+  /**
+   * A follower as seen by its leader.
+   *
+   * @param missingEntries the number of entries that the leader has applied and the follower is not
+   *     known to have
+   * @param silentMillis the time since its last response
+   */
+  record Follower(NodeId node, long missingEntries, long silentMillis) {}
+
+  /**
+   * Disk usage and snapshot status.
+   *
+   * @param snapshots the number written since the process started
+   * @param writing whether one is being written
+   * @param lastMillis how long the last one took; -1 before the first
+   * @param lastFailed whether the last attempt failed
+   */
+  record Storage(
+      long logBytes,
+      long snapshotBytes,
+      long snapshots,
+      boolean writing,
+      long lastMillis,
+      boolean lastFailed) {
+    public static final Storage NONE = new Storage(0, 0, 0, false, -1, false);
+  }
+
+  /**
+   * A connection to another node.
+   *
+   * @param outgoing whether this node opened it
+   * @param sendBufferBytes the bytes queued for sending
+   */
+  record Link(NodeId node, boolean outgoing, long createdMillis, long sendBufferBytes) {}
+
+  /**
+   * A shard's replica on this node.
+   *
+   * @param number the shard number
+   * @param leading whether it is the leader
+   * @param term its current Raft term
+   * @param committedIndex the highest index that it knows to be committed
+   * @param appliedIndex the last index that it has applied
+   * @param keys the number of keys
+   * @param keysWithTtl the number of keys with a TTL
+   * @param changesSinceSnapshot the number of key changes since its last snapshot
+   * @param expiredKeys the number of keys expired since process start or {@link #resetCounts}
+   * @param evictedKeys the number of keys evicted in the same period
+   * @param keyspaceHits the number of successful key lookups by the reads it served in that period
+   * @param keyspaceMisses the number of failed lookups
+   * @param clockMillis its replicated clock
+   * @param meanExpiresAtMillis the approximate mean expiration time of the keys with a TTL
+   */
+  record Replica(
+      ShardId shard,
+      int number,
+      boolean leading,
+      long term,
+      long committedIndex,
+      long appliedIndex,
+      long keys,
+      long keysWithTtl,
+      long changesSinceSnapshot,
+      long expiredKeys,
+      long evictedKeys,
+      long keyspaceHits,
+      long keyspaceMisses,
+      long clockMillis,
+      long meanExpiresAtMillis) {}
+
+  /**
+   * Memory statistics in bytes.
+   *
+   * @param used the size of the local replicas' keys, as accounted by their state machines
+   * @param peak the highest usage so far
+   * @param resident the resident size reported by the OS
+   * @param max the cluster's maxmemory; 0 if unlimited
+   * @param live the live heap after the last garbage collection; 0 before the first
+   * @param rejectThreshold the live heap size above which writes are rejected
+   * @param full whether writes are being rejected
+   */
+  record Memory(
+      long used,
+      long peak,
+      long resident,
+      long max,
+      long live,
+      long rejectThreshold,
+      boolean full) {
+    /** Returns the size of the keys plus all other live data. */
+    long needed() {
+      return Math.max(1, Math.max(used, live));
+    }
+  }
+}

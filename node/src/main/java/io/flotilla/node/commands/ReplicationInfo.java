@@ -1,0 +1,155 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.commands.NodeInfo.Follower;
+import io.flotilla.node.commands.NodeInfo.Health;
+import io.flotilla.node.metadata.ClusterView.Endpoint;
+import io.flotilla.node.metadata.ClusterView.Node;
+import io.flotilla.node.metadata.ClusterView.Shard;
+import io.flotilla.node.routing.RouteTable;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Presents this node's current state as that of a Redis master or replica, for ROLE and INFO
+ * replication. Offsets count Raft log entries, summed over a node's shards.
+ */
+final class ReplicationInfo {
+  /** A connected follower of this node. */
+  private record Connected(Endpoint endpoint, boolean online, long offset, long lagSeconds) {}
+
+  private final NodeInfo nodeInfo;
+  private final RouteTable routes;
+  private final long offset;
+
+  ReplicationInfo(NodeInfo nodeInfo, RouteTable routes) {
+    this.nodeInfo = nodeInfo;
+    this.routes = routes;
+    this.offset = nodeInfo.offset(nodeInfo.self());
+  }
+
+  Reply role() {
+    if (isMaster()) {
+      List<Reply> replicas = new ArrayList<>();
+      for (Connected each : connected()) {
+        if (each.online()) {
+          replicas.add(
+              Reply.array(
+                  Reply.bulk(each.endpoint().host()),
+                  Reply.bulk(Integer.toString(each.endpoint().port())),
+                  Reply.bulk(Long.toString(each.offset()))));
+        }
+      }
+      return Reply.array(Reply.bulk("master"), Reply.integer(offset), Reply.array(replicas));
+    }
+    Node master = master();
+    return Reply.array(
+        Reply.bulk("slave"),
+        Reply.bulk(master == null ? "" : master.client().host()),
+        Reply.integer(master == null ? 0 : master.client().port()),
+        Reply.bulk(!isLinked() ? "connect" : isCatchingUp() ? "sync" : "connected"),
+        Reply.integer(offset));
+  }
+
+  /** Emits INFO's fields as name-value pairs. */
+  void info(long nowMillis, BiConsumer<String, Object> field) {
+    field.accept("role", isMaster() ? "master" : "slave");
+    if (!isMaster()) {
+      replicaInfo(nowMillis, field);
+    }
+    List<Connected> connected = isMaster() ? connected() : List.of();
+    field.accept("connected_slaves", connected.size());
+    for (int i = 0; i < connected.size(); i++) {
+      Connected each = connected.get(i);
+      field.accept(
+          "slave" + i,
+          "ip=%s,port=%s,state=%s,offset=%s,lag=%s"
+              .formatted(
+                  each.endpoint().host(),
+                  each.endpoint().port(),
+                  each.online() ? "online" : "send_bulk",
+                  each.offset(),
+                  each.lagSeconds()));
+    }
+    field.accept("master_failover_state", "no-failover");
+    field.accept("master_replid", (routes.view().clusterId() + "0".repeat(40)).substring(0, 40));
+    field.accept("master_repl_offset", offset);
+  }
+
+  private void replicaInfo(long nowMillis, BiConsumer<String, Object> field) {
+    Node master = master();
+    boolean up = isLinked() && !isCatchingUp();
+    long lastContactMillis = master == null ? 0 : nodeInfo.lastContactMillis(master.id());
+    long silentSeconds =
+        lastContactMillis == 0 ? -1 : Math.max(0, nowMillis - lastContactMillis) / 1000;
+    field.accept("master_host", master == null ? "" : master.client().host());
+    field.accept("master_port", master == null ? 0 : master.client().port());
+    field.accept("master_link_status", up ? "up" : "down");
+    field.accept("master_last_io_seconds_ago", up ? silentSeconds : -1);
+    field.accept("master_sync_in_progress", isLinked() && !up ? 1 : 0);
+    field.accept("slave_read_repl_offset", offset);
+    field.accept("slave_repl_offset", offset);
+    if (!up) {
+      field.accept("master_link_down_since_seconds", silentSeconds);
+    }
+    field.accept("slave_priority", 100);
+    field.accept("slave_read_only", 1);
+  }
+
+  private boolean isMaster() {
+    return !routes.led().isEmpty() || routes.held().isEmpty();
+  }
+
+  private boolean isCatchingUp() {
+    return nodeInfo.health(nodeInfo.self()) == Health.LOADING;
+  }
+
+  private boolean isLinked() {
+    NodeId leader = routes.leader(routes.held().getFirst());
+    return leader != null && nodeInfo.health(leader) != Health.FAIL;
+  }
+
+  /**
+   * Returns the leader of this node's first shard, or its last recorded leader if that is another
+   * node.
+   */
+  private @Nullable Node master() {
+    Shard shard = routes.held().getFirst();
+    NodeId leader = routes.leader(shard);
+    NodeId master = leader == null ? shard.recordedLeader() : leader;
+    return master == null || master.equals(nodeInfo.self()) ? null : routes.view().node(master);
+  }
+
+  private List<Connected> connected() {
+    Map<NodeId, Follower> byNode = new TreeMap<>();
+    for (Follower each : nodeInfo.followers()) {
+      byNode.merge(
+          each.node(),
+          each,
+          (a, b) ->
+              new Follower(
+                  a.node(),
+                  a.missingEntries() + b.missingEntries(),
+                  Math.max(a.silentMillis(), b.silentMillis())));
+    }
+    List<Connected> connected = new ArrayList<>();
+    for (Follower each : byNode.values()) {
+      Node node = routes.view().node(each.node());
+      Health health = nodeInfo.health(each.node());
+      if (node != null && health != Health.FAIL) {
+        connected.add(
+            new Connected(
+                node.client(),
+                health == Health.ONLINE,
+                Math.max(0, offset - each.missingEntries()),
+                each.silentMillis() / 1000));
+      }
+    }
+    return connected;
+  }
+}

@@ -1,0 +1,94 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Error replies for Redis commands that Flotilla does not support.
+ *
+ * <p>These commands are not in the command table, so COMMAND does not advertise them. For commands
+ * that do not apply to Raft, the error names the Flotilla alternative.
+ */
+public final class UnsupportedCommands implements SessionContext.Unsupported {
+  private static final Map<String, String> ALTERNATIVES = new HashMap<>();
+
+  /** Commands that Redis rejects in a transaction before any other check. */
+  private static final Set<String> FORBIDDEN_IN_TRANSACTION = Set.of("save", "sync", "psync");
+
+  static {
+    register(
+        "the metadata group places replicas; see 'flotilla shards' and 'flotilla rebalance'",
+        "replicaof",
+        "slaveof",
+        "cluster|replicate");
+    register(
+        "replicas follow the shard's Raft log; there is no replication stream",
+        "sync",
+        "psync",
+        "replconf");
+    register("leaders are elected; see 'flotilla transfer-leader'", "failover", "cluster|failover");
+    register(
+        "a node joins with 'flotilla node add', and leaves with 'flotilla node remove'",
+        "cluster|meet",
+        "cluster|forget",
+        "cluster|reset");
+    register(
+        "the metadata group assigns slots; see 'flotilla slots move'",
+        "cluster|addslots",
+        "cluster|addslotsrange",
+        "cluster|delslots",
+        "cluster|delslotsrange",
+        "cluster|flushslots");
+    register("the metadata group manages epochs", "cluster|bumpepoch", "cluster|set-config-epoch");
+    register(
+        "the metadata group persists the cluster state; there is nothing to save",
+        "cluster|saveconfig");
+    register(
+        "Raft detects failures, not gossip; see 'flotilla status'",
+        "cluster|count-failure-reports");
+    register("there are no modules", "module|load", "module|loadex", "module|unload");
+    register(
+        "every acknowledged write is already on disk; see 'flotilla snapshot'",
+        "save",
+        "bgsave",
+        "bgrewriteaof");
+    register("a cluster has one database", "swapdb");
+  }
+
+  private static void register(String alternative, String... names) {
+    for (String name : names) {
+      ALTERNATIVES.put(name, alternative);
+    }
+  }
+
+  @Override
+  public @Nullable Reply of(byte[][] argv, boolean inTransaction) {
+    String name = Ascii.text(argv[0]).toLowerCase(Locale.ROOT);
+    if (inTransaction && FORBIDDEN_IN_TRANSACTION.contains(name)) {
+      return Reply.error("ERR Command not allowed inside a transaction");
+    }
+    String full =
+        argv.length > 1 ? name + "|" + Ascii.text(argv[1]).toLowerCase(Locale.ROOT) : name;
+    String alternative =
+        ALTERNATIVES.containsKey(full) ? ALTERNATIVES.get(full) : ALTERNATIVES.get(name);
+    if (alternative != null) {
+      String shown = ALTERNATIVES.containsKey(full) ? full : name;
+      return Reply.error(
+          "ERR "
+              + shown.toUpperCase(Locale.ROOT).replace('|', ' ')
+              + " is not supported on Flotilla: "
+              + alternative);
+    }
+    return null;
+  }
+
+  static boolean has(String fullName) {
+    return ALTERNATIVES.containsKey(fullName);
+  }
+}

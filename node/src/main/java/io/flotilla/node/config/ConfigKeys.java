@@ -1,0 +1,594 @@
+package io.flotilla.node.config;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** All settings of the node configuration file, in the order of the reference page. */
+public final class ConfigKeys {
+  private ConfigKeys() {}
+
+  private static final List<ConfigKey<?>> ALL = new ArrayList<>();
+
+  private static <T> ConfigKey<T> key(ConfigKey<T> key) {
+    ALL.add(key);
+    return key;
+  }
+
+  /** Returns all keys, in order. */
+  public static List<ConfigKey<?>> all() {
+    return List.copyOf(ALL);
+  }
+
+  // Node
+
+  public static final ConfigKey<String> NODE_NAME =
+      key(
+          ConfigKey.text(
+              "node.name",
+              null,
+              "Human-readable name of the node. Must be unique in the cluster.",
+              "Shown in CLI tables and log lines instead of the node ID."));
+
+  public static final ConfigKey<Path> NODE_DIRECTORY =
+      key(
+          ConfigKey.path(
+              "node.directory",
+              null,
+              "Data directory for the node's identity, Raft logs and snapshots. Only one"
+                  + " process can use it at a time.",
+              "There is no default, because data in a temporary directory would be lost on reboot."));
+
+  public static final ConfigKey<String> NODE_ZONE =
+      key(
+          ConfigKey.text(
+              "node.zone",
+              "",
+              "Failure domain of the node, such as a rack, a server room or an availability zone.",
+              "If there are enough zones, a shard's replicas are placed in different ones, so"
+                  + " that the shard survives the loss of a zone."));
+
+  // Cluster
+
+  public static final ConfigKey<List<InitialMember>> CLUSTER_MEMBERS =
+      key(
+          ConfigKey.list(
+              "cluster.members",
+              "name=host:port",
+              "Initial members of the cluster, including this node, each with its name and"
+                  + " admin endpoint. Used to form the cluster, and as a fallback when no other"
+                  + " node is reachable at its last known address. Leave empty on a node that joins"
+                  + " an existing cluster.",
+              "The list must be complete, because formation requires every member to confirm"
+                  + " that it belongs to no cluster. After formation, the metadata group alone"
+                  + " determines membership.",
+              InitialMember::parse));
+
+  public static final ConfigKey<Integer> CLUSTER_SHARDS =
+      key(
+          ConfigKey.integer(
+              "cluster.shards",
+              0,
+              0,
+              1000,
+              "Number of shards created when the cluster is formed. 0 means one shard per member.",
+              "With one shard per node, every node leads a shard and none is idle."));
+
+  public static final ConfigKey<Integer> CLUSTER_REPLICAS =
+      key(
+          ConfigKey.integer(
+              "cluster.replicas",
+              0,
+              0,
+              7,
+              "Number of replicas per shard, including the leader, when the cluster is"
+                  + " formed. 0 means three, or the number of members if there are fewer.",
+              "Three replicas tolerate one failure and five tolerate two. Each additional"
+                  + " replica costs an fsync and a copy of every write."));
+
+  // Addresses
+
+  public static final ConfigKey<HostPort> LISTEN_CLIENT =
+      key(
+          ConfigKey.endpoint(
+              "listen.client",
+              "127.0.0.1:6379",
+              "Listen address for Redis clients.",
+              "Redis's standard port. Bound to loopback because no password is set by default."));
+
+  public static final ConfigKey<HostPort> LISTEN_RAFT =
+      key(
+          ConfigKey.endpoint(
+              "listen.raft",
+              "127.0.0.1:16379",
+              "Listen address for Raft messages from other nodes.",
+              "Follows the Redis Cluster bus convention of client port + 10000, which"
+                  + " existing firewall rules often allow."));
+
+  public static final ConfigKey<HostPort> LISTEN_PEER =
+      key(
+          ConfigKey.endpoint(
+              "listen.peer",
+              "127.0.0.1:26379",
+              "Listen address for other node-to-node traffic: ReadIndex rounds, fan-out and hints.",
+              "Separate from the Raft port, so that a long log transfer cannot delay reads."));
+
+  public static final ConfigKey<HostPort> LISTEN_ADMIN =
+      key(
+          ConfigKey.endpoint(
+              "listen.admin",
+              "127.0.0.1:36379",
+              "Listen address of the admin gRPC service. Used by operators, and by other"
+                  + " nodes for cluster formation and request forwarding.",
+              "Bound to loopback because anyone with access can stop the node. Any other"
+                  + " address requires `admin.token-file`."));
+
+  public static final ConfigKey<HostPort> LISTEN_HTTP =
+      key(
+          ConfigKey.endpoint(
+              "listen.http",
+              "127.0.0.1:46379",
+              "Listen address for the HTTP metrics and health endpoints.",
+              "Bound to loopback because it exposes names and counters, though no stored data."));
+
+  public static final ConfigKey<List<HostPort>> ADVERTISE_CLIENT =
+      key(advertised("client", "Redis clients"));
+  public static final ConfigKey<List<HostPort>> ADVERTISE_RAFT =
+      key(advertised("raft", "other nodes"));
+  public static final ConfigKey<List<HostPort>> ADVERTISE_PEER =
+      key(advertised("peer", "other nodes"));
+  public static final ConfigKey<List<HostPort>> ADVERTISE_ADMIN =
+      key(advertised("admin", "other nodes and operators"));
+  public static final ConfigKey<List<HostPort>> ADVERTISE_HTTP =
+      key(advertised("http", "operators"));
+
+  private static ConfigKey<List<HostPort>> advertised(String endpoint, String users) {
+    return ConfigKey.optionalEndpoint(
+        "advertise." + endpoint,
+        "Address that "
+            + users
+            + " use to reach this node. If empty, the same as listen."
+            + endpoint
+            + ".",
+        "Set this when the node is behind address translation, as in a container or"
+            + " cloud network.");
+  }
+
+  // Authentication and access
+
+  public static final ConfigKey<String> CLIENT_PASSWORD_FILE =
+      key(
+          ConfigKey.text(
+              "client.password-file",
+              "",
+              "File whose first line is the password of the default user. If empty, this node"
+                  + " sets no password.",
+              "The password is kept in a separate file because configuration files get"
+                  + " printed, diffed and committed to repositories."));
+
+  public static final ConfigKey<DebugAccess> CLIENT_DEBUG_COMMAND =
+      key(
+          ConfigKey.choice(
+              "client.debug-command",
+              DebugAccess.NO,
+              "Which clients may run DEBUG, like Redis's `enable-debug-command`. `local`"
+                  + " allows only clients on the node's own host.",
+              "DEBUG is meant for testing: it can write to the node's log and keep expired"
+                  + " keys in memory."));
+
+  public static final ConfigKey<Boolean> CLIENT_PROTECTED_MODE =
+      key(
+          ConfigKey.bool(
+              "client.protected-mode",
+              true,
+              "Whether a node without a password rejects clients from other hosts, like"
+                  + " Redis's protected mode. Clusters formed by a version without protected mode"
+                  + " only log a warning until you run `flotilla config set protected-mode yes`.",
+              "Without it, an accidentally exposed port lets anyone read and write data and"
+                  + " stop the node."));
+
+  public static final ConfigKey<String> ADMIN_TOKEN_FILE =
+      key(
+          ConfigKey.text(
+              "admin.token-file",
+              "",
+              "File whose first line is the token required for admin calls. The token must be"
+                  + " the same on all nodes. If empty, no token is required.",
+              "The token is also the cluster secret: nodes use it for admin calls to each"
+                  + " other, and prove that they know it on the Raft and peer ports."));
+
+  public static final ConfigKey<String> ADMIN_SECOND_TOKEN_FILE =
+      key(
+          ConfigKey.text(
+              "admin.second-token-file",
+              "",
+              "File with a second token that this node accepts but does not use for its own calls.",
+              "Lets you rotate the token in a running cluster, one node at a time."));
+
+  public static final ConfigKey<PeerAuthentication> PEERS_AUTHENTICATION =
+      key(
+          ConfigKey.choice(
+              "peers.authentication",
+              PeerAuthentication.AUTO,
+              "Whether other nodes must prove knowledge of the admin token on the Raft and"
+                  + " peer ports. `auto` requires proof if a token is configured and the cluster is"
+                  + " at feature level 2 or higher. `accepted` makes proof optional, and `required`"
+                  + " always demands it.",
+              "Feature level 1 versions send no proof, and run alongside newer versions until"
+                  + " the upgrade is finalized."));
+
+  // TLS
+
+  public static final ConfigKey<String> TLS_CERTIFICATE_FILE =
+      key(
+          ConfigKey.text(
+              "tls.certificate-file",
+              "",
+              "PEM file with this node's certificate, followed by its chain.",
+              "TLS files are reloaded when they change, so certificates can be renewed"
+                  + " without a restart."));
+
+  public static final ConfigKey<String> TLS_KEY_FILE =
+      key(
+          ConfigKey.text(
+              "tls.key-file",
+              "",
+              "PEM file with the certificate's private key, without a passphrase.",
+              "A node must be able to start unattended."));
+
+  public static final ConfigKey<String> TLS_CA_FILE =
+      key(
+          ConfigKey.text(
+              "tls.ca-file",
+              "",
+              "PEM file with the certificate authorities (CAs) that sign node certificates.",
+              "Any certificate signed by these CAs is trusted as a node, so use a dedicated CA."));
+
+  public static final ConfigKey<TlsMode> TLS_CLIENTS =
+      key(
+          ConfigKey.choice(
+              "tls.clients",
+              TlsMode.OFF,
+              "TLS on the Redis client port. `off` allows only plaintext and `required` only"
+                  + " TLS; `accepted` and `used` allow both.",
+              "One port serves both TLS and plaintext, so redirects are valid for all"
+                  + " clients, and clients can migrate one at a time."));
+
+  public static final ConfigKey<ClientCertificates> TLS_AUTH_CLIENTS =
+      key(
+          ConfigKey.choice(
+              "tls.auth-clients",
+              ClientCertificates.NO,
+              "Whether Redis clients that use TLS must present a certificate. With"
+                  + " `optional`, a certificate is verified only if presented.",
+              "Most clients authenticate with a password."));
+
+  public static final ConfigKey<String> TLS_CLIENT_CA_FILE =
+      key(
+          ConfigKey.text(
+              "tls.client-ca-file",
+              "",
+              "PEM file with the CAs that sign Redis client certificates.",
+              "Separate from the node CAs, so that a client cannot impersonate a node."));
+
+  public static final ConfigKey<TlsMode> TLS_NODES =
+      key(
+          ConfigKey.choice(
+              "tls.nodes",
+              TlsMode.OFF,
+              "TLS on the Raft and peer ports, where both sides present certificates, and on"
+                  + " the admin port. `accepted` allows incoming TLS and plaintext but connects in"
+                  + " plaintext; `used` allows both and connects with TLS; `required` allows only"
+                  + " TLS.",
+              "To enable TLS without downtime, step through the four values in order,"
+                  + " applying each to all nodes, one node at a time."));
+
+  public static final ConfigKey<Boolean> TLS_HTTP =
+      key(
+          ConfigKey.bool(
+              "tls.http",
+              false,
+              "Whether the metrics and health endpoints use HTTPS instead of HTTP.",
+              "The endpoints expose no stored data, and probes are simpler without TLS."));
+
+  // Clients
+
+  public static final ConfigKey<Integer> CLIENT_MAX_CONNECTIONS =
+      key(
+          ConfigKey.integer(
+              "client.max-connections",
+              10_000,
+              1,
+              1_000_000,
+              "Maximum number of connected clients. Further connections receive an error and"
+                  + " are closed.",
+              "Equivalent to Redis's `maxclients`. Each connection uses a socket and its buffers."));
+
+  public static final ConfigKey<Integer> CLIENT_EVENT_LOOPS =
+      key(
+          ConfigKey.integer(
+              "client.event-loops",
+              0,
+              0,
+              64,
+              "Number of threads that read and write client sockets. 0 means one per two"
+                  + " CPUs, and at least one.",
+              "In measurements on two cores, a second thread was slower because it split"
+                  + " reads into smaller batches."));
+
+  public static final ConfigKey<Integer> CLIENT_PARK_MILLIS =
+      key(
+          ConfigKey.integer(
+              "client.park-millis",
+              1_500,
+              0,
+              600_000,
+              "How long a command that has certainly not been executed waits for its shard to"
+                  + " have a serving leader before the client receives -CLUSTERDOWN. The client"
+                  + " receives -MOVED as soon as another node is known to be the leader.",
+              "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
+                  + " common client timeout (2 s in Jedis)."));
+
+  public static final ConfigKey<Integer> CLIENT_WAITING_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "client.waiting-mebibytes",
+              64,
+              1,
+              4_096,
+              "Memory limit, on each replica, for this node's clients that are blocked on"
+                  + " keys of one shard (BLPOP, XREAD BLOCK and so on). Above the limit, commands"
+                  + " that would block are rejected.",
+              "Enough for about 100,000 clients with short commands. Blocked clients are"
+                  + " stored in every replica's heap and in every snapshot."));
+
+  public static final ConfigKey<Integer> CLIENT_SUBSCRIPTION_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "client.subscription-mebibytes",
+              128,
+              1,
+              4_096,
+              "Memory limit for the channel and pattern subscriptions of this node's clients."
+                  + " Above the limit, SUBSCRIBE and its variants are rejected.",
+              "Enough for about 400,000 subscriptions with short names."));
+
+  public static final ConfigKey<Integer> CLIENT_TRACKING_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "client.tracking-mebibytes",
+              64,
+              1,
+              4_096,
+              "Memory limit for the keys and prefixes that this node tracks for client-side"
+                  + " caching. Above the limit, the oldest keys are invalidated and new prefixes"
+                  + " are rejected.",
+              "Enough for about 200,000 short keys."));
+
+  // Writes
+
+  public static final ConfigKey<Integer> WRITE_DEADLINE_MILLIS =
+      key(
+          ConfigKey.integer(
+              "write.deadline-millis",
+              5_000,
+              100,
+              600_000,
+              "How long a write may remain unresolved before the client receives `-TIMEOUT"
+                  + " outcome unknown`.",
+              "Long enough for several elections. Most client timeouts are between 2 and 60"
+                  + " seconds."));
+
+  public static final ConfigKey<Integer> WRITE_MAX_COMMAND_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "write.max-command-mebibytes",
+              512,
+              1,
+              512,
+              "Maximum size of a value in a write, and approximately of a whole command or"
+                  + " transaction, in MiB. Larger commands, and those above one eighth of the heap,"
+                  + " are rejected without being executed. In a cluster formed at feature level 1,"
+                  + " this setting also determines the maximum log entry size (8 MiB if unset, at"
+                  + " most 60 MiB): do not lower or remove it there while the logs contain larger"
+                  + " entries.",
+              "Equivalent to Redis's `proto-max-bulk-len`. From feature level 2, commands"
+                  + " above 1 MiB are replicated in chunks."));
+
+  public static final ConfigKey<Integer> READ_DEADLINE_MILLIS =
+      key(
+          ConfigKey.integer(
+              "read.deadline-millis",
+              2_000,
+              50,
+              600_000,
+              "How long a read may wait for its ReadIndex round before the client receives"
+                  + " -CLUSTERDOWN.",
+              "Reads have no side effects, so they can time out sooner than writes."));
+
+  public static final ConfigKey<Integer> WRITE_LINGER_MICROS =
+      key(
+          ConfigKey.integer(
+              "write.linger-micros",
+              500,
+              0,
+              100_000,
+              "How long a batch waits for more commands while several connections are active."
+                  + " A single active connection never waits.",
+              "A log entry costs about 3 ms of CPU across three nodes regardless of how full"
+                  + " it is, so fewer, larger entries are more efficient."));
+
+  public static final ConfigKey<Integer> WRITE_MAX_IN_FLIGHT_ENTRIES =
+      key(
+          ConfigKey.integer(
+              "write.max-in-flight-entries",
+              1,
+              1,
+              8,
+              "Maximum number of log entries in flight per shard.",
+              "1 is best on loopback and within a data center. Use 2 to 4 if the round-trip"
+                  + " time exceeds the time to fill an entry. Values above 8 showed no gain, and"
+                  + " more entries in flight mean more unknown outcomes when a leader fails."));
+
+  // Raft
+
+  public static final ConfigKey<RaftTransport> RAFT_TRANSPORT =
+      key(
+          ConfigKey.choice(
+              "raft.transport",
+              RaftTransport.LINKS,
+              "Transport for Raft messages. Must be the same on all nodes.",
+              "`links` is Flotilla's own transport and causes fewer context switches; `grpc`"
+                  + " is the Ratis default."));
+
+  public static final ConfigKey<Integer> RAFT_ELECTION_MIN_MILLIS =
+      key(
+          ConfigKey.integer(
+              "raft.election-min-millis",
+              500,
+              100,
+              60_000,
+              "Minimum election timeout: how long a follower waits without contact from the"
+                  + " leader before starting an election.",
+              "With lower values, pauses on a busy host trigger needless elections (observed"
+                  + " at 150 to 300 ms during a compile)."));
+
+  public static final ConfigKey<Integer> RAFT_ELECTION_MAX_MILLIS =
+      key(
+          ConfigKey.integer(
+              "raft.election-max-millis",
+              1_000,
+              150,
+              120_000,
+              "Maximum election timeout. Each replica picks a random timeout between the"
+                  + " minimum and the maximum.",
+              "If the range is too narrow, replicas campaign at the same time and split the vote."));
+
+  public static final ConfigKey<Integer> RAFT_SPARE_LAG_MILLIS =
+      key(
+          ConfigKey.integer(
+              "raft.spare-lag-millis",
+              25,
+              0,
+              100,
+              "How long a busy leader batches small entries for the followers that are not"
+                  + " needed for the quorum. 0 sends every entry to all followers immediately."
+                  + " Batching is suspended while clients read from replicas or use WAIT.",
+              "Sending many entries in one append saves a quarter of their cost. If the"
+                  + " fastest follower stalls, a write waits up to 40% of this time before it is"
+                  + " sent to the others."));
+
+  public static final ConfigKey<List<LogEntryId>> RAFT_PASS_ENTRIES =
+      key(
+          ConfigKey.list(
+              "raft.pass-entries",
+              "group/term/index",
+              "Log entries that this node skips instead of applying. Use it for entries that"
+                  + " make the state machine throw, and copy their IDs from the node's log. Set the"
+                  + " same list on every node, and keep it until every replica has a snapshot past"
+                  + " those entries.",
+              "Such an entry halts every replica on every start, before any admin request can"
+                  + " reach it, so it must be skipped by configuration. See docs/operations.",
+              LogEntryId::parse));
+
+  // Disk and memory
+
+  public static final ConfigKey<Integer> DISK_REFUSE_WRITES_PERCENT =
+      key(
+          ConfigKey.integer(
+              "disk.refuse-writes-percent",
+              90,
+              1,
+              100,
+              "Usage of the data directory's disk at which writes are rejected with -MISCONF.",
+              "The process exits if it cannot write its log. The margin leaves space for"
+                  + " snapshots and time for operators to react."));
+
+  public static final ConfigKey<Integer> DISK_GIVE_UP_LEADERSHIP_PERCENT =
+      key(
+          ConfigKey.integer(
+              "disk.give-up-leadership-percent",
+              95,
+              1,
+              100,
+              "Disk usage at which the node transfers its leaderships to other replicas.",
+              "Another replica may have more free space. Must not be below"
+                  + " `disk.refuse-writes-percent`."));
+
+  public static final ConfigKey<Integer> MEMORY_REFUSE_WRITES_PERCENT =
+      key(
+          ConfigKey.integer(
+              "memory.refuse-writes-percent",
+              80,
+              10,
+              95,
+              "Percentage of the heap (-Xmx) that data, log caches and the node itself may"
+                  + " use before commands that can add data are rejected with -OOM. A shard is"
+                  + " limited by the replica with the least free memory.",
+              "The rest of the heap is needed for uncollected garbage, in-flight requests and"
+                  + " entries, snapshots and log replay. Running out of heap stops the process, on"
+                  + " all replicas at once."));
+
+  public static final ConfigKey<Integer> SNAPSHOT_EVERY_ENTRIES =
+      key(
+          ConfigKey.integer(
+              "snapshot.every-entries",
+              400_000,
+              100,
+              100_000_000,
+              "A shard takes a snapshot after this many log entries since its last one.",
+              "Limits the replay time after a restart. Each snapshot scans all keys."));
+
+  public static final ConfigKey<Integer> SNAPSHOT_LOG_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "snapshot.log-mebibytes",
+              256,
+              1,
+              1_000_000,
+              "A shard takes a snapshot after this many MiB of log since its last one,"
+                  + " regardless of the number of entries.",
+              "Limits disk usage, since full entries are large."));
+
+  public static final ConfigKey<Integer> SNAPSHOT_KEEP_ENTRIES =
+      key(
+          ConfigKey.integer(
+              "snapshot.keep-entries",
+              2_000,
+              0,
+              100_000_000,
+              "Number of log entries before a snapshot that are retained in the log.",
+              "A follower that lags by fewer entries catches up from the log instead of"
+                  + " receiving the whole snapshot."));
+
+  // Consistency checks
+
+  public static final ConfigKey<Integer> CHECK_EVERY_MINUTES =
+      key(
+          ConfigKey.integer(
+              "check.every-minutes",
+              60,
+              0,
+              100_000,
+              "Interval, in minutes, at which a node checks that the replicas of each shard"
+                  + " it leads are identical. 0 disables the check. See docs/operations for what"
+                  + " happens when replicas diverge.",
+              "A check scans all keys on each replica, between batches. The default keeps the"
+                  + " overhead negligible while limiting how long a diverged replica can go"
+                  + " undetected and become leader."));
+
+  // Shutdown
+
+  public static final ConfigKey<Integer> STOP_DRAIN_MILLIS =
+      key(
+          ConfigKey.integer(
+              "stop.drain-millis",
+              5_000,
+              0,
+              600_000,
+              "How long a stopping node waits for leadership transfers to complete and"
+                  + " pending replies to be sent.",
+              "Orchestrators kill a process after 10 to 30 seconds. Requests still pending at"
+                  + " that point end in -TIMEOUT or a closed connection; no acknowledged write is"
+                  + " lost."));
+}

@@ -1,0 +1,245 @@
+package io.flotilla.node.metadata;
+
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.proto.identity.FormationPlan;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.PreferLeaders;
+import io.flotilla.proto.metadata.PutSetting;
+import io.flotilla.proto.metadata.RecordLeader;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.statemachine.ids.NodeId;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Background tasks of the metadata leader: bootstraps the cluster, records shard leaders, and
+ * balances preferred leaders over the live nodes. It never raises the feature level, which is
+ * irreversible and left to an operator.
+ *
+ * <p>Stateless except for observed node health. Each {@link #tick} inspects the state and proposes
+ * at most one change, the most urgent. The next change waits for that outcome, or for a barrier if
+ * the outcome is unknown, so that it is based on a state that includes the previous one. A new
+ * leader starts from the state alone. Every change is a compare-and-set, so two nodes that both
+ * believe they lead do no harm.
+ *
+ * <p>Runs only on the metadata executor's thread.
+ */
+public final class MetadataLeaderTasks {
+  private static final Logger log = LoggerFactory.getLogger(MetadataLeaderTasks.class);
+
+  /**
+   * Tick interval; well below a failover's duration, so that the reported epoch is updated
+   * promptly.
+   */
+  public static final Duration PERIOD = Duration.ofMillis(200);
+
+  /**
+   * How long a node must be unreachable before its shards get other preferred leaders. Elections
+   * are much faster and do not wait for this.
+   */
+  private static final Duration GONE_AFTER = Duration.ofSeconds(3);
+
+  /**
+   * How long a node must be back before it is preferred again, so that a flapping node does not
+   * keep moving leaders.
+   */
+  private static final Duration BACK_AFTER = Duration.ofSeconds(3);
+
+  /**
+   * How long to wait for a proposal's outcome; far longer than a commit on a busy disk. A proposal
+   * may never learn its outcome (see {@link io.flotilla.node.consensus.Proposal}).
+   */
+  static final Duration OUTCOME_TIMEOUT = Duration.ofSeconds(10);
+
+  private final MetadataGroup group;
+  private final LeaderHints hints;
+  private final Predicate<NodeId> isAlive;
+  private final @Nullable FormationPlan plan;
+  private final Map<String, NodeHealth> health = new HashMap<>();
+
+  /** The proposal awaiting its outcome; cleared by the first thread that completes it. */
+  private final AtomicReference<@Nullable Pending> pending = new AtomicReference<>();
+
+  /** Whether an earlier proposal may still be applied, in which case a barrier is proposed next. */
+  private volatile boolean needsBarrier;
+
+  /** An in-flight proposal; compared by identity because two may have the same entry. */
+  private static final class Pending {
+    private final MetadataEntry entry;
+    private final long sinceNanos;
+
+    Pending(MetadataEntry entry, long sinceNanos) {
+      this.entry = entry;
+      this.sinceNanos = sinceNanos;
+    }
+  }
+
+  /**
+   * Whether a node counts as usable, and since when observations have contradicted that (or -1).
+   */
+  private static final class NodeHealth {
+    private boolean usable = true;
+    private long changedSinceNanos = -1;
+  }
+
+  /**
+   * Creates the tasks.
+   *
+   * @param isAlive whether a node currently responds
+   * @param plan the bootstrap plan; present only on initial members
+   */
+  public MetadataLeaderTasks(
+      MetadataGroup group,
+      LeaderHints hints,
+      Predicate<NodeId> isAlive,
+      @Nullable FormationPlan plan) {
+    this.group = group;
+    this.hints = hints;
+    this.isAlive = isAlive;
+    this.plan = plan;
+  }
+
+  /** Inspects the state and proposes the most urgent change. The time is monotonic. */
+  public void tick(long nowNanos) {
+    if (!group.log().isLeaderReady()) {
+      health.clear();
+      pending.set(null);
+      return;
+    }
+    watchHealth(group.state(), nowNanos);
+    Pending inFlight = pending.get();
+    if (inFlight != null) {
+      if (nowNanos - inFlight.sinceNanos >= OUTCOME_TIMEOUT.toNanos()) {
+        onOutcome(
+            inFlight, new MetadataGroup.Outcome.Unknown("no outcome within " + OUTCOME_TIMEOUT));
+      }
+      return;
+    }
+    MetadataEntry next = needsBarrier ? MetadataGroup.BARRIER : next(group.state());
+    if (next != null) {
+      Pending proposed = new Pending(next, nowNanos);
+      pending.set(proposed);
+      group.propose(next, outcome -> onOutcome(proposed, outcome));
+    }
+  }
+
+  private void onOutcome(Pending proposed, MetadataGroup.Outcome outcome) {
+    if (!pending.compareAndSet(proposed, null)) {
+      return; // The proposal was abandoned; its effect, if any, is visible in the state.
+    }
+    MetadataEntry.ChangeCase changeType = proposed.entry.getChangeCase();
+    switch (outcome) {
+      case MetadataGroup.Outcome.Decided d -> {
+        needsBarrier = false;
+        log.info("metadata change {} completed: {}", changeType, d.result());
+      }
+      case MetadataGroup.Outcome.NotDone n ->
+          log.info("metadata change {} rejected: {}", changeType, n.reason());
+      case MetadataGroup.Outcome.Unknown u -> {
+        needsBarrier = true;
+        log.info("metadata change {} has an unknown outcome: {}", changeType, u.reason());
+      }
+    }
+  }
+
+  private void watchHealth(MetadataState state, long nowNanos) {
+    for (Node node : state.getNodesList()) {
+      NodeHealth s = health.computeIfAbsent(node.getId(), n -> new NodeHealth());
+      boolean usableNow = !node.getDraining() && isAlive.test(new NodeId(node.getId()));
+      if (usableNow == s.usable) {
+        s.changedSinceNanos = -1;
+      } else if (s.changedSinceNanos == -1) {
+        s.changedSinceNanos = nowNanos;
+      } else if (node.getDraining()
+          || nowNanos - s.changedSinceNanos >= (s.usable ? GONE_AFTER : BACK_AFTER).toNanos()) {
+        s.usable = usableNow;
+        s.changedSinceNanos = -1;
+        log.info("node {} is now considered {}", node.getName(), usableNow ? "usable" : "gone");
+      }
+    }
+  }
+
+  /**
+   * Returns an entry for the initial settings that are still missing, or null if there are none.
+   */
+  private static @Nullable MetadataEntry initialSettings(FormationPlan plan, MetadataState state) {
+    List<PutSetting> missing =
+        plan.getSettingsList().stream()
+            .filter(wanted ->
+                state.getSettingsList().stream()
+                    .noneMatch(s -> s.getName().equals(wanted.getName())))
+            .map(wanted ->
+                PutSetting.newBuilder()
+                    .setName(wanted.getName())
+                    .setValue(wanted.getValue())
+                    .build())
+            .toList();
+    return missing.isEmpty()
+        ? null
+        : MetadataEntry.newBuilder()
+            .setPutSetting(
+                missing.getFirst().toBuilder().addAllMore(missing.subList(1, missing.size())))
+            .build();
+  }
+
+  /** Returns the most urgent change, or null if none is needed. */
+  @Nullable MetadataEntry next(MetadataState state) {
+    if (state.getClusterId().isEmpty()) {
+      return plan == null
+          ? null
+          : MetadataEntry.newBuilder().setFormCluster(plan.getCluster()).build();
+    }
+    MetadataEntry setting = plan == null ? null : initialSettings(plan, state);
+    if (setting != null) {
+      return setting;
+    }
+    for (Shard shard : state.getShardsList()) {
+      LeaderHint hint = hints.leader(ClusterViewBuilder.group(shard));
+      if (hint != null
+          && hint.term() > shard.getLeaderTerm()
+          && shard.getReplicasList().contains(hint.node().hex())) {
+        return MetadataEntry.newBuilder()
+            .setRecordLeader(
+                RecordLeader.newBuilder()
+                    .setShard(shard.getId())
+                    .setTerm(hint.term())
+                    .setNode(hint.node().hex()))
+            .build();
+      }
+    }
+    Set<String> usable = new LinkedHashSet<>();
+    for (Node node : state.getNodesList()) {
+      NodeHealth s = health.get(node.getId());
+      if (s == null || s.usable) {
+        usable.add(node.getId());
+      }
+    }
+    PreferLeaders.Builder preferences = PreferLeaders.newBuilder();
+    Map<String, String> spread = PreferredLeaders.spread(state.getShardsList(), usable);
+    for (Shard shard : state.getShardsList()) {
+      String wanted = spread.get(shard.getId());
+      if (wanted != null && !wanted.equals(shard.getPreferredLeader())) {
+        preferences.addPreferences(
+            PreferLeaders.Preference.newBuilder().setShard(shard.getId()).setNode(wanted));
+      }
+    }
+    if (preferences.getPreferencesCount() > 0) {
+      return MetadataEntry.newBuilder()
+          .setIfVersion(state.getVersion())
+          .setPreferLeaders(preferences)
+          .build();
+    }
+    return null;
+  }
+}

@@ -1,0 +1,53 @@
+package io.flotilla.node.metrics;
+
+import com.sun.management.GarbageCollectionNotificationInfo;
+import java.lang.management.GarbageCollectorMXBean;
+import java.lang.management.ManagementFactory;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import javax.management.ListenerNotFoundException;
+import javax.management.NotificationEmitter;
+import javax.management.NotificationListener;
+import javax.management.openmbean.CompositeData;
+
+/** Records each stop-the-world GC pause as a latency event. */
+public final class GcPauseMonitor implements AutoCloseable {
+  /** GC action for a whole concurrent cycle; its pauses are reported separately. */
+  private static final String CONCURRENT_CYCLE = "end of GC cycle";
+
+  private final List<NotificationEmitter> collectors = new ArrayList<>();
+  private final NotificationListener listener;
+
+  public GcPauseMonitor(LatencyEvents events) {
+    listener =
+        (notification, unused) -> {
+          GarbageCollectionNotificationInfo info =
+              GarbageCollectionNotificationInfo.from((CompositeData) notification.getUserData());
+          if (!info.getGcAction().equals(CONCURRENT_CYCLE)) {
+            events.record(
+                LatencyEvent.GC_PAUSE,
+                TimeUnit.MILLISECONDS.toNanos(info.getGcInfo().getDuration()));
+          }
+        };
+    for (GarbageCollectorMXBean each : ManagementFactory.getGarbageCollectorMXBeans()) {
+      if (each instanceof NotificationEmitter collector) {
+        collector.addNotificationListener(
+            listener,
+            notification ->
+                notification
+                    .getType()
+                    .equals(GarbageCollectionNotificationInfo.GARBAGE_COLLECTION_NOTIFICATION),
+            null);
+        collectors.add(collector);
+      }
+    }
+  }
+
+  @Override
+  public void close() throws ListenerNotFoundException {
+    while (!collectors.isEmpty()) {
+      collectors.removeLast().removeNotificationListener(listener);
+    }
+  }
+}

@@ -1,0 +1,185 @@
+package io.flotilla.node.pubsub;
+
+import io.flotilla.node.routing.Route;
+import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.routing.Router;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The subscribers whose connections belong to one event loop.
+ *
+ * <p>Messages are queued, and a single task delivers all pending ones, so many messages cost a
+ * subscriber one flush. A task yields after a limited amount of work, so that the loop can serve
+ * its sockets.
+ *
+ * <p>Confined to the event loop, except for {@link #offer}.
+ */
+final class LoopSubscribers {
+  /** Work limit of one task: a few milliseconds, or a few MB. */
+  private static final int MAX_UNITS_PER_TASK = 4096;
+
+  /** Number of bytes that cost about as much as one more subscriber. */
+  private static final int UNIT_BYTES = 1024;
+
+  /**
+   * Queue limit. Well above the point where publishing clients get backpressure, so only shards
+   * reach it.
+   */
+  private static final long MAX_QUEUED_BYTES = 64L << 20;
+
+  private record Subject(Topic topic, String name) {}
+
+  private final ConnectionLoop loop;
+  private final PublishBacklog backlog;
+  private final Map<Subject, Set<Subscriber>> subscribers = new HashMap<>();
+  private final Queue<Message> queue = new ConcurrentLinkedQueue<>();
+  private final AtomicBoolean posted = new AtomicBoolean();
+  private final AtomicLong queuedBytes = new AtomicLong();
+  private List<Subscriber> unflushed = new ArrayList<>();
+  private boolean watchingRoutes;
+
+  LoopSubscribers(ConnectionLoop loop, PublishBacklog backlog) {
+    this.loop = loop;
+    this.backlog = backlog;
+  }
+
+  void add(Topic topic, String name, Subscriber subscriber) {
+    subscribers
+        .computeIfAbsent(new Subject(topic, name), any -> new LinkedHashSet<>())
+        .add(subscriber);
+  }
+
+  void remove(Topic topic, String name, Subscriber subscriber) {
+    Subject subject = new Subject(topic, name);
+    Set<Subscriber> all = subscribers.get(subject);
+    if (all != null && all.remove(subscriber) && all.isEmpty()) {
+      subscribers.remove(subject);
+    }
+  }
+
+  // ------------------------------------------------------------------ messages
+
+  /** Queues a message for delivery, in order. May be called from any thread. */
+  void offer(Message message) {
+    backlog.add(message.bytes());
+    queuedBytes.addAndGet(message.bytes());
+    queue.add(message);
+    post();
+  }
+
+  private void post() {
+    if (posted.compareAndSet(false, true)) {
+      loop.execute(this::deliver);
+    }
+  }
+
+  private void deliver() {
+    posted.set(false);
+    long bytes = 0;
+    long units = 0;
+    while (units < MAX_UNITS_PER_TASK) {
+      Message message = queue.poll();
+      if (message == null) {
+        break;
+      }
+      bytes += message.bytes();
+      if (queuedBytes.addAndGet(-message.bytes()) > MAX_QUEUED_BYTES) {
+        drop(message);
+        units++;
+      } else {
+        units += 1 + (long) deliver(message) * (1 + message.payload().length / UNIT_BYTES);
+      }
+    }
+    List<Subscriber> recipients = unflushed;
+    unflushed = new ArrayList<>();
+    recipients.forEach(Subscriber::flush);
+    backlog.add(-bytes);
+    if (!queue.isEmpty()) {
+      post();
+    }
+  }
+
+  private int deliver(Message message) {
+    Reply channel = message.channelName();
+    int recipients = push(new Subject(message.topic(), message.channel()), message.toPush(channel));
+    for (String pattern : message.patterns()) {
+      recipients += push(new Subject(Topic.PATTERN, pattern), message.toPush(channel, pattern));
+    }
+    return recipients;
+  }
+
+  /** Drops a message and closes the subscribers that should have received it. */
+  private void drop(Message message) {
+    close(new Subject(message.topic(), message.channel()));
+    message.patterns().forEach(pattern -> close(new Subject(Topic.PATTERN, pattern)));
+  }
+
+  private void close(Subject subject) {
+    Set<Subscriber> all = subscribers.remove(subject);
+    if (all != null) {
+      all.forEach(each -> each.session().connection().abort());
+    }
+  }
+
+  private int push(Subject subject, Reply message) {
+    Set<Subscriber> all = subscribers.getOrDefault(subject, Set.of());
+    for (Subscriber each : all) {
+      if (each.push(message)) {
+        unflushed.add(each);
+      }
+    }
+    return all.size();
+  }
+
+  /** Closes the subscribers of a pattern. */
+  void closePattern(String pattern) {
+    close(new Subject(Topic.PATTERN, pattern));
+  }
+
+  /** Closes all subscribers that may have missed a message from another node. */
+  void closeNonShardSubscribers() {
+    List.copyOf(subscribers.keySet()).stream()
+        .filter(subject -> subject.topic() != Topic.SHARD_CHANNEL)
+        .forEach(this::close);
+  }
+
+  // ------------------------------------------------------------------ shard channels
+
+  /**
+   * Starts watching the routes, to unsubscribe clients from a shard channel when this node stops
+   * leading its shard.
+   */
+  void watchRoutes(Router router) {
+    if (!watchingRoutes) {
+      watchingRoutes = true;
+      checkRoutes(router);
+    }
+  }
+
+  private void checkRoutes(Router router) {
+    RouteTable routes = router.table();
+    for (Subject subject : List.copyOf(subscribers.keySet())) {
+      if (subject.topic() == Topic.SHARD_CHANNEL) {
+        byte[] name = Ascii.bytes(subject.name());
+        if (!(routes.route(HashSlot.of(name), false) instanceof Route.Local)) {
+          List.copyOf(subscribers.getOrDefault(subject, Set.of()))
+              .forEach(each -> each.session().push(each.unsubscribe(Topic.SHARD_CHANNEL, name)));
+        }
+      }
+    }
+    router.onChange(routes, () -> loop.execute(() -> checkRoutes(router)));
+  }
+}

@@ -1,0 +1,224 @@
+package io.flotilla.node.pubsub;
+
+import io.flotilla.node.routing.Router;
+import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.command.CommandException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Tracks this node's subscriptions and routes messages to them.
+ *
+ * <pre>
+ *   PUBLISH here ──┬─▶ PubSubBroker ─▶ LoopSubscribers of each event loop ─▶ subscribers
+ *                  │      ▲
+ *                  │      └── MessageReceiver ◀── the other nodes
+ *                  └─▶ MessageSender ─▶ all other nodes
+ * </pre>
+ *
+ * <p>Every message goes to every node, whether or not it has subscribers. Once a subscription is
+ * confirmed, the client therefore receives everything published afterward on any node. There is no
+ * table of remote subscriptions that could be stale.
+ *
+ * <p>Thread-safe unless noted otherwise.
+ */
+public final class PubSubBroker {
+  /**
+   * Backlog of this node's event loops at which publishers are throttled: a few hundred
+   * milliseconds of a loop's work.
+   */
+  private static final long BACKLOG_BYTES = 16L << 20;
+
+  /**
+   * Approximate memory per subscription, excluding its name: entries in the broker, the loop and
+   * the session.
+   */
+  private static final long OVERHEAD_BYTES = 300;
+
+  /** The subscriber count of one name. The pattern and all listings share the name's bytes. */
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Subscription(int subscribers, byte[] name, Glob pattern) {
+    static Subscription first(byte[] name) {
+      return new Subscription(1, name, new Glob(name));
+    }
+
+    Subscription plus(int more) {
+      return new Subscription(subscribers + more, name, pattern);
+    }
+  }
+
+  private final long maxBytes;
+  private final PublishBacklog backlog = new PublishBacklog(BACKLOG_BYTES);
+  private final Map<ConnectionLoop, LoopSubscribers> byLoop = new ConcurrentHashMap<>();
+  private final Map<String, Subscription> channels = new ConcurrentHashMap<>();
+  private final Map<String, Subscription> patterns = new ConcurrentHashMap<>();
+  private final Map<String, Subscription> shardChannels = new ConcurrentHashMap<>();
+
+  /** Memory used by all subscriptions. */
+  private long bytes;
+
+  /** Number of subscriptions that receive messages from other nodes. */
+  private int listening;
+
+  /** When that number last became nonzero. */
+  private long listeningSinceNanos;
+
+  /**
+   * Creates a broker without subscribers.
+   *
+   * @param maxBytes the memory limit for all subscriptions
+   */
+  public PubSubBroker(long maxBytes) {
+    this.maxBytes = maxBytes;
+  }
+
+  private Map<String, Subscription> of(Topic topic) {
+    return switch (topic) {
+      case CHANNEL -> channels;
+      case PATTERN -> patterns;
+      case SHARD_CHANNEL -> shardChannels;
+    };
+  }
+
+  // ------------------------------------------------------------------ subscriptions
+
+  /** Whether subscribing to all of the command's arguments would stay within the memory limit. */
+  synchronized boolean hasCapacityFor(byte[][] argv) {
+    long more = 0;
+    for (int i = 1; i < argv.length; i++) {
+      more += OVERHEAD_BYTES + argv[i].length;
+    }
+    return bytes + more <= maxBytes;
+  }
+
+  /** Must be called on the subscriber's loop. */
+  void add(Topic topic, String name, Subscriber subscriber) {
+    loopSubscribers(subscriber).add(topic, name, subscriber);
+    synchronized (this) {
+      Subscription before = of(topic).get(name);
+      of(topic).put(name, before == null ? Subscription.first(Ascii.bytes(name)) : before.plus(1));
+      bytes += OVERHEAD_BYTES + name.length();
+      if (topic != Topic.SHARD_CHANNEL && listening++ == 0) {
+        listeningSinceNanos = System.nanoTime();
+      }
+    }
+  }
+
+  /** Must be called on the subscriber's loop. */
+  void remove(Topic topic, String name, Subscriber subscriber) {
+    loopSubscribers(subscriber).remove(topic, name, subscriber);
+    synchronized (this) {
+      Subscription before = of(topic).get(name);
+      if (before == null || before.subscribers() == 1) {
+        of(topic).remove(name);
+      } else {
+        of(topic).put(name, before.plus(-1));
+      }
+      bytes -= OVERHEAD_BYTES + name.length();
+      listening -= topic == Topic.SHARD_CHANNEL ? 0 : 1;
+    }
+  }
+
+  private LoopSubscribers loopSubscribers(Subscriber subscriber) {
+    return byLoop.computeIfAbsent(
+        subscriber.session().connection().loop(), loop -> new LoopSubscribers(loop, backlog));
+  }
+
+  /** Must be called on the subscriber's loop, before it subscribes to a shard channel. */
+  void watchRoutes(Subscriber subscriber, Router router) {
+    loopSubscribers(subscriber).watchRoutes(router);
+  }
+
+  /** Returns the number of subscribers of a name. */
+  int subscribers(Topic topic, String name) {
+    Subscription subscription = of(topic).get(name);
+    return subscription == null ? 0 : subscription.subscribers();
+  }
+
+  /** The names that have subscribers. The arrays are shared and must not be modified. */
+  List<byte[]> names(Topic topic) {
+    return of(topic).values().stream().map(Subscription::name).toList();
+  }
+
+  /** Returns the number of names that have subscribers. */
+  int count(Topic topic) {
+    return of(topic).size();
+  }
+
+  // ------------------------------------------------------------------ messages
+
+  /**
+   * Delivers a message to this node's subscribers, after all earlier messages from the same thread.
+   *
+   * @return the number of recipients, counting a client once per matching subscription
+   */
+  int publish(byte[] channel, byte[] payload) {
+    String name = Ascii.text(channel);
+    int subscribers = subscribers(Topic.CHANNEL, name);
+    List<String> matching = List.of();
+    if (!patterns.isEmpty()) {
+      matching = new ArrayList<>();
+      MatchBudget budget = new MatchBudget(channel);
+      for (Map.Entry<String, Subscription> each : patterns.entrySet()) {
+        if (matches(each.getKey(), each.getValue().pattern(), channel, budget)) {
+          matching.add(each.getKey());
+          subscribers += each.getValue().subscribers();
+        }
+      }
+    }
+    offer(subscribers, new Message(Topic.CHANNEL, name, payload, matching));
+    return subscribers;
+  }
+
+  /**
+   * An open subscription must not miss messages, so subscribers whose pattern is too expensive to
+   * match are closed.
+   */
+  private boolean matches(String name, Glob pattern, byte[] channel, MatchBudget budget) {
+    try {
+      return budget.matchesAgain(pattern, channel);
+    } catch (CommandException tooCostly) {
+      byLoop.forEach(
+          (loop, loopSubscribers) -> loop.execute(() -> loopSubscribers.closePattern(name)));
+      return false;
+    }
+  }
+
+  /** Like {@link #publish}, for a shard channel. */
+  int publishInShard(byte[] channel, byte[] payload) {
+    String name = Ascii.text(channel);
+    int subscribers = subscribers(Topic.SHARD_CHANNEL, name);
+    offer(subscribers, new Message(Topic.SHARD_CHANNEL, name, payload, List.of()));
+    return subscribers;
+  }
+
+  private void offer(int subscribers, Message message) {
+    if (subscribers > 0) {
+      byLoop.values().forEach(each -> each.offer(message));
+    }
+  }
+
+  /** Runs the task once the event loops keep up with the publishers; usually immediately. */
+  void whenBelowLimit(Runnable task) {
+    backlog.whenBelowLimit(task);
+  }
+
+  /** Returns how long this node has continuously had subscribers, or 0 if it has none. */
+  synchronized long listeningNanos() {
+    return listening == 0 ? 0 : Math.max(0, System.nanoTime() - listeningSinceNanos);
+  }
+
+  /**
+   * Handles lost messages from another node. An open subscription must not miss messages, so the
+   * affected subscribers are closed and their clients resubscribe.
+   */
+  void onMessagesLost() {
+    byLoop.forEach(
+        (loop, loopSubscribers) -> loop.execute(loopSubscribers::closeNonShardSubscribers));
+  }
+}

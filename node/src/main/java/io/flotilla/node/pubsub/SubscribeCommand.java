@@ -1,0 +1,80 @@
+package io.flotilla.node.pubsub;
+
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
+import io.flotilla.node.session.Session;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+
+/** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
+final class SubscribeCommand implements CommandRunner {
+  private static final Reply TOO_MANY =
+      Reply.error("ERR too many subscriptions on this node (client.subscription-mebibytes)");
+
+  private final PubSubBroker broker;
+  private final Topic topic;
+
+  SubscribeCommand(PubSubBroker broker, Topic topic) {
+    this.broker = broker;
+    this.topic = topic;
+  }
+
+  @Override
+  public void run(Session session, ClientRequest request) {
+    List<Reply> replies = subscribe(session, request);
+    if (replies.getFirst() instanceof Reply.Error error) {
+      request.complete(error);
+    } else {
+      replies.forEach(session::push);
+      request.completeWithoutReply();
+    }
+  }
+
+  /**
+   * EXEC's array holds only one reply per command, so the other confirmations follow it, as in
+   * Redis when the command is last in the transaction.
+   */
+  @Override
+  public void runInExec(Session session, ClientRequest queued, ReplyCallback later) {
+    replyInExec(session, subscribe(session, queued).iterator(), later);
+  }
+
+  static void replyInExec(Session session, Iterator<Reply> replies, ReplyCallback later) {
+    Reply first = replies.next();
+    replies.forEachRemaining(session::push);
+    later.complete(first);
+  }
+
+  private List<Reply> subscribe(Session session, ClientRequest request) {
+    byte[][] argv = request.arguments();
+    Reply rejection = broker.hasCapacityFor(argv) ? null : TOO_MANY;
+    if (rejection == null && topic == Topic.SHARD_CHANNEL) {
+      rejection = ShardPublishCommand.rejection(session, request);
+    }
+    if (rejection != null) {
+      return List.of(rejection);
+    }
+    Subscriber subscriber = Subscriber.of(session, broker);
+    if (topic == Topic.SHARD_CHANNEL) {
+      broker.watchRoutes(subscriber, session.context().router());
+    }
+    List<Reply> replies = new ArrayList<>();
+    for (int i = 1; i < argv.length; i++) {
+      replies.add(subscriber.subscribe(topic, argv[i]));
+    }
+    return replies;
+  }
+
+  @Override
+  public Target target() {
+    return topic == Topic.SHARD_CHANNEL ? Target.KEYS : Target.NODE;
+  }
+
+  @Override
+  public Ordering ordering() {
+    return Ordering.IN_ORDER;
+  }
+}

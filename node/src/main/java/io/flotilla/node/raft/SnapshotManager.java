@@ -1,0 +1,322 @@
+package io.flotilla.node.raft;
+
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.raft.storage.PinnedSnapshot;
+import io.flotilla.node.raft.storage.SnapshotFiles;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides when a replica takes a snapshot, and writes it without stalling the loop.
+ *
+ * <pre>
+ *   on the loop               background writer                      Ratis's apply thread
+ *   ───────────               ─────────────────                      ────────────────────
+ *   due or requested
+ *   capture at index i ─────▶ write, fsync, rename, fsync directory
+ *   keeps applying            report ──────────────────────────────▶ takeSnapshot = i, purge the log up to i
+ * </pre>
+ *
+ * <p>Each replica decides independently, based on what it has applied since its last snapshot.
+ * Replay after a restart counts too, so a long log is compacted soon. A replica writes one snapshot
+ * at a time. A failure is logged and retried once the log has grown by the same amount again; the
+ * old snapshot and the log remain intact.
+ *
+ * <p>All fields are accessed on the loop only.
+ */
+final class SnapshotManager {
+  private static final Logger log = LoggerFactory.getLogger(SnapshotManager.class);
+
+  /**
+   * A snapshot is due after this much time spent applying entries. A tiny entry can run a script
+   * for seconds, so neither the number nor the size of entries limits replay time.
+   */
+  private static final long MAX_REPLAY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+  /** A large shard waits longer, 100 s per GB of its last snapshot: writing one costs time too. */
+  private static final long REPLAY_NANOS_PER_SNAPSHOT_BYTE = 100;
+
+  private final Replica replica;
+  private final RaftSettings settings;
+  private final SnapshotFiles files;
+  private final Reporter reporter;
+  private final RaftCounters counters;
+
+  private long entriesSince;
+  private long bytesSince;
+  private long applyNanosSince;
+  private boolean running;
+  private @Nullable ScheduledSnapshot pendingSchedule;
+  private List<CompletableFuture<LogPosition>> waiting = new ArrayList<>();
+
+  /** Services that the host provides to a replica. */
+  interface Reporter {
+    /** Reports to Ratis that the snapshot at this index is durable; may block. */
+    void snapshotWritten(Replica replica, long index);
+
+    /** Deletes files that a newer snapshot has made obsolete; does not block. */
+    void deleteObsolete(Replica replica);
+
+    /** The executor that writes snapshots; tasks may block. */
+    Executor writer();
+
+    /** Makes the replica step down; does not block. */
+    void stepDown(Replica replica, String reason);
+  }
+
+  SnapshotManager(
+      Replica replica,
+      RaftSettings settings,
+      SnapshotFiles files,
+      Reporter reporter,
+      RaftCounters counters) {
+    this.replica = replica;
+    this.settings = settings;
+    this.files = files;
+    this.reporter = reporter;
+    this.counters = counters;
+  }
+
+  Reporter reporter() {
+    return reporter;
+  }
+
+  SnapshotFiles files() {
+    return files;
+  }
+
+  /** Records the size and apply time of an applied entry; on the loop. */
+  void applied(long bytes, long nanos) {
+    entriesSince++;
+    bytesSince += bytes;
+    applyNanosSince += nanos;
+    ScheduledSnapshot schedule = pendingSchedule;
+    if (schedule != null) {
+      if (schedule.isDue()) {
+        pendingSchedule = null;
+        start(schedule);
+        return;
+      }
+      if (!schedule.isExpired(System.nanoTime())) {
+        return;
+      }
+      failScheduled("timed out waiting for the scheduled entry");
+    }
+    if (!running && isDue()) {
+      start();
+    }
+  }
+
+  private boolean isDue() {
+    long lastBytes = files.latestBytes();
+    long maxNanos = Math.max(MAX_REPLAY_NANOS, REPLAY_NANOS_PER_SNAPSHOT_BYTE * lastBytes);
+    return entriesSince >= settings.snapshotEntries()
+        || bytesSince >= Math.max(settings.snapshotLogBytes(), lastBytes)
+        || applyNanosSince >= maxNanos;
+  }
+
+  private void resetCounts() {
+    entriesSince = 0;
+    bytesSince = 0;
+    applyNanosSince = 0;
+  }
+
+  /**
+   * Called after another replica's snapshot has replaced the local state; on Ratis's apply thread.
+   */
+  void installed() {
+    counters.snapshotsInstalled.increment();
+    reporter.deleteObsolete(replica);
+    replica.post(this::resetCounts);
+  }
+
+  /**
+   * Takes a snapshot now, or waits for the one in progress. Thread-safe.
+   *
+   * @return the position of a durable snapshot
+   */
+  CompletableFuture<LogPosition> request() {
+    CompletableFuture<LogPosition> result = new CompletableFuture<>();
+    boolean posted =
+        replica.post(() -> {
+          waiting.add(result);
+          if (!running) {
+            start();
+          }
+        });
+    if (!posted) {
+      result.completeExceptionally(new IOException("the group is closed"));
+    }
+    return result;
+  }
+
+  /**
+   * Schedules a pinned snapshot at exactly the entry that makes it due. Thread-safe. Fails if a
+   * snapshot is in progress, or if another is requested before that entry.
+   */
+  void schedule(ScheduledSnapshot requested) {
+    boolean posted =
+        replica.post(() -> {
+          ScheduledSnapshot earlier = pendingSchedule;
+          if (running || (earlier != null && !earlier.isExpired(System.nanoTime()))) {
+            requested.fail(new IOException("another snapshot is in progress"));
+          } else {
+            pendingSchedule = requested;
+            requested.scheduled().complete(null);
+          }
+        });
+    if (!posted) {
+      requested.fail(new IOException("the group is closed"));
+    }
+  }
+
+  private void failScheduled(String reason) {
+    ScheduledSnapshot schedule = pendingSchedule;
+    pendingSchedule = null;
+    if (schedule != null) {
+      schedule.fail(new IOException(reason));
+    }
+  }
+
+  private void start() {
+    failScheduled("another snapshot was requested first");
+    start(null);
+  }
+
+  private void start(@Nullable ScheduledSnapshot schedule) {
+    LogPosition now = replica.lastApplied();
+    if (now.index() < 0 || now.index() <= files.latestIndex()) {
+      completeWaiters(new LogPosition(now.term(), files.latestIndex()), null);
+      if (schedule != null) {
+        schedule.fail(new IOException("a snapshot already includes this entry"));
+      }
+      return;
+    }
+    if (!replica.canSnapshot()) { // a snapshot that is due because of the log size stays due
+      IOException notNow = new IOException("no snapshot is possible at this entry; try again");
+      completeWaiters(null, notNow);
+      if (schedule != null) {
+        schedule.fail(notNow);
+      }
+      return;
+    }
+    resetCounts();
+    PendingSnapshot snapshot;
+    try {
+      snapshot = replica.beginSnapshot();
+    } catch (Throwable t) {
+      replica.haltNode(
+          "its state machine threw while starting a snapshot at entry " + now.index(), t);
+      return;
+    }
+    running = true;
+    if (schedule != null) {
+      schedule.started().complete(null);
+    }
+    try {
+      reporter.writer().execute(() -> write(snapshot, schedule));
+    } catch (RejectedExecutionException e) {
+      snapshot.close();
+      running = false;
+      completeWaiters(null, new IOException("the node is stopping", e));
+      if (schedule != null) {
+        schedule.fail(e);
+      }
+    }
+  }
+
+  /** Pins the written snapshot for the scheduled request, unless that was canceled. */
+  private void pin(ScheduledSnapshot schedule, LogPosition written) {
+    try {
+      PinnedSnapshot pinned = files.pin(written);
+      if (!schedule.pinned().complete(pinned)) {
+        pinned.close();
+      }
+    } catch (IOException e) {
+      schedule.fail(e);
+    }
+  }
+
+  private void write(PendingSnapshot snapshot, @Nullable ScheduledSnapshot schedule) {
+    LogPosition written = null;
+    Throwable failure = null;
+    counters.snapshotsInProgress.increment();
+    try {
+      long startNanos = System.nanoTime();
+      written = files.write(snapshot);
+      if (written == null) {
+        failure = new IOException("superseded by a snapshot from the leader");
+      } else {
+        counters.snapshotsTaken.increment();
+        counters.lastSnapshotMillis = (System.nanoTime() - startNanos) / 1_000_000;
+        counters.lastSnapshotFailed = false;
+        if (schedule != null) {
+          pin(schedule, written);
+        }
+        log.info(
+            "group {}: snapshot at entry {} of term {}, {} bytes in {} ms",
+            replica.group(),
+            written.index(),
+            written.term(),
+            files.latestBytes(),
+            (System.nanoTime() - startNanos) / 1_000_000);
+        reporter.snapshotWritten(replica, written.index());
+      }
+    } catch (IOException | RuntimeException e) {
+      if (!replica.isClosing()) { // otherwise its directory may be gone
+        counters.snapshotsFailed.increment();
+        counters.lastSnapshotFailed = true;
+        log.error(
+            "group {}: failed to write snapshot at {}", replica.group(), snapshot.position(), e);
+      }
+      failure = e;
+    } catch (Error e) {
+      replica.haltNode("writing a snapshot threw", e);
+      failure = e;
+    } finally {
+      counters.snapshotsInProgress.decrement();
+      snapshot.close();
+    }
+    LogPosition position = written;
+    Throwable cause = failure;
+    if (schedule != null && cause != null) {
+      schedule.fail(cause);
+    }
+    boolean posted =
+        replica.post(() -> {
+          running = false;
+          completeWaiters(position, cause);
+        });
+    if (!posted) {
+      running = false;
+    }
+  }
+
+  private void completeWaiters(@Nullable LogPosition written, @Nullable Throwable failure) {
+    List<CompletableFuture<LogPosition>> waiters = waiting;
+    waiting = new ArrayList<>();
+    for (CompletableFuture<LogPosition> each : waiters) {
+      if (written != null && failure == null) {
+        each.complete(written);
+      } else {
+        each.completeExceptionally(failure == null ? new IOException("no snapshot") : failure);
+      }
+    }
+  }
+
+  void close() {
+    replica.post(() -> {
+      completeWaiters(null, new IOException("the group is closing"));
+      failScheduled("the group is closing");
+    });
+  }
+}

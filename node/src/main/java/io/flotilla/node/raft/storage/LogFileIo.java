@@ -1,0 +1,24 @@
+package io.flotilla.node.raft.storage;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.OpenOption;
+import org.apache.ratis.server.raftlog.segmented.SegmentFileIo;
+
+/**
+ * Opens and extends the log segments that Ratis writes (decision 0015). Public because Ratis loads
+ * it as a service.
+ */
+public final class LogFileIo implements SegmentFileIo {
+  @Override
+  public FileChannel open(File file, OpenOption... options) throws IOException {
+    return new LogFile(FileChannel.open(file.toPath(), options));
+  }
+
+  @Override
+  public long preallocate(FileChannel file, long bytes, ByteBuffer zeros) throws IOException {
+    return LogPreallocation.ofThisThread().grow(file, bytes, zeros);
+  }
+}

@@ -1,0 +1,477 @@
+package io.flotilla.node.raft.storage;
+
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.SnapshotSupersededException;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.FilterOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.CRC32C;
+import org.apache.ratis.io.MD5Hash;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Manages a replica's snapshot files: writes them in the background, verifies each in full before
+ * using it, and retains the latest two.
+ *
+ * <pre>
+ *   file snapshot.&lt;term&gt;_&lt;index&gt;
+ *   bytes  0  8  "FLOTSNP1"
+ *          8  8  term of the last included entry
+ *         16  8  index of that entry
+ *         24  n  the state machine's data
+ *     24 + n  8  n
+ *     32 + n  4  CRC-32C of all preceding bytes
+ *     36 + n  4  "FEND"
+ * </pre>
+ *
+ * <p>A snapshot is written outside the directory that Ratis swaps, fsynced, and renamed into it,
+ * and then the directory is fsynced. Only then does {@link #adopt} give its index to Ratis, which
+ * purges the log up to there. A flipped bit or a missing tail fails {@link #check}. When Ratis
+ * sends the file to a lagging follower, it protects it with the MD5 sum that we computed while
+ * writing or verifying it.
+ *
+ * <p>While Ratis installs a received snapshot (between {@link #beginInstall} and {@link
+ * #endInstall}), no local snapshot is renamed into the directory; one that finishes in that window
+ * is dropped.
+ *
+ * <p>Thread-safe, except that {@link #write} must not be called concurrently.
+ */
+public final class SnapshotFiles {
+  /**
+   * The latest and the previous one: if the latest is corrupt, the previous one and the log may
+   * still recover the state.
+   */
+  public static final int RETAINED = 2;
+
+  private static final long MAGIC = 0x464C4F54534E5031L;
+  private static final int END = 0x46454E44;
+  private static final int HEADER_BYTES = 24;
+  private static final int TRAILER_BYTES = 16;
+
+  /**
+   * The file is fsynced after every this many bytes; otherwise the log's fsyncs would wait behind
+   * one huge write at the end.
+   */
+  private static final long FSYNC_INTERVAL_BYTES = 1024 * 1024;
+
+  /** Size of the read and write buffers. */
+  private static final int BUFFER_BYTES = 256 * 1024;
+
+  /** File name prefix of pinned snapshots. */
+  private static final String PINNED_PREFIX = "kept.";
+
+  private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)");
+
+  private final Path directory;
+  private final Path incoming;
+  private final Path unfinished;
+
+  /**
+   * Ratis reads this for every request from the leader, so it must not need a lock that is held
+   * during a write.
+   */
+  private volatile @Nullable SingleFileSnapshotInfo latest;
+
+  private volatile @Nullable SingleFileSnapshotInfo written;
+  private boolean installing;
+
+  /** Loads a snapshot's content into the state machine. */
+  @FunctionalInterface
+  public interface Restorer {
+    void restore(LogPosition position, InputStream content) throws IOException;
+  }
+
+  /** A snapshot file and the position in its name; not necessarily verified. */
+  public record Named(Path file, LogPosition position) {}
+
+  public SnapshotFiles(Path directory, Path incoming, Path unfinished) {
+    this.directory = directory;
+    this.incoming = incoming;
+    this.unfinished = unfinished;
+  }
+
+  public Path directory() {
+    return directory;
+  }
+
+  /** Ratis's staging directory for the chunks of an incoming snapshot. */
+  public Path incomingDirectory() {
+    return incoming;
+  }
+
+  /** The temporary file of the snapshot being written. */
+  Path unfinished() {
+    return unfinished;
+  }
+
+  /** The replica's current snapshot, or null. */
+  public @Nullable SingleFileSnapshotInfo latest() {
+    return latest;
+  }
+
+  /** The index of {@link #latest}, or -1. */
+  public long latestIndex() {
+    SingleFileSnapshotInfo now = latest;
+    return now == null ? -1 : now.getIndex();
+  }
+
+  /** The size of the newest file, in bytes; 0 if there is none. */
+  public long latestBytes() {
+    SingleFileSnapshotInfo newest = written;
+    if (newest == null) {
+      newest = latest;
+    }
+    return newest == null ? 0 : newest.getFile().getFileSize();
+  }
+
+  // --------------------------------------------------------------------------------------------------------------------- write
+
+  /**
+   * Writes a point-in-time snapshot.
+   *
+   * @return its position, or null if an installed snapshot superseded it and it was dropped
+   */
+  public @Nullable LogPosition write(PendingSnapshot snapshot) throws IOException {
+    LogPosition p = snapshot.position();
+    MessageDigest md5 = md5();
+    try {
+      DurableFiles.createDirectory(DurableFiles.parent(unfinished));
+      try (FileChannel channel =
+          FileChannel.open(
+              unfinished,
+              StandardOpenOption.CREATE,
+              StandardOpenOption.TRUNCATE_EXISTING,
+              StandardOpenOption.WRITE)) {
+        try (Sink sink = new Sink(channel, md5)) {
+          sink.write(
+              ByteBuffer.allocate(HEADER_BYTES)
+                  .putLong(MAGIC)
+                  .putLong(p.term())
+                  .putLong(p.index())
+                  .array());
+          BufferedOutputStream buffered = new BufferedOutputStream(sink, BUFFER_BYTES);
+          snapshot.writeTo(buffered);
+          buffered.flush();
+          sink.write(ByteBuffer.allocate(Long.BYTES).putLong(sink.bytes - HEADER_BYTES).array());
+          int crc = (int) sink.crc.getValue();
+          sink.write(ByteBuffer.allocate(2 * Integer.BYTES).putInt(crc).putInt(END).array());
+          channel.force(true);
+        }
+      }
+      return publish(p, MD5Hash.newInstance(md5.digest())) ? p : null;
+    } catch (SnapshotSupersededException e) {
+      return null;
+    } finally {
+      Files.deleteIfExists(unfinished);
+    }
+  }
+
+  private synchronized boolean publish(LogPosition p, MD5Hash sum) throws IOException {
+    if (installing || p.index() <= latestIndex()) {
+      return false;
+    }
+    Path file = directory.resolve("snapshot." + p.term() + "_" + p.index());
+    DurableFiles.createDirectory(directory);
+    Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
+    DurableFiles.syncDirectory(directory);
+    written = new SingleFileSnapshotInfo(new FileInfo(file, sum), p.term(), p.index());
+    return true;
+  }
+
+  /**
+   * Makes the most recently written snapshot the current one; called by Ratis when that snapshot is
+   * reported.
+   */
+  public synchronized long adopt() {
+    SingleFileSnapshotInfo newest = written;
+    if (newest != null && newest.getIndex() > latestIndex()) {
+      latest = newest;
+    }
+    written = null;
+    return latestIndex();
+  }
+
+  /**
+   * Pins the just-written snapshot at this position with a hard link that {@link #removeOld}
+   * ignores.
+   */
+  public PinnedSnapshot pin(LogPosition p) throws IOException {
+    Path file = directory.resolve("snapshot." + p.term() + "_" + p.index());
+    Path name = unfinished.resolveSibling(PINNED_PREFIX + p.index());
+    Files.deleteIfExists(name);
+    try {
+      Files.createLink(name, file);
+    } catch (UnsupportedOperationException e) {
+      Files.copy(file, name); // the file system has no hard links
+    }
+    return new PinnedSnapshot(p, name);
+  }
+
+  /** Deletes the snapshots pinned by an earlier process. */
+  void deletePinned() throws IOException {
+    for (Path file : DurableFiles.list(DurableFiles.parent(unfinished))) {
+      if (file.getFileName().toString().startsWith(PINNED_PREFIX)) {
+        Files.delete(file);
+      }
+    }
+  }
+
+  /** Opens the state machine's data in this file. */
+  public static InputStream content(Path file) throws IOException {
+    InputStream in = new BufferedInputStream(Files.newInputStream(file), BUFFER_BYTES);
+    try {
+      in.skipNBytes(HEADER_BYTES);
+      return new Bounded(in, contentBytes(file));
+    } catch (IOException e) {
+      in.close();
+      throw e;
+    }
+  }
+
+  /** Size of the state machine's data in this file. */
+  static long contentBytes(Path file) throws IOException {
+    return Files.size(file) - HEADER_BYTES - TRAILER_BYTES;
+  }
+
+  /** Removes all but the newest {@link #RETAINED} files. */
+  public void removeOld() throws IOException {
+    List<Named> all;
+    synchronized (this) {
+      all = installing ? List.of() : named();
+    }
+    // Delete outside the lock: it takes a millisecond per megabyte.
+    for (Named old : all.subList(Math.min(RETAINED, all.size()), all.size())) {
+      Files.deleteIfExists(old.file);
+      Files.deleteIfExists(old.file.resolveSibling(old.file.getFileName() + ".md5"));
+    }
+  }
+
+  // ------------------------------------------------------------------------------------------------------------------- install
+
+  /**
+   * Called before a received, fsynced snapshot replaces the directory. Runs under Ratis's lock,
+   * which blocks the group's heartbeats, so it must do no disk I/O.
+   */
+  public synchronized void beginInstall() {
+    installing = true;
+    written = null;
+  }
+
+  /** Called after Ratis has installed the received snapshot. */
+  public synchronized void endInstall() throws IOException {
+    DurableFiles.syncDirectory(directory);
+    DurableFiles.syncDirectory(DurableFiles.parent(directory));
+    installing = false;
+  }
+
+  // ---------------------------------------------------------------------------------------------------------------------- read
+
+  /** The snapshot files by name, newest first. */
+  public List<Named> named() throws IOException {
+    List<Named> found = new ArrayList<>();
+    for (Path file : DurableFiles.list(directory)) {
+      Matcher m = NAME.matcher(file.getFileName().toString());
+      if (m.matches()) {
+        found.add(
+            new Named(
+                file, new LogPosition(Long.parseLong(m.group(1)), Long.parseLong(m.group(2)))));
+      }
+    }
+    found.sort(Comparator.comparingLong((Named n) -> n.position.index()).reversed());
+    return found;
+  }
+
+  /**
+   * Verifies a whole file against its checksum, length and name.
+   *
+   * @return the information that Ratis needs to send it
+   * @throws IOException if the file is corrupt
+   */
+  public static SingleFileSnapshotInfo check(Named snapshot) throws IOException {
+    MessageDigest md5 = md5();
+    CRC32C crc = new CRC32C();
+    long size = Files.size(snapshot.file);
+    if (size < HEADER_BYTES + TRAILER_BYTES) {
+      throw new IOException("the file is too short for a snapshot: " + size + " bytes");
+    }
+    byte[] header;
+    byte[] trailer;
+    try (InputStream in =
+        new BufferedInputStream(Files.newInputStream(snapshot.file), BUFFER_BYTES)) {
+      header = in.readNBytes(HEADER_BYTES);
+      crc.update(header);
+      md5.update(header);
+      byte[] buffer = new byte[BUFFER_BYTES];
+      long left = size - HEADER_BYTES - TRAILER_BYTES;
+      while (left > 0) {
+        int n = in.readNBytes(buffer, 0, (int) Math.min(buffer.length, left));
+        if (n == 0) {
+          throw new IOException("unexpected end of file");
+        }
+        crc.update(buffer, 0, n);
+        md5.update(buffer, 0, n);
+        left -= n;
+      }
+      trailer = in.readNBytes(TRAILER_BYTES);
+    }
+    crc.update(trailer, 0, Long.BYTES);
+    md5.update(trailer);
+    ByteBuffer h = ByteBuffer.wrap(header);
+    ByteBuffer t = ByteBuffer.wrap(trailer);
+    if (h.getLong(0) != MAGIC || trailer.length != TRAILER_BYTES || t.getInt(12) != END) {
+      throw new IOException("the snapshot header or trailer is invalid");
+    }
+    if (t.getLong(0) != size - HEADER_BYTES - TRAILER_BYTES) {
+      throw new IOException("the file size does not match the recorded length");
+    }
+    if (t.getInt(8) != (int) crc.getValue()) {
+      throw new IOException("the checksum does not match");
+    }
+    if (h.getLong(8) != snapshot.position.term() || h.getLong(16) != snapshot.position.index()) {
+      throw new IOException("the file name does not match the position in its header");
+    }
+    return new SingleFileSnapshotInfo(
+        new FileInfo(snapshot.file, MD5Hash.newInstance(md5.digest())),
+        snapshot.position.term(),
+        snapshot.position.index());
+  }
+
+  /**
+   * Records the snapshot that the preflight verified during this startup, so that {@link #load}
+   * need not verify it again.
+   */
+  synchronized void setVerified(@Nullable SingleFileSnapshotInfo checked) {
+    latest = checked;
+  }
+
+  /**
+   * Verifies the newest file and restores the state machine from it; does nothing if there is none.
+   */
+  public void load(Restorer machine) throws IOException {
+    List<Named> all = named();
+    if (all.isEmpty()) {
+      return;
+    }
+    Named newest = all.getFirst();
+    SingleFileSnapshotInfo info = latest();
+    if (info == null || !info.getFile().getPath().equals(newest.file)) {
+      try {
+        info = check(newest);
+      } catch (IOException e) {
+        throw new IOException(
+            "snapshot " + newest.file + " cannot be trusted: " + e.getMessage(), e);
+      }
+    }
+    try (InputStream in = content(newest.file)) {
+      machine.restore(newest.position, in);
+    }
+    synchronized (this) {
+      latest = info;
+      written = null;
+    }
+  }
+
+  private static MessageDigest md5() {
+    try {
+      return MessageDigest.getInstance("MD5");
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError("every Java platform has MD5", e);
+    }
+  }
+
+  /** Counts and checksums the bytes written, and fsyncs periodically. */
+  private static final class Sink extends FilterOutputStream {
+    private final FileChannel channel;
+    private final MessageDigest md5;
+    private final CRC32C crc = new CRC32C();
+    private long bytes;
+    private long syncedBytes;
+
+    Sink(FileChannel channel, MessageDigest md5) {
+      super(Channels.newOutputStream(channel));
+      this.channel = channel;
+      this.md5 = md5;
+    }
+
+    @Override
+    public void write(int b) throws IOException {
+      write(new byte[] {(byte) b}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] b, int offset, int length) throws IOException {
+      out.write(b, offset, length);
+      crc.update(b, offset, length);
+      md5.update(b, offset, length);
+      bytes += length;
+      if (bytes - syncedBytes >= FSYNC_INTERVAL_BYTES) {
+        channel.force(false);
+        syncedBytes = bytes;
+      }
+    }
+  }
+
+  /** Reads the state machine's part of a file, stopping before the trailer. */
+  private static final class Bounded extends InputStream {
+    private final InputStream in;
+    private long left;
+
+    Bounded(InputStream in, long left) {
+      this.in = in;
+      this.left = left;
+    }
+
+    @Override
+    public int read() throws IOException {
+      if (left == 0) {
+        return -1;
+      }
+      int b = in.read();
+      if (b >= 0) {
+        left--;
+      }
+      return b;
+    }
+
+    @Override
+    public int read(byte[] b, int offset, int length) throws IOException {
+      if (left == 0) {
+        return length == 0 ? 0 : -1;
+      }
+      int n = in.read(b, offset, (int) Math.min(length, left));
+      if (n > 0) {
+        left -= n;
+      }
+      return n;
+    }
+
+    @Override
+    public int available() throws IOException {
+      return (int) Math.min(left, in.available());
+    }
+
+    @Override
+    public void close() throws IOException {
+      in.close();
+    }
+  }
+}

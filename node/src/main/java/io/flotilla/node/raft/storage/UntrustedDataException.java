@@ -1,0 +1,33 @@
+package io.flotilla.node.raft.storage;
+
+import io.flotilla.node.consensus.GroupId;
+import java.io.IOException;
+import java.nio.file.Path;
+
+/**
+ * Thrown when a replica's files do not match what this node acknowledged, so the node refuses to
+ * start.
+ *
+ * <p>Nothing was changed on disk. The message names the group, the file, the problem and the fix:
+ * the other replicas have the data, and a voter that lost data must not rejoin under its old id.
+ */
+public final class UntrustedDataException extends IOException {
+  private static final long serialVersionUID = 1;
+
+  UntrustedDataException(GroupId group, Path file, String problem) {
+    super(
+        "group "
+            + group
+            + ": "
+            + file
+            + ": "
+            + problem
+            + ". This replica may lack acknowledged writes and must not vote again; nothing was changed. The other replicas have the"
+            + " data: give this node a new id with \"flotilla node replace\", and keep the old directory until that has succeeded");
+  }
+
+  /** Combines the messages of several groups. */
+  UntrustedDataException(String message) {
+    super(message);
+  }
+}

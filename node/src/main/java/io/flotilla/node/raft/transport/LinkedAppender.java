@@ -1,0 +1,705 @@
+package io.flotilla.node.raft.transport;
+
+import io.flotilla.node.raft.NewMembers;
+import io.flotilla.node.raft.RaftHost;
+import io.flotilla.node.raft.RatisSettings;
+import io.flotilla.node.raft.RatisStateMachine;
+import io.flotilla.node.raft.Replica;
+import io.flotilla.node.raft.transport.DeferredFollowers.Decision;
+import io.flotilla.node.raft.transport.RaftLinks.Subject;
+import io.flotilla.statemachine.ids.NodeId;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
+import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.retry.RetryPolicy;
+import org.apache.ratis.server.RaftConfiguration;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppenderBase;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.raftlog.RaftLogIOException;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
+import org.apache.ratis.util.Timestamp;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Replicates the leader's log to one follower.
+ *
+ * <pre>
+ *   entry appended    ──► sent by the appending thread, if the follower keeps up
+ *   response received ──► match index ─► Ratis updates the commit index; the next entries are sent
+ *   everything else   ──► the appender thread: heartbeats, a follower that is far behind
+ *                         (its entries are read from disk), snapshots, retries
+ * </pre>
+ *
+ * <p><b>In-flight appends</b> are limited in number and bytes, and form one <i>generation</i>. The
+ * first failure ends the generation: its entries are resent, starting at the oldest unacknowledged
+ * append, one request at a time until one succeeds. A response for an earlier generation still
+ * updates the match index, but never moves the next index back.
+ *
+ * <p><b>The commit index</b> is sent with the next entry or heartbeat. If a caller is waiting for
+ * the follower to apply it ({@link #hurryCommits}), a heartbeat is sent early, as soon as no append
+ * is in flight. It is an ordinary heartbeat, so Raft's rules are unaffected.
+ *
+ * <p><b>A follower that is not needed for the quorum</b> receives its entries in batches from the
+ * appender thread while the leader is busy ({@link DeferredFollowers}).
+ *
+ * <p><b>Locks.</b> {@link #buildLock} is held while a request is built, which may read from disk
+ * for a lagging follower; an appending thread never waits for it and leaves the work to the
+ * appender thread. {@link #lock} guards the rest and is held briefly. Both are acquired under
+ * Ratis's server lock (a commit index change wakes all appenders), so code that holds them must not
+ * acquire that lock.
+ */
+public final class LinkedAppender extends LogAppenderBase {
+  private static final Logger log = LoggerFactory.getLogger(LinkedAppender.class);
+
+  /**
+   * Limit on in-flight appends: a few keep the link busy, and more would only queue at the
+   * follower.
+   */
+  private static final int MAX_IN_FLIGHT = 16;
+
+  /** Limit on in-flight bytes. A larger append is sent alone. */
+  private static final long MAX_IN_FLIGHT_BYTES = 8L << 20;
+
+  /**
+   * The appending thread sends directly to a follower that lags by at most this many entries, since
+   * they are in memory.
+   */
+  private static final long MAX_DIRECT_SEND_LAG = MAX_IN_FLIGHT + 4;
+
+  /** Pause between retries to a member that has been unresponsive for a long time. */
+  public static final Duration MAX_RETRY_PAUSE = Duration.ofSeconds(1);
+
+  /**
+   * How long a snapshot chunk is retried before the transfer is aborted: a follower that is
+   * unreachable for longer has probably restarted and lost the earlier chunks.
+   */
+  private static final Duration CHUNK_RETRY_TIMEOUT = Duration.ofMinutes(1);
+
+  /** How long the appender thread waits for a chunk's response between heartbeat checks. */
+  private static final long INSTALL_POLL_MILLIS = 50;
+
+  /** How long one request for immediate commit notifications lasts; it is renewed every second. */
+  public static final Duration EAGER_COMMIT_DURATION = Duration.ofSeconds(3);
+
+  private final NodeId node;
+  private final RaftLinks links;
+  private final RetryPolicy retryPolicy;
+  private final Replica replica;
+  private final DeferredFollowers deferredFollowers;
+
+  private final ReentrantLock buildLock = new ReentrantLock();
+  private final Object lock = new Object();
+
+  private volatile long eagerUntilNanos = System.nanoTime();
+
+  // The fields below are guarded by the lock.
+  private final ArrayDeque<InFlightAppend> inFlight = new ArrayDeque<>();
+  private long inFlightBytes;
+  private long generation;
+  private long lastCall;
+  private int errors;
+  private long retryNanos;
+  private long sentCommit;
+
+  /** True until a generation's first success: only one append is in flight. */
+  private boolean probing = true;
+
+  private boolean installing;
+
+  LinkedAppender(
+      RaftServer.Division server, LeaderState leader, FollowerInfo follower, RaftLinks links) {
+    super(server, leader, follower);
+    this.node = new NodeId(follower.getId().toString());
+    this.links = links;
+    this.replica = ((RatisStateMachine) server.getStateMachine()).replica();
+    this.deferredFollowers = replica.deferredFollowers();
+    RaftProperties properties = server.getRaftServer().getProperties();
+    this.retryPolicy =
+        RetryPolicy.parse(
+            RaftServerConfigKeys.Log.Appender.retryPolicy(properties),
+            RaftServerConfigKeys.Log.Appender.RETRY_POLICY_KEY);
+  }
+
+  /** An in-flight append. */
+  private static final class InFlightAppend {
+    final long generation;
+    final long firstIndex;
+    final boolean heartbeat;
+    final int bytes;
+    final Timestamp time = Timestamp.currentTime();
+
+    InFlightAppend(long generation, long firstIndex, boolean heartbeat, int bytes) {
+      this.generation = generation;
+      this.firstIndex = firstIndex;
+      this.heartbeat = heartbeat;
+      this.bytes = bytes;
+    }
+  }
+
+  @Override
+  public long getCallId() {
+    synchronized (lock) {
+      return lastCall;
+    }
+  }
+
+  @Override
+  public Comparator<Long> getCallIdComparator() {
+    return Comparator.naturalOrder();
+  }
+
+  @Override
+  public boolean hasPendingDataRequests() {
+    synchronized (lock) {
+      return !inFlight.isEmpty();
+    }
+  }
+
+  /** Whether the last RPC to the follower failed. */
+  public boolean isFailing() {
+    synchronized (lock) {
+      return errors > 0;
+    }
+  }
+
+  // ------------------------------------------------------------ appending thread
+
+  /**
+   * Called when an entry is appended, a commit index changes or a heartbeat is requested. May be
+   * called from any thread.
+   */
+  @Override
+  public void notifyLogAppender() {
+    if (hasAppendEntries()) {
+      Decision decision = decision();
+      if (decision == Decision.HOLD) {
+        return;
+      }
+      if (decision == Decision.SEND_AND_WAKE) {
+        super.notifyLogAppender();
+      }
+      if (!isNearlyCaughtUp()) {
+        super.notifyLogAppender();
+        return;
+      }
+      if (!buildLock.tryLock()) {
+        super.notifyLogAppender();
+        return;
+      }
+      try {
+        sendEntries();
+      } catch (RaftLogIOException | RuntimeException e) {
+        // The appender thread will hit the same error, and Ratis then creates a new appender.
+        super.notifyLogAppender();
+      } finally {
+        buildLock.unlock();
+      }
+    } else if (getHeartbeatWaitTimeMs() <= 0) {
+      super.notifyLogAppender();
+    } else if (eagerUntilNanos - System.nanoTime() > 0) {
+      maybeSendCommit();
+    }
+  }
+
+  private Decision decision() {
+    return deferredFollowers.decide(node, getFollower().getNextIndex());
+  }
+
+  /** Sends every commit index change immediately, for a limited time. Thread-safe. */
+  public void hurryCommits() {
+    eagerUntilNanos = System.nanoTime() + EAGER_COMMIT_DURATION.toNanos();
+    maybeSendCommit();
+  }
+
+  private void maybeSendCommit() {
+    long commit = Math.min(getRaftLog().getLastCommittedIndex(), getFollower().getMatchIndex());
+    try {
+      synchronized (lock) {
+        if (commit > sentCommit && inFlight.isEmpty() && maySend()) {
+          sentCommit = commit;
+          sendHeartbeat();
+        }
+      }
+    } catch (RaftLogIOException | RuntimeException e) {
+      super.notifyLogAppender(); // The appender thread will hit the same error.
+    }
+  }
+
+  /**
+   * Whether all entries that the follower lacks are certainly in memory, and it needs no snapshot.
+   */
+  private boolean isNearlyCaughtUp() {
+    RaftLog raftLog = getRaftLog();
+    long next = getFollower().getNextIndex();
+    return raftLog.getNextIndex() - next <= MAX_DIRECT_SEND_LAG
+        && next > raftLog.getStartIndex()
+        && !getLeaderState().isFollowerBootstrapping(getFollower());
+  }
+
+  /** Builds and sends appends while there are entries to send. Requires {@link #buildLock}. */
+  private void sendEntries() throws RaftLogIOException {
+    while (hasAppendEntries() && decision() != Decision.HOLD) {
+      long currentGeneration;
+      long call;
+      synchronized (lock) {
+        if (!maySend()) {
+          return;
+        }
+        currentGeneration = generation;
+        call = ++lastCall;
+      }
+      AppendEntriesRequestProto request = newAppendEntriesRequest(call, false);
+      if (request == null) {
+        return; // The previous entry was purged, so a snapshot is needed.
+      }
+      synchronized (lock) {
+        if (generation == currentGeneration) {
+          send(request);
+        }
+      }
+    }
+  }
+
+  @Override
+  public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(
+      long callId, boolean isHeartbeat) throws RaftLogIOException {
+    AppendEntriesRequestProto request = super.newAppendEntriesRequest(callId, isHeartbeat);
+    return request == null
+        ? null
+        : withInitializingFlag(
+            capLeaderCommit(request), getServer().getRaftConf(), getFollower().getId());
+  }
+
+  /**
+   * Caps the commit index of an append that has no previous entry, because Ratis then assumes that
+   * entry 0 matches. A follower with a different entry 0, such as a deposed first leader, would
+   * commit it and reject the correct one forever.
+   */
+  static AppendEntriesRequestProto capLeaderCommit(AppendEntriesRequestProto request) {
+    long lastIndex = request.getEntriesCount() - 1L;
+    return request.hasPreviousLog() || request.getLeaderCommit() <= lastIndex
+        ? request
+        : request.toBuilder().setLeaderCommit(lastIndex).build();
+  }
+
+  /**
+   * Sets the request's initializing flag. A replica neither votes nor campaigns until its leader
+   * clears the flag. Ratis clears it for followers that it has seen catch up, but may forget them,
+   * so it is cleared here for every voter in the configuration. It stays set for a listener: one
+   * that joined empty would campaign, find that it is not a voter, and be closed.
+   */
+  static AppendEntriesRequestProto withInitializingFlag(
+      AppendEntriesRequestProto request, RaftConfiguration configuration, RaftPeerId follower) {
+    if (configuration.getPeer(follower, RaftPeerRole.LISTENER) != null) {
+      return request.toBuilder().setInitializing(true).build();
+    }
+    return request.getInitializing()
+            && configuration.getPeer(follower, RaftPeerRole.FOLLOWER) != null
+        ? request.toBuilder().setInitializing(false).build()
+        : request;
+  }
+
+  /** Requires the lock. */
+  private boolean maySend() {
+    return !installing
+        && (inFlight.isEmpty()
+            || (!probing && inFlight.size() < MAX_IN_FLIGHT && inFlightBytes < MAX_IN_FLIGHT_BYTES))
+        && (errors == 0 || System.nanoTime() - retryNanos >= 0)
+        && isRunning();
+  }
+
+  /** Requires the lock. */
+  private void send(AppendEntriesRequestProto request) {
+    MessageBody body = new MessageBody(request);
+    int count = request.getEntriesCount();
+    InFlightAppend sent =
+        new InFlightAppend(
+            generation,
+            count == 0 ? RaftLog.INVALID_LOG_INDEX : request.getEntries(0).getIndex(),
+            count == 0,
+            body.bytes());
+    if (count > 0) {
+      getFollower().updateNextIndex(request.getEntries(count - 1).getIndex() + 1);
+      inFlight.add(sent);
+      inFlightBytes += sent.bytes;
+    }
+    sentCommit = Math.max(sentCommit, request.getLeaderCommit());
+    resetHeartbeatTrigger();
+    getFollower().updateLastRpcSendTime(sent.heartbeat);
+    var unused =
+        links
+            .call(node, Subject.APPEND, body, RatisSettings.REQUEST_TIMEOUT)
+            .handle((response, failure) -> {
+              if (failure == null) {
+                onResponse(sent, response);
+              } else {
+                failed(sent, failure);
+              }
+              return null;
+            })
+            .exceptionally(e -> {
+              if (isRunning() && getServer().getInfo().isAlive()) {
+                log.error("{}: failed to process append response", this, e);
+              }
+              return null;
+            });
+  }
+
+  // ------------------------------------------------------------ responses
+
+  private void onResponse(InFlightAppend sent, byte[] response) {
+    AppendEntriesReplyProto reply;
+    try {
+      reply = AppendEntriesReplyProto.parseFrom(response);
+    } catch (InvalidProtocolBufferException e) {
+      failed(sent, e);
+      return;
+    }
+    FollowerInfo follower = getFollower();
+    follower.updateLastRespondedAppendEntriesSendTime(sent.time);
+    follower.updateLastRpcResponseTime();
+    switch (reply.getResult()) {
+      case SUCCESS -> {
+        succeeded(sent);
+        getLeaderState().onFollowerCommitIndex(follower, reply.getFollowerCommit());
+        boolean advanced = follower.updateMatchIndex(reply.getMatchIndex());
+        if (advanced) {
+          follower.updateNextIndex(reply.getMatchIndex() + 1);
+          deferredFollowers.onAcknowledged(
+              node, reply.getMatchIndex(), sent.time.elapsedTime().toLong(TimeUnit.NANOSECONDS));
+          getLeaderState().onFollowerSuccessAppendEntries(follower);
+        }
+      }
+      case NOT_LEADER -> {
+        if (onFollowerTerm(reply.getTerm())) {
+          return;
+        }
+        failed(sent, new IOException("follower reported NOT_LEADER with term " + reply.getTerm()));
+      }
+      case INCONSISTENCY -> inconsistent(sent, reply.getNextIndex());
+      case UNRECOGNIZED -> failed(sent, new IOException("unrecognized append result"));
+    }
+    getLeaderState().onAppendEntriesReply(this, reply);
+    notifyLogAppender();
+  }
+
+  private void succeeded(InFlightAppend sent) {
+    boolean recovered;
+    synchronized (lock) {
+      if (sent.generation != generation) {
+        return;
+      }
+      if (!sent.heartbeat && inFlight.remove(sent)) {
+        inFlightBytes -= sent.bytes;
+        probing = false;
+      }
+      recovered = errors > 0;
+      errors = 0;
+    }
+    if (recovered) {
+      log.info("{}: follower is responding again", this);
+    }
+  }
+
+  /** Moves the next index after the follower's consistency check failed. */
+  private void inconsistent(InFlightAppend sent, long followerNextIndex) {
+    synchronized (lock) {
+      if (sent.generation != generation) {
+        return;
+      }
+      newGeneration();
+      getFollower().setNextIndex(getNextIndexForInconsistency(sent.firstIndex, followerNextIndex));
+    }
+    log.info(
+        "{}: follower's log ends before {}; resuming from {}",
+        this,
+        sent.firstIndex,
+        getFollower().getNextIndex());
+  }
+
+  private void failed(InFlightAppend sent, Throwable cause) {
+    if (!isRunning()) {
+      return;
+    }
+    boolean first;
+    synchronized (lock) {
+      if (sent.generation != generation) {
+        return;
+      }
+      first = errors++ == 0;
+      retryNanos = System.nanoTime() + pauseNanos(retryPolicy, errors);
+      InFlightAppend oldest = inFlight.peek();
+      newGeneration();
+      if (oldest != null) {
+        long from = Math.max(oldest.firstIndex, getFollower().getMatchIndex() + 1);
+        getFollower().computeNextIndex(next -> Math.min(next, from));
+      }
+    }
+    if (first) {
+      deferredFollowers.compareAgain();
+      log.info("{}: follower is not responding: {}", this, cause.getMessage());
+    }
+    // Wake the appender thread: the retry has to wait, and the appending thread must not.
+    super.notifyLogAppender();
+  }
+
+  /** Requires the lock. */
+  private void newGeneration() {
+    generation++;
+    inFlight.clear();
+    inFlightBytes = 0;
+    probing = true;
+  }
+
+  /**
+   * The pause after this many consecutive errors. After its last attempt a policy returns no retry
+   * and no pause, but a member is retried for as long as it is a member.
+   */
+  static long pauseNanos(RetryPolicy policy, int attempts) {
+    RetryPolicy.Action action = policy.handleAttemptFailure(() -> attempts);
+    return action.shouldRetry()
+        ? action.getSleepTime().toLong(TimeUnit.NANOSECONDS)
+        : MAX_RETRY_PAUSE.toNanos();
+  }
+
+  // ------------------------------------------------------------ appender thread
+
+  @Override
+  public void run() throws InterruptedException, IOException {
+    replica.appenderStarted(node, this);
+    try {
+      serve();
+    } finally {
+      replica.appenderStopped(node, this);
+    }
+  }
+
+  private void serve() throws InterruptedException, IOException {
+    while (isRunning()) {
+      RaftLog raftLog = getRaftLog();
+      boolean isDeferred =
+          deferredFollowers.poll(node, raftLog.getNextIndex() - 1, raftLog.getLastCommittedIndex());
+      if (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower())) {
+        SnapshotInfo snapshot = mayInstall() ? shouldInstallSnapshot() : null;
+        if (snapshot != null) {
+          install(snapshot);
+        } else {
+          buildLock.lock();
+          try {
+            sendEntries();
+          } finally {
+            buildLock.unlock();
+          }
+        }
+      }
+      maybeSendHeartbeat();
+      recheckCommit();
+      getLeaderState().checkHealth(getFollower());
+      long pause = TimeUnit.MILLISECONDS.toNanos(pauseMillis());
+      getEventAwaitForSignal()
+          .await(
+              isDeferred ? Math.min(pause, deferredFollowers.pollIntervalNanos()) : pause,
+              TimeUnit.NANOSECONDS);
+    }
+  }
+
+  private void maybeSendHeartbeat() throws RaftLogIOException {
+    synchronized (lock) {
+      if (getHeartbeatWaitTimeMs() <= 0 && isRunning()) {
+        sendHeartbeat();
+      }
+    }
+  }
+
+  /** Requires the lock. */
+  private void sendHeartbeat() throws RaftLogIOException {
+    AppendEntriesRequestProto heartbeat = newAppendEntriesRequest(++lastCall, true);
+    if (heartbeat != null) {
+      send(heartbeat);
+    }
+  }
+
+  /**
+   * Makes Ratis recheck the commit index if the follower has uncommitted entries. A chaos run ended
+   * with a leader that did not commit an entry that all members had: its commit check was lost, and
+   * the next entry, which would have triggered another, was waiting for this one. This does not run
+   * on the response thread, since whatever loses a check there (Ratis drops it on an interrupted
+   * thread) may also lose the next.
+   */
+  private void recheckCommit() {
+    if (getFollower().getMatchIndex() > getRaftLog().getLastCommittedIndex()) {
+      getLeaderState().onFollowerSuccessAppendEntries(getFollower());
+    }
+  }
+
+  private long pauseMillis() {
+    long wait = getHeartbeatWaitTimeMs();
+    synchronized (lock) {
+      if (errors > 0 && hasAppendEntries()) {
+        wait = Math.min(wait, TimeUnit.NANOSECONDS.toMillis(retryNanos - System.nanoTime()));
+      }
+    }
+    return Math.max(1, wait);
+  }
+
+  private boolean mayInstall() {
+    synchronized (lock) {
+      return inFlight.isEmpty() && (errors == 0 || System.nanoTime() - retryNanos >= 0);
+    }
+  }
+
+  /** Sends a snapshot chunk by chunk, with heartbeats in between. */
+  private void install(SnapshotInfo snapshot) throws InterruptedException, RaftLogIOException {
+    InFlightAppend transfer;
+    boolean retry;
+    synchronized (lock) {
+      installing = true;
+      transfer = new InFlightAppend(generation, snapshot.getIndex(), false, 0);
+      retry = errors > 0;
+    }
+    // An unreachable member is retried once a second.
+    log.atLevel(retry ? Level.DEBUG : Level.INFO)
+        .log(
+            "{}: sending snapshot {}: follower needs index {}, log starts at {}",
+            this,
+            snapshot.getTermIndex(),
+            getFollower().getNextIndex(),
+            getRaftLog().getStartIndex());
+    try {
+      for (InstallSnapshotRequestProto chunk :
+          newInstallSnapshotRequests(UUID.randomUUID().toString(), snapshot)) {
+        InstallSnapshotReplyProto reply = sendChunk(chunk);
+        if (reply == null) {
+          return;
+        }
+        getFollower().updateLastRpcResponseTime();
+        if (!shouldContinue(reply, transfer)) {
+          return;
+        }
+      }
+      installed(snapshot.getIndex());
+      log.info("{}: follower installed snapshot {}", this, snapshot.getTermIndex());
+    } catch (ExecutionException | InvalidProtocolBufferException e) {
+      failed(transfer, e.getCause() == null ? e : e.getCause());
+    } finally {
+      synchronized (lock) {
+        installing = false;
+      }
+    }
+  }
+
+  /**
+   * Sends a chunk and returns the reply; null if this node is no longer the leader. A chunk whose
+   * reply is lost is resent, so that a broken link does not discard the earlier chunks.
+   */
+  private @Nullable InstallSnapshotReplyProto sendChunk(InstallSnapshotRequestProto chunk)
+      throws InterruptedException,
+          ExecutionException,
+          InvalidProtocolBufferException,
+          RaftLogIOException {
+    boolean first = chunk.getSnapshotChunk().getRequestIndex() == 0;
+    long startNanos = System.nanoTime();
+    for (int attempts = 1; isRunning(); attempts++) {
+      try {
+        return sendChunkOnce(chunk);
+      } catch (ExecutionException e) {
+        if (first
+            || links.isRejection(RaftHost.rootOf(e))
+            || System.nanoTime() - startNanos > CHUNK_RETRY_TIMEOUT.toNanos()) {
+          throw e;
+        }
+        log.debug("{}: resending snapshot chunk", this, e);
+      }
+      long retryAtNanos = System.nanoTime() + pauseNanos(retryPolicy, attempts);
+      while (isRunning() && retryAtNanos - System.nanoTime() > 0) {
+        maybeSendHeartbeat();
+        TimeUnit.NANOSECONDS.sleep(
+            Math.min(retryAtNanos - System.nanoTime(), INSTALL_POLL_MILLIS * 1_000_000));
+      }
+    }
+    return null;
+  }
+
+  private @Nullable InstallSnapshotReplyProto sendChunkOnce(InstallSnapshotRequestProto chunk)
+      throws InterruptedException,
+          ExecutionException,
+          InvalidProtocolBufferException,
+          RaftLogIOException {
+    getFollower().updateLastRpcSendTime(false);
+    CompletableFuture<byte[]> response =
+        links.call(node, Subject.SNAPSHOT, new MessageBody(chunk), RatisSettings.INSTALL_TIMEOUT);
+    while (isRunning()) {
+      try {
+        return InstallSnapshotReplyProto.parseFrom(
+            response.get(INSTALL_POLL_MILLIS, TimeUnit.MILLISECONDS));
+      } catch (TimeoutException e) {
+        if (NewMembers.isBootstrapping(getServer(), getFollower())) {
+          // The link is up and the follower is busy: verifying and fsyncing a large snapshot takes
+          // longer than the staging timeout. It is not a voter yet, so this cannot count toward a
+          // quorum.
+          getFollower().updateLastRpcResponseTime();
+        }
+        maybeSendHeartbeat();
+      }
+    }
+    return null;
+  }
+
+  /** Whether to send the next chunk. */
+  private boolean shouldContinue(InstallSnapshotReplyProto reply, InFlightAppend transfer) {
+    switch (reply.getResult()) {
+      case SUCCESS, IN_PROGRESS -> {
+        return true;
+      }
+      // The follower has everything in the snapshot. Its reply identifies the chunk, not a log
+      // index.
+      case ALREADY_INSTALLED, SNAPSHOT_INSTALLED -> installed(transfer.firstIndex);
+      case NOT_LEADER -> {
+        if (!onFollowerTerm(reply.getTerm())) {
+          failed(
+              transfer,
+              new IOException("follower reported NOT_LEADER with term " + reply.getTerm()));
+        }
+      }
+      case SNAPSHOT_UNAVAILABLE, SNAPSHOT_EXPIRED -> {
+        getFollower().setAttemptedToInstallSnapshot();
+        failed(transfer, new IOException("snapshot transfer failed: " + reply.getResult()));
+      }
+      case CONF_MISMATCH, UNRECOGNIZED ->
+          failed(transfer, new IOException("follower rejected the snapshot: " + reply.getResult()));
+    }
+    return false;
+  }
+
+  private void installed(long index) {
+    synchronized (lock) {
+      newGeneration();
+      getFollower().setSnapshotIndex(index);
+      errors = 0;
+    }
+    getFollower().setAttemptedToInstallSnapshot();
+    getLeaderState().onFollowerCommitIndex(getFollower(), index);
+  }
+}

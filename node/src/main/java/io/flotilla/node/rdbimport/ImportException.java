@@ -1,0 +1,32 @@
+package io.flotilla.node.rdbimport;
+
+/** Signals that an import cannot continue. Keys acknowledged so far remain imported. */
+public final class ImportException extends RuntimeException {
+  private static final long serialVersionUID = 1L;
+
+  /** The cause of the failure. */
+  public enum Kind {
+    /** The file is corrupt or not an RDB file. */
+    DAMAGED,
+    /** The key exists in the cluster with different content and must not be overwritten. */
+    KEY_EXISTS,
+    /** The state machine rejected a key, and a retry would fail too. */
+    KEY_REFUSED,
+    /** Nothing was acknowledged for a long time. */
+    NO_PROGRESS,
+    /** The node is shutting down. */
+    INTERRUPTED
+  }
+
+  private final Kind kind;
+
+  public ImportException(Kind kind, String message) {
+    super(message);
+    this.kind = kind;
+  }
+
+  /** Returns the cause of the failure. */
+  public Kind kind() {
+    return kind;
+  }
+}

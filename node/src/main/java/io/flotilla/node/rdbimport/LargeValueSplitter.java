@@ -1,0 +1,281 @@
+package io.flotilla.node.rdbimport;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.PendingEntry;
+import io.flotilla.statemachine.datatypes.SetValue;
+import io.flotilla.statemachine.datatypes.SortedSetValue;
+import io.flotilla.statemachine.datatypes.StreamConsumer;
+import io.flotilla.statemachine.datatypes.StreamGroup;
+import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Splits a large value into commands, each small enough for one log entry and one pass of the shard
+ * loop.
+ *
+ * <p>Commands are limited in size (decision 0009) but values are not, and a RESTORE of several
+ * megabytes would block the shard while it is decoded. The value is therefore built with ordinary
+ * client commands: SETRANGE, RPUSH, SADD, ZADD, HSET with HPEXPIREAT, and XADD with XGROUP and
+ * XCLAIM.
+ *
+ * <p>All of them except RPUSH and XADD are idempotent, which {@link Sink#chunk} reports: such a
+ * chunk is simply resent if its outcome is unknown.
+ */
+final class LargeValueSplitter {
+  /** Approximate chunk size: one or two milliseconds of shard time. */
+  static final int CHUNK_BYTES = 128 * 1024;
+
+  /** Approximate overhead of a command or argument, in addition to its bytes. */
+  private static final int OVERHEAD_BYTES = 16;
+
+  /** Receives the chunks in order. */
+  interface Sink {
+    /**
+     * Receives commands to apply atomically at one log position.
+     *
+     * @param idempotent whether they are safe to apply twice in a row
+     */
+    void chunk(List<byte[][]> commands, boolean idempotent);
+  }
+
+  private final byte[] key;
+  private final Sink sink;
+  private final boolean idempotent;
+  private final List<byte[][]> commands = new ArrayList<>();
+  private long bytes;
+
+  private LargeValueSplitter(byte[] key, Sink sink, boolean idempotent) {
+    this.key = key;
+    this.sink = sink;
+    this.idempotent = idempotent;
+  }
+
+  /**
+   * Writes a value to a key that does not exist.
+   *
+   * @return the number of pending entries skipped because the stream no longer contains them; no
+   *     command can make those pending again
+   */
+  static long write(Value value, byte[] key, Sink sink) {
+    boolean idempotent = !(value instanceof ListValue || value instanceof StreamValue);
+    LargeValueSplitter splitter = new LargeValueSplitter(key, sink, idempotent);
+    long skipped = 0;
+    switch (value) {
+      case StringValue string -> splitter.string(string);
+      case ListValue list -> {
+        VariadicCommand variadic = splitter.new VariadicCommand("RPUSH");
+        list.forEach(variadic::add);
+        variadic.end();
+      }
+      case SetValue set -> {
+        VariadicCommand variadic = splitter.new VariadicCommand("SADD");
+        set.forEach(variadic::add);
+        variadic.end();
+      }
+      case SortedSetValue set -> {
+        VariadicCommand variadic = splitter.new VariadicCommand("ZADD");
+        set.forEach((member, score) -> variadic.add(Ascii.bytes(Doubles.format(score)), member));
+        variadic.end();
+      }
+      case HashValue hash -> splitter.hash(hash);
+      case StreamValue stream -> skipped = splitter.stream(stream);
+    }
+    splitter.flush();
+    return skipped;
+  }
+
+  /**
+   * Returns the minimum command size in bytes that the value needs: roughly its longest element.
+   */
+  static long longest(Value value) {
+    long[] longest = {0};
+    switch (value) {
+      case StringValue string ->
+          longest[0] =
+              string.length() > StringValue.MAX_LENGTH
+                  ? string.length()
+                  : Math.min(string.length(), CHUNK_BYTES);
+      case StreamValue stream ->
+          stream.range(
+              StreamId.MIN,
+              StreamId.MAX,
+              (id, fieldsAndValues) -> {
+                long entry = 0;
+                for (byte[] each : fieldsAndValues) {
+                  entry += each.length;
+                }
+                longest[0] = Math.max(longest[0], entry);
+                return true;
+              });
+      case HashValue hash ->
+          hash.forEach((field, content) ->
+              longest[0] = Math.max(longest[0], (long) field.length + content.length));
+      case ListValue list ->
+          list.forEach(element -> longest[0] = Math.max(longest[0], element.length));
+      case SetValue set -> set.forEach(member -> longest[0] = Math.max(longest[0], member.length));
+      case SortedSetValue set ->
+          set.forEach((member, score) -> longest[0] = Math.max(longest[0], member.length));
+    }
+    return longest[0];
+  }
+
+  private void add(byte[]... command) {
+    long size = 0;
+    for (byte[] argument : command) {
+      size += argument.length + OVERHEAD_BYTES;
+    }
+    if (bytes > 0 && bytes + size > CHUNK_BYTES) {
+      flush();
+    }
+    commands.add(command);
+    bytes += size;
+  }
+
+  private void flush() {
+    if (!commands.isEmpty()) {
+      sink.chunk(List.copyOf(commands), idempotent);
+      commands.clear();
+      bytes = 0;
+    }
+  }
+
+  /** Builds a command with as many arguments as fit in a chunk. */
+  private final class VariadicCommand {
+    private final byte[] name;
+    private final List<byte[]> arguments = new ArrayList<>();
+    private long size;
+
+    VariadicCommand(String name) {
+      this.name = Ascii.bytes(name);
+    }
+
+    void add(byte[]... more) {
+      long addedBytes = 0;
+      for (byte[] each : more) {
+        addedBytes += each.length + OVERHEAD_BYTES;
+      }
+      if (size > 0 && size + addedBytes > CHUNK_BYTES) {
+        end();
+      }
+      arguments.addAll(List.of(more));
+      size += addedBytes;
+    }
+
+    void end() {
+      if (!arguments.isEmpty()) {
+        arguments.add(0, key);
+        arguments.add(0, name);
+        LargeValueSplitter.this.add(arguments.toArray(byte[][]::new));
+        arguments.clear();
+        size = 0;
+      }
+    }
+  }
+
+  private void string(StringValue string) {
+    if (string.length() > StringValue.MAX_LENGTH) { // SETRANGE cannot grow a string this far
+      add(ImportBatch.arg("SET"), key, string.bytes());
+      return;
+    }
+    for (int offset = 0; offset < string.length(); offset += CHUNK_BYTES) {
+      int end = Math.min(string.length(), offset + CHUNK_BYTES);
+      add(ImportBatch.arg("SETRANGE"), key, ImportBatch.arg(offset), string.range(offset, end));
+    }
+  }
+
+  private void hash(HashValue hash) {
+    VariadicCommand variadic = new VariadicCommand("HSET");
+    hash.forEach(variadic::add);
+    variadic.end();
+    if (hash.expiringFields() > 0) {
+      hash.forEach((field, content) -> {
+        long expiresAtMillis = hash.expiresAtMillis(field);
+        if (expiresAtMillis >= 0) {
+          byte[] one = ImportBatch.arg(1);
+          add(
+              ImportBatch.arg("HPEXPIREAT"),
+              key,
+              ImportBatch.arg(expiresAtMillis),
+              ImportBatch.arg("FIELDS"),
+              one,
+              field);
+        }
+      });
+    }
+  }
+
+  private long stream(StreamValue stream) {
+    byte[] xadd = ImportBatch.arg("XADD");
+    stream.range(
+        StreamId.MIN,
+        StreamId.MAX,
+        (id, fieldsAndValues) -> {
+          byte[][] command = new byte[fieldsAndValues.length + 3][];
+          command[0] = xadd;
+          command[1] = key;
+          command[2] = ImportBatch.arg(id.toString());
+          System.arraycopy(fieldsAndValues, 0, command, 3, fieldsAndValues.length);
+          add(command);
+          return true;
+        });
+    add(
+        ImportBatch.arg("XSETID"),
+        key,
+        ImportBatch.arg(stream.lastId().toString()),
+        ImportBatch.arg("ENTRIESADDED"),
+        ImportBatch.arg(stream.entriesAdded()),
+        ImportBatch.arg("MAXDELETEDID"),
+        ImportBatch.arg(stream.maxDeletedId().toString()));
+    long skipped = 0;
+    for (StreamGroup group : stream.groups()) {
+      skipped += group(stream, group);
+    }
+    return skipped;
+  }
+
+  private long group(StreamValue stream, StreamGroup group) {
+    byte[] xgroup = ImportBatch.arg("XGROUP");
+    add(
+        xgroup,
+        ImportBatch.arg("CREATE"),
+        key,
+        group.name(),
+        ImportBatch.arg(group.lastId().toString()),
+        ImportBatch.arg("ENTRIESREAD"),
+        ImportBatch.arg(group.entriesRead()));
+    for (StreamConsumer consumer : group.consumers()) {
+      add(xgroup, ImportBatch.arg("CREATECONSUMER"), key, group.name(), consumer.name());
+    }
+    long skipped = 0;
+    PendingEntry entry = group.pendingFrom(StreamId.MIN);
+    while (entry != null) {
+      if (stream.contains(entry.id())) {
+        add(
+            ImportBatch.arg("XCLAIM"),
+            key,
+            group.name(),
+            entry.consumer().name(),
+            ImportBatch.arg(0),
+            ImportBatch.arg(entry.id().toString()),
+            ImportBatch.arg("TIME"),
+            ImportBatch.arg(entry.deliveredMillis()),
+            ImportBatch.arg("RETRYCOUNT"),
+            ImportBatch.arg(entry.deliveries()),
+            ImportBatch.arg("FORCE"),
+            ImportBatch.arg("JUSTID"));
+      } else {
+        skipped++;
+      }
+      StreamId next = entry.id().next();
+      entry = next == null ? null : group.pendingFrom(next);
+    }
+    return skipped;
+  }
+}

@@ -1,0 +1,243 @@
+package io.flotilla.node.rdbimport;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.shard.LocalShard;
+import io.flotilla.node.shard.Request;
+import io.flotilla.node.shard.Strand;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.proto.nodes.LoadCommand;
+import io.flotilla.proto.nodes.LoadOutcome;
+import io.flotilla.proto.nodes.LoadRequest;
+import io.flotilla.proto.nodes.LoadResponse;
+import io.flotilla.proto.nodes.LoadVerdict;
+import io.flotilla.proto.nodes.LoadWork;
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.datatypes.EncodingLimits;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.reply.Reply;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes import work on the shard's leader, acting as a connection without a socket.
+ *
+ * <p>It submits requests through its own strand like any client, so the same guarantees hold: every
+ * reply comes from the state machine, and every failure states whether the command may have been
+ * executed (docs/architecture.md#writes).
+ */
+public final class LocalImportExecutor {
+  /** Values are only read and discarded, so any hash key works. */
+  private static final SipHash ANY_HASH = new SipHash(0, 0);
+
+  private static final ConnectionListener NO_OP_LISTENER =
+      new ConnectionListener() {
+        @Override
+        public void onRequestsCompleted() {}
+
+        @Override
+        public void onBackpressureReleased() {}
+      };
+
+  /** A request and its outcome: a reply or a failure. */
+  private static final class PendingRequest extends Request {
+    private final CompletableFuture<Object> outcome = new CompletableFuture<>();
+
+    PendingRequest(Command command, byte[][] argv, Kind kind) {
+      super(kind, command, argv);
+    }
+
+    PendingRequest(BatchItem.Transaction transaction) {
+      super(transaction);
+    }
+
+    @Override
+    protected void onReply(Reply reply) {
+      outcome.complete(reply);
+    }
+
+    @Override
+    protected void failed(Failure failure) {
+      outcome.complete(failure);
+    }
+  }
+
+  private LocalImportExecutor() {}
+
+  /**
+   * Executes the work on this node's replica and waits; returns one outcome per work item.
+   *
+   * @param loop a connection event loop
+   * @param table the command table
+   */
+  public static LoadResponse run(
+      LocalShard shard,
+      ConnectionLoop loop,
+      CommandTable table,
+      LoadRequest request,
+      Duration timeout)
+      throws InterruptedException {
+    List<List<PendingRequest>> all = new ArrayList<>();
+    for (LoadWork work : request.getWorkList()) {
+      all.add(toRequests(table, work));
+    }
+    loop.execute(() -> {
+      Strand strand = shard.strand(loop, NO_OP_LISTENER);
+      for (List<PendingRequest> work : all) {
+        work.forEach(strand::submit); // the proposer's own limits reject any excess
+      }
+    });
+    long deadlineNanos = System.nanoTime() + timeout.toNanos();
+    LoadResponse.Builder b = LoadResponse.newBuilder();
+    for (List<PendingRequest> work : all) {
+      List<Object> outcomes = new ArrayList<>();
+      for (PendingRequest each : work) {
+        outcomes.add(await(each, deadlineNanos));
+      }
+      b.addOutcomes(
+          outcomes.size() == 1 ? writeOutcome(outcomes.get(0)) : compareOutcome(outcomes));
+    }
+    return b.build();
+  }
+
+  private static Object await(PendingRequest pending, long deadlineNanos)
+      throws InterruptedException {
+    try {
+      long remainingNanos = Math.max(1, deadlineNanos - System.nanoTime());
+      return pending.outcome.get(remainingNanos, TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      return new Failure.Unknown("timed out waiting for the reply");
+    } catch (ExecutionException e) {
+      throw new AssertionError("the future never completes exceptionally", e);
+    }
+  }
+
+  private static List<PendingRequest> toRequests(CommandTable table, LoadWork work) {
+    if (work.getCommandsCount() == 0) {
+      byte[] key = ImportBatch.bytes(work.getCompare());
+      return List.of(
+          read(table, ImportBatch.command(ImportBatch.arg("DUMP"), key)),
+          read(table, ImportBatch.command(ImportBatch.arg("PEXPIRETIME"), key)));
+    }
+    if (work.getCommandsCount() == 1) {
+      byte[][] argv = argv(work.getCommands(0));
+      return List.of(new PendingRequest(command(table, argv), argv, Request.Kind.WRITE));
+    }
+    List<byte[][]> commands = new ArrayList<>(work.getCommandsCount());
+    for (LoadCommand command : work.getCommandsList()) {
+      byte[][] argv = argv(command);
+      command(table, argv);
+      commands.add(argv);
+    }
+    return List.of(new PendingRequest(new BatchItem.Transaction(List.of(), commands)));
+  }
+
+  private static PendingRequest read(CommandTable table, byte[][] argv) {
+    return new PendingRequest(command(table, argv), argv, Request.Kind.READ);
+  }
+
+  private static Command command(CommandTable table, byte[][] argv) {
+    Command command = table.find(argv);
+    if (command == null) {
+      throw new IllegalArgumentException("unknown command in import request");
+    }
+    return command;
+  }
+
+  private static byte[][] argv(LoadCommand command) {
+    byte[][] argv = new byte[command.getArgumentsCount()][];
+    for (int i = 0; i < argv.length; i++) {
+      argv[i] = ImportBatch.bytes(command.getArguments(i));
+    }
+    return argv;
+  }
+
+  private static LoadOutcome.Builder failedOutcome(Failure failure) {
+    return LoadOutcome.newBuilder()
+        .setVerdict(
+            failure.definitelyNotApplied()
+                ? LoadVerdict.LOAD_VERDICT_NOT_DONE
+                : LoadVerdict.LOAD_VERDICT_UNKNOWN)
+        .setError(describe(failure));
+  }
+
+  private static String describe(Failure failure) {
+    return switch (failure) {
+      case Failure.NotLeader n -> "the contacted node is not the shard's leader";
+      case Failure.NotReady n -> n.reason();
+      case Failure.Overloaded o -> o.reason();
+      case Failure.TooLarge t -> t.reason();
+      case Failure.NotOwned n -> "slot " + n.slot() + " belongs to another shard";
+      case Failure.Unknown u -> u.reason();
+      case Failure.Unconfirmed u -> u.reason();
+    };
+  }
+
+  /** Converts the reply or failure of a write into an outcome. */
+  static LoadOutcome writeOutcome(Object outcome) {
+    if (outcome instanceof Failure failure) {
+      return failedOutcome(failure).build();
+    }
+    LoadOutcome.Builder b = LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_DONE);
+    if (outcome instanceof Reply.Array array) {
+      array.elements().forEach(each -> add(b, each));
+    } else {
+      add(b, (Reply) outcome);
+    }
+    return b.build();
+  }
+
+  private static void add(LoadOutcome.Builder b, Reply reply) {
+    b.addNumbers(reply instanceof Reply.Int number ? number.value() : 0);
+    if (reply instanceof Reply.Error error && b.getError().isEmpty()) {
+      b.setError(error.text());
+    }
+  }
+
+  /** Converts the replies to DUMP and PEXPIRETIME into an outcome. */
+  static LoadOutcome compareOutcome(List<Object> outcomes) {
+    for (Object outcome : outcomes) {
+      if (outcome instanceof Failure failure) {
+        return failedOutcome(failure).build();
+      }
+    }
+    LoadOutcome.Builder b = LoadOutcome.newBuilder().setVerdict(LoadVerdict.LOAD_VERDICT_DONE);
+    if (outcomes.get(0) instanceof Reply.Nil) {
+      return b.build();
+    }
+    b.setExists(true);
+    if (outcomes.get(1) instanceof Reply.Int expiresAt) {
+      b.setDeadlineMillis(expiresAt.value());
+    }
+    byte[] fingerprint = fingerprint(outcomes.get(0));
+    if (fingerprint != null) { // otherwise the value is too large to dump and matches nothing
+      b.setFingerprint(ByteString.copyFrom(fingerprint));
+    }
+    return b.build();
+  }
+
+  private static byte @Nullable [] fingerprint(Object reply) {
+    return reply instanceof Reply.Bulk dumped ? fingerprint(dumped.bytes()) : null;
+  }
+
+  /** Returns the fingerprint of the value in a DUMP payload. */
+  static byte[] fingerprint(byte[] payload) {
+    try {
+      return ValueFingerprint.of(
+          DumpPayload.restore(payload, ANY_HASH, EncodingLimits.DEFAULT).value());
+    } catch (CorruptException e) {
+      throw new AssertionError("locally created payload is corrupt", e);
+    }
+  }
+}

@@ -1,0 +1,142 @@
+package io.flotilla.node.rdbimport;
+
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.datatypes.PendingEntry;
+import io.flotilla.statemachine.datatypes.SetValue;
+import io.flotilla.statemachine.datatypes.SortedSetValue;
+import io.flotilla.statemachine.datatypes.StreamConsumer;
+import io.flotilla.statemachine.datatypes.StreamGroup;
+import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamValue;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.datatypes.Value;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+
+/**
+ * A 32-byte digest of a value's content that is independent of its encoding and origin (RESTORE,
+ * commands or a file).
+ *
+ * <p>Ordered elements are digested in order; for members and fields, whose order is irrelevant, the
+ * individual digests are summed. The last-seen times of stream consumers are excluded, because
+ * commands cannot set them when a stream is rebuilt.
+ */
+final class ValueFingerprint {
+  private final MessageDigest digest = sha256();
+  private final MessageDigest elementDigest = sha256();
+  private long sum;
+  private long otherSum;
+  private long count;
+
+  private ValueFingerprint() {}
+
+  private static MessageDigest sha256() {
+    try {
+      return MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError("every JDK has SHA-256", e);
+    }
+  }
+
+  /** Returns the fingerprint of a value. */
+  static byte[] of(Value value) {
+    return new ValueFingerprint().digest(value);
+  }
+
+  private byte[] digest(Value value) {
+    add(digest, ImportBatch.arg(value.type().toString()));
+    switch (value) {
+      case StringValue string -> digest.update(string.array(), 0, string.length());
+      case ListValue list -> list.forEach(element -> add(digest, element));
+      case SetValue set ->
+          set.forEach(member -> {
+            add(elementDigest, member);
+            addUnordered();
+          });
+      case SortedSetValue set ->
+          set.forEach((member, score) -> {
+            add(elementDigest, member);
+            add(elementDigest, score == 0 ? 0 : Double.doubleToLongBits(score));
+            addUnordered();
+          });
+      case HashValue hash ->
+          hash.forEach((field, content) -> {
+            add(elementDigest, field);
+            add(elementDigest, content);
+            add(elementDigest, hash.expiresAtMillis(field));
+            addUnordered();
+          });
+      case StreamValue stream -> stream(stream);
+    }
+    add(digest, count);
+    add(digest, sum);
+    add(digest, otherSum);
+    return digest.digest();
+  }
+
+  private void addUnordered() {
+    ByteBuffer bytes = ByteBuffer.wrap(elementDigest.digest());
+    sum += bytes.getLong();
+    otherSum += bytes.getLong();
+    count++;
+  }
+
+  private void stream(StreamValue stream) {
+    add(digest, stream.lastId());
+    add(digest, stream.maxDeletedId());
+    add(digest, stream.entriesAdded());
+    stream.range(
+        StreamId.MIN,
+        StreamId.MAX,
+        (id, fieldsAndValues) -> {
+          add(digest, id);
+          add(digest, fieldsAndValues.length);
+          for (byte[] each : fieldsAndValues) {
+            add(digest, each);
+          }
+          return true;
+        });
+    for (StreamGroup group : stream.groups()) {
+      group(group);
+    }
+  }
+
+  private void group(StreamGroup group) {
+    add(elementDigest, group.name());
+    add(elementDigest, group.lastId());
+    add(elementDigest, group.entriesRead());
+    addUnordered();
+    for (StreamConsumer consumer : group.consumers()) {
+      add(elementDigest, group.name());
+      add(elementDigest, consumer.name());
+      addUnordered();
+    }
+    PendingEntry entry = group.pendingFrom(StreamId.MIN);
+    while (entry != null) {
+      add(elementDigest, group.name());
+      add(elementDigest, entry.consumer().name());
+      add(elementDigest, entry.id());
+      add(elementDigest, entry.deliveredMillis());
+      add(elementDigest, entry.deliveries());
+      addUnordered();
+      StreamId next = entry.id().next();
+      entry = next == null ? null : group.pendingFrom(next);
+    }
+  }
+
+  private static void add(MessageDigest target, StreamId id) {
+    add(target, id.ms());
+    add(target, id.seq());
+  }
+
+  private static void add(MessageDigest target, long number) {
+    target.update(ByteBuffer.allocate(Long.BYTES).putLong(0, number));
+  }
+
+  private static void add(MessageDigest target, byte[] bytes) {
+    add(target, bytes.length);
+    target.update(bytes);
+  }
+}

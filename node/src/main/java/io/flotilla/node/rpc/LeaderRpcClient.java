@@ -1,0 +1,155 @@
+package io.flotilla.node.rpc;
+
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.metadata.MetadataRpc;
+import io.flotilla.node.metadata.MetadataUnavailableException;
+import io.flotilla.node.rdbimport.ImportBatch;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.LoadOutcome;
+import io.flotilla.proto.nodes.LoadRequest;
+import io.flotilla.proto.nodes.LoadResponse;
+import io.flotilla.proto.nodes.LoadVerdict;
+import io.flotilla.proto.nodes.LocalStatusRequest;
+import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.metadata.ApplyResult;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends import, script and function library requests to a group's presumed leader, local or remote.
+ */
+public final class LeaderRpcClient implements ClusterAccess {
+  /** Timeout of one small command. If the leader hangs, the shard has elected another by then. */
+  private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(3);
+
+  private static final String UNFORMED =
+      "the node does not belong to a cluster yet; see 'flotilla node add'";
+
+  private final LocalNode node;
+  private final GrpcNodeClient nodeClient;
+  private final Supplier<@Nullable ClusterContext> joined;
+
+  public LeaderRpcClient(
+      LocalNode node, GrpcNodeClient nodeClient, Supplier<@Nullable ClusterContext> joined) {
+    this.node = node;
+    this.nodeClient = nodeClient;
+    this.joined = joined;
+  }
+
+  @Override
+  public MetadataState metadata() {
+    ClusterContext cluster = joined.get();
+    return cluster == null ? MetadataState.getDefaultInstance() : cluster.state().get();
+  }
+
+  ClusterContext cluster() {
+    ClusterContext cluster = joined.get();
+    if (cluster == null) {
+      throw new MetadataUnavailableException(false, UNFORMED);
+    }
+    return cluster;
+  }
+
+  @Override
+  public ApplyResult change(MetadataEntry entry, Duration timeout) {
+    try {
+      return cluster().client().change(entry, timeout).join();
+    } catch (CompletionException e) {
+      throw e.getCause() instanceof MetadataUnavailableException unavailable ? unavailable : e;
+    }
+  }
+
+  @Override
+  public long librariesVersion(GroupId shard) {
+    LeaderHint leader = cluster().hints().leader(shard);
+    if (leader == null) {
+      return 0;
+    }
+    try {
+      return status(leader.node().hex()).getReplicasList().stream()
+          .filter(replica -> replica.getGroupId().equals(shard.toString()))
+          .mapToLong(LocalStatusResponse.LocalReplica::getLibrariesVersion)
+          .findAny()
+          .orElse(0);
+    } catch (AdminException | StatusRuntimeException e) {
+      return 0;
+    }
+  }
+
+  @Override
+  public long usersVersion(String nodeId) {
+    try {
+      LocalStatusResponse response = status(nodeId);
+      return response.getNode().getNodeId().equals(nodeId) ? response.getUsersVersion() : 0;
+    } catch (AdminException | StatusRuntimeException e) {
+      return 0;
+    }
+  }
+
+  private LocalStatusResponse status(String nodeId) {
+    return nodeId.equals(node.identity().getNodeId())
+        ? node.status()
+        : nodeClient
+            .node(
+                NodeRpcClient.admin(DisplayNames.node(metadata(), nodeId)),
+                NodeRpcClient.STATUS_TIMEOUT)
+            .localStatus(LocalStatusRequest.getDefaultInstance());
+  }
+
+  @Override
+  public LoadOutcome run(GroupId shard, byte[][] command) {
+    if (Arrays.stream(command).anyMatch(argument -> argument.length > node.commandBytesMax())) {
+      throw new CommandException(
+          "ERR the command is too large: a script may have "
+              + (node.commandBytesMax() >> 20)
+              + " MiB");
+    }
+    LoadRequest request =
+        LoadRequest.newBuilder()
+            .setGroupId(shard.toString())
+            .setBounded(true)
+            .addWork(ImportBatch.of(List.<byte[][]>of(command)))
+            .build();
+    return load(cluster(), shard, request, COMMAND_TIMEOUT).getOutcomes(0);
+  }
+
+  /** Sends an import batch to the shard's leader once, without retrying. */
+  public LoadResponse load(
+      ClusterContext cluster, GroupId group, LoadRequest request, Duration timeout) {
+    LeaderHint leader = cluster.hints().leader(group);
+    if (leader == null) {
+      return ImportBatch.allFailed(
+          request, LoadVerdict.LOAD_VERDICT_NOT_DONE, "no leader is known");
+    }
+    try {
+      if (leader.node().hex().equals(node.identity().getNodeId())) {
+        return node.load(request, timeout);
+      }
+      Node leaderNode = DisplayNames.node(cluster.state().get(), leader.node().hex());
+      return nodeClient.load(NodeRpcClient.admin(leaderNode), request, timeout);
+    } catch (AdminException e) {
+      boolean unknown = e.kind() == Kind.UNKNOWN_OUTCOME || e.kind() == Kind.INTERNAL;
+      return ImportBatch.allFailed(
+          request,
+          unknown ? LoadVerdict.LOAD_VERDICT_UNKNOWN : LoadVerdict.LOAD_VERDICT_NOT_DONE,
+          e.message());
+    } catch (StatusRuntimeException e) {
+      boolean rejected = RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException;
+      return ImportBatch.allFailed(
+          request,
+          rejected ? LoadVerdict.LOAD_VERDICT_NOT_DONE : LoadVerdict.LOAD_VERDICT_UNKNOWN,
+          RpcErrors.describe(e.getStatus()));
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package io.flotilla.node.rpc;
+
+import io.flotilla.node.admin.ClusterStatuses;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.MetadataRpc;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.LocalStatusRequest;
+import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.grpc.StatusRuntimeException;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Sends the admin service's requests to one node or to all nodes in parallel. */
+public final class NodeRpcClient {
+  private static final Logger log = LoggerFactory.getLogger(NodeRpcClient.class);
+
+  /**
+   * Timeout of a node's status response: short enough for interactive use, longer than a busy
+   * host's pauses.
+   */
+  static final Duration STATUS_TIMEOUT = Duration.ofMillis(1_500);
+
+  private final LocalNode node;
+  private final GrpcNodeClient nodeClient;
+  private final ExecutorService executor;
+
+  public NodeRpcClient(LocalNode node, GrpcNodeClient nodeClient, ExecutorService executor) {
+    this.node = node;
+    this.nodeClient = nodeClient;
+    this.executor = executor;
+  }
+
+  public String self() {
+    return node.identity().getNodeId();
+  }
+
+  public ClusterStatuses statuses(ClusterContext cluster, boolean localOnly)
+      throws InterruptedException {
+    MetadataState state = cluster.state().get();
+    Map<String, LocalStatusResponse> responses = new LinkedHashMap<>();
+    if (localOnly) {
+      responses.put(self(), node.status());
+    } else {
+      responses.putAll(
+          callAll(
+              state.getNodesList(),
+              n ->
+                  nodeClient
+                      .node(admin(n), STATUS_TIMEOUT)
+                      .localStatus(LocalStatusRequest.getDefaultInstance())));
+      // A replacement node may have taken over the address; its response does not count for the old
+      // node.
+      responses.entrySet().removeIf(e -> !e.getValue().getNode().getNodeId().equals(e.getKey()));
+    }
+    return new ClusterStatuses(
+        state, cluster.metadataGroup(), responses, cluster.hints()::leader, localOnly);
+  }
+
+  /** Returns the group's leader. Queries all nodes because a hint may be stale. */
+  public LeaderHint leader(ClusterContext cluster, GroupId group) throws InterruptedException {
+    LeaderHint leader = statuses(cluster, false).leader(group);
+    if (leader == null
+        || DisplayNames.maybeNode(cluster.state().get(), leader.node().hex()) == null) {
+      throw new AdminException(
+          Kind.UNAVAILABLE, "no-leader", "group " + group + " has no known leader");
+    }
+    return leader;
+  }
+
+  /** Calls these nodes in parallel and omits those that fail. */
+  <R> Map<String, R> callAll(List<Node> nodes, Function<Node, R> call) throws InterruptedException {
+    Map<String, Future<R>> futures = new LinkedHashMap<>();
+    for (Node n : nodes) {
+      futures.put(n.getId(), executor.submit(() -> call.apply(n)));
+    }
+    Map<String, R> responses = new LinkedHashMap<>();
+    for (Map.Entry<String, Future<R>> e : futures.entrySet()) {
+      try {
+        responses.put(e.getKey(), e.getValue().get());
+      } catch (ExecutionException failed) {
+        // Omitted: the caller reports the node as unreachable.
+        log.debug("no response from node {}", e.getKey(), failed.getCause());
+      }
+    }
+    return responses;
+  }
+
+  public static ClusterView.Endpoint admin(Node node) {
+    return new ClusterView.Endpoint(node.getAdmin().getHost(), node.getAdmin().getPort());
+  }
+
+  /** Calls another node and converts its failure into an {@link AdminException}. */
+  public static <R> R remote(String nodeName, Callable<R> call) {
+    try {
+      return call.call();
+    } catch (StatusRuntimeException e) {
+      Throwable failure = RpcErrors.ofCall(e);
+      throw new AdminException(
+          failure instanceof MetadataRpc.RejectedException
+              ? Kind.FORBIDDEN_NOW
+              : Kind.UNKNOWN_OUTCOME,
+          "node-failed",
+          "node " + nodeName + ": " + RpcErrors.describe(e.getStatus()));
+    } catch (RuntimeException e) {
+      throw e;
+    } catch (Exception e) {
+      throw new AdminException(Kind.INTERNAL, "internal", e.toString());
+    }
+  }
+
+  /** Waits for another node's response; used for node replacement. */
+  public static <R> R remote(String nodeName, CompletableFuture<R> response)
+      throws InterruptedException {
+    try {
+      return response.get();
+    } catch (ExecutionException e) {
+      Throwable cause = RpcErrors.unwrap(e);
+      throw new AdminException(
+          cause instanceof MetadataRpc.RejectedException ? Kind.FORBIDDEN_NOW : Kind.UNAVAILABLE,
+          "node-failed",
+          "node " + nodeName + ": " + cause.getMessage());
+    }
+  }
+
+  /** Returns these nodes' identities by id, omitting nodes that do not respond. */
+  public Map<String, Identity> identities(List<Node> nodes) throws InterruptedException {
+    return callAll(
+        nodes,
+        n ->
+            nodeClient
+                .admin(admin(n), STATUS_TIMEOUT)
+                .identify(IdentifyRequest.getDefaultInstance()));
+  }
+}

@@ -1,0 +1,352 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.acl.AclEnforcer;
+import io.flotilla.node.acl.ClusterUsers;
+import io.flotilla.node.blocking.BlockingCommands;
+import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.commands.ClientList;
+import io.flotilla.node.commands.ConfigParameters;
+import io.flotilla.node.commands.NodeCommands;
+import io.flotilla.node.commands.SlotMoveCommands;
+import io.flotilla.node.commands.UnsupportedCommands;
+import io.flotilla.node.config.ConfigException;
+import io.flotilla.node.config.ConfigKey;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.HostPort;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.migration.MigrationRpc;
+import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.placement.PlacementSetting;
+import io.flotilla.node.pubsub.MessageReceiver;
+import io.flotilla.node.pubsub.MessageSender;
+import io.flotilla.node.pubsub.PubSubBroker;
+import io.flotilla.node.pubsub.PubSubCommands;
+import io.flotilla.node.pubsub.PubSubPeers;
+import io.flotilla.node.pubsub.ShardMessages;
+import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.resp.RequestLimits;
+import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.routing.Router;
+import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.session.Admission;
+import io.flotilla.node.session.NodeFeature;
+import io.flotilla.node.session.ScriptCallReporter;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.session.SessionSettings;
+import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.tracking.TrackingCommands;
+import io.flotilla.node.tracking.TrackingTable;
+import io.flotilla.proto.identity.Membership;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.commands.CommandGroups;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Server for Redis clients: the listener, its sessions, and the event loops they share with peer
+ * connections.
+ */
+final class ClientServer implements AutoCloseable {
+  /** Redis's tcp-keepalive. */
+  private static final int KEEP_ALIVE_SECONDS = 300;
+
+  private static final Reply.Error DISK_FULL =
+      new Reply.Error("MISCONF Writes are rejected because this node's disk is nearly full");
+
+  private final ClusterUsers users;
+  private final CommandTable table;
+  private final ConfigParameters parameters;
+  private final SessionContext sessionContext;
+  private final RespServer server;
+  private final PubSubBroker broker;
+  private final MessageSender messages;
+  private final TrackingTable tracked;
+
+  private ClientServer(
+      ClusterUsers users,
+      CommandTable table,
+      ConfigParameters parameters,
+      SessionContext sessionContext,
+      RespServer server,
+      PubSubBroker broker,
+      MessageSender messages,
+      TrackingTable tracked) {
+    this.users = users;
+    this.table = table;
+    this.parameters = parameters;
+    this.sessionContext = sessionContext;
+    this.server = server;
+    this.broker = broker;
+    this.messages = messages;
+    this.tracked = tracked;
+  }
+
+  /**
+   * Starts listening. Until the node knows its cluster, commands wait as they would for a leader,
+   * then fail with CLUSTERDOWN.
+   */
+  static ClientServer open(
+      NodeConfig config,
+      RunningNode node,
+      ClusterViews views,
+      LeaderHints hints,
+      ClusterAccess clusterAccess,
+      MigrationRpc migrationRpc)
+      throws IOException, ConfigException {
+    HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
+    String password = config.secret(ConfigKeys.CLIENT_PASSWORD_FILE);
+
+    CommandTable table = NodeCommands.table(CommandGroups.ALL);
+    ConfigParameters parameters =
+        new ConfigParameters(
+            listen.host(),
+            listen.port(),
+            config.of(ConfigKeys.NODE_DIRECTORY).toString(),
+            SettingsMapping.valueBytesMax(config));
+    RequestMemoryLimit requestMemory = RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory());
+    RequestLimits limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
+    PubSubBroker broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
+    MessageSender messages = new MessageSender();
+    TrackingTable tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
+    parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
+    ClusterUsers users =
+        new ClusterUsers(
+            clusterAccess,
+            NodeCommands.names(table),
+            () -> node.clientServer().sessionContext().settings().password(),
+            ClusterUsers.TIMEOUT);
+    AclEnforcer access = new AclEnforcer(node.users(), users, ClientList::line);
+    SessionContext sessionContext =
+        new SessionContext(
+            NodeCommands.registry(
+                table,
+                new RunningNodeInfo(node),
+                parameters,
+                features(config, access, clusterAccess, migrationRpc, broker, messages, tracked)),
+            new Router(views, hints, new NodeId(node.self().getId())),
+            hints,
+            group -> {
+              ClusterMember member = node.member();
+              return member == null ? null : member.shards().shard(group);
+            },
+            new ResourceAdmission(node),
+            new UnsupportedCommands(),
+            requestMemory,
+            SessionSettings.DEFAULTS
+                .withPassword(password == null ? "" : password)
+                .withMaxClients(config.of(ConfigKeys.CLIENT_MAX_CONNECTIONS))
+                .withDebugCommand(config.of(ConfigKeys.CLIENT_DEBUG_COMMAND))
+                .withParkMillis(config.of(ConfigKeys.CLIENT_PARK_MILLIS))
+                .withMaxTransactionBytes(limits.maxRequestBytes()),
+            System::nanoTime,
+            System::currentTimeMillis);
+    parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
+    int loops = config.of(ConfigKeys.CLIENT_EVENT_LOOPS);
+    RespServer server =
+        RespServer.start(
+            new RespServer.Options(
+                listen.bindAddress(),
+                loops == 0 ? Math.max(1, Runtime.getRuntime().availableProcessors() / 2) : loops,
+                limits,
+                requestMemory,
+                sessionContext.replyMemory(),
+                password == null,
+                KEEP_ALIVE_SECONDS,
+                node.tls().clients()),
+            new ProtectedMode(
+                sessionContext,
+                () -> !access.isOpen(sessionContext) || node.tls().requiresClientCertificates(),
+                () -> isProtected(config, node, views.get())));
+    return new ClientServer(
+        users, table, parameters, sessionContext, server, broker, messages, tracked);
+  }
+
+  /** Creates the features that have their own packages, passing each its dependencies. */
+  private static List<NodeFeature> features(
+      NodeConfig config,
+      AclEnforcer access,
+      ClusterAccess clusterAccess,
+      MigrationRpc migrationRpc,
+      PubSubBroker broker,
+      PubSubPeers pubSubPeers,
+      TrackingTable tracked) {
+    return List.of(
+        access,
+        new ScriptCommands(clusterAccess, ScriptCommands.TIMEOUT),
+        new BlockingCommands(bytes(config, ConfigKeys.CLIENT_WAITING_MEBIBYTES)),
+        new PubSubCommands(broker, pubSubPeers),
+        new TrackingCommands(tracked),
+        new SlotMoveCommands(new SlotOperations(migrationRpc, System::currentTimeMillis)));
+  }
+
+  private static long bytes(NodeConfig config, ConfigKey<Integer> mebibytes) {
+    return (long) config.of(mebibytes) << 20;
+  }
+
+  /**
+   * Starts forwarding published messages between all nodes.
+   *
+   * @param peers mesh that receives messages; has no peers yet
+   * @param links dedicated connections that send messages; have no peers yet
+   */
+  void startPubSubForwarding(PeerMesh peers, PeerMesh links, long incarnation) {
+    MessageReceiver.serve(peers, broker);
+    messages.connect(loops().home(), links, incarnation);
+  }
+
+  /**
+   * Forwards events of these shards to subscribers and client-side caches. No shard may be open
+   * yet.
+   */
+  void listenTo(LocalShards shards) {
+    shards.setListeners(new ShardMessages(broker, messages), tracked);
+    shards.onSlotsChanged(sessionContext.router()::refresh);
+    shards.setScriptCallListener(new ScriptCallReporter(sessionContext));
+    sessionContext.limitRepliesBy(shards::readBytes);
+  }
+
+  /** Whether this node rejects remote clients while it has no password. */
+  private static boolean isProtected(NodeConfig config, RunningNode node, ClusterView view) {
+    if (!config.of(ConfigKeys.CLIENT_PROTECTED_MODE)) {
+      return false;
+    }
+    String set = view.settings().values().get(ProtectedMode.SETTING);
+    if (set != null) {
+      return set.equals("yes");
+    }
+    // The cluster is not bootstrapped, or not known yet.
+    Membership membership = node.membership();
+    return membership == null
+        || membership.getPlan().getSettingsList().stream()
+            .anyMatch(s -> s.getName().equals(ProtectedMode.SETTING));
+  }
+
+  /** Rejects commands that may grow the dataset while the heap or the disk is nearly full. */
+  private record ResourceAdmission(RunningNode node) implements Admission {
+    @Override
+    public @Nullable Reply rejection(Command command) {
+      // A script that gets OOM here is still appended to the log, so the full disk takes precedence
+      // for scripts.
+      if (node.isShortOfMemory() && !(command.runsScript() && node.disk().isFull())) {
+        return Meter.OUT_OF_MEMORY;
+      }
+      return node.disk().isFull() ? DISK_FULL : null;
+    }
+
+    /**
+     * A request is on the heap twice, as received and as decoded by the state machine, before the
+     * guard sees either copy.
+     */
+    @Override
+    public @Nullable Reply largeRequestRejection() {
+      return 2 * node.clientServer().sessionContext().requestMemory().heldBytes()
+              > node.memory().freeHeapBytes()
+          ? Meter.OUT_OF_MEMORY
+          : null;
+    }
+  }
+
+  /** Returns all commands, both node commands and data commands. */
+  CommandTable table() {
+    return table;
+  }
+
+  ClusterUsers users() {
+    return users;
+  }
+
+  SessionContext sessionContext() {
+    return sessionContext;
+  }
+
+  /**
+   * Returns the event loops of all sockets. ReadIndex rounds and peer connections run on the home
+   * loop.
+   */
+  EventLoops loops() {
+    return server.loops();
+  }
+
+  int connections() {
+    return sessionContext.clients().count();
+  }
+
+  List<LocalNode.ClusterSetting> clusterSettings() {
+    List<LocalNode.ClusterSetting> settings = new ArrayList<>();
+    parameters
+        .shared(sessionContext.router().table().view().featureLevel())
+        .forEach((name, initial) -> settings.add(new SharedSetting(name, initial)));
+    return settings;
+  }
+
+  private final class SharedSetting implements LocalNode.ClusterSetting {
+    private final String name;
+    private final String initial;
+
+    SharedSetting(String name, String initial) {
+      this.name = name;
+      this.initial = initial;
+    }
+
+    @Override
+    public String name() {
+      return name;
+    }
+
+    @Override
+    public String defaultValue() {
+      return initial;
+    }
+
+    @Override
+    public String description() {
+      if (name.equals(Meter.MAX_STEPS_SETTING)) {
+        return "Maximum work for one command, script or transaction, in steps of about 10 ns.";
+      }
+      return Stream.of(PlacementSetting.values())
+          .filter(own -> own.key.equals(name))
+          .map(own -> own.description)
+          .findAny()
+          .orElse("Redis's " + name + "; the same on all nodes.");
+    }
+
+    @Override
+    public String normalize(String value) {
+      return parameters.normalize(sessionContext, name, value);
+    }
+  }
+
+  /** Waits until pending replies have been sent or the timeout expires. */
+  void drain(Duration timeout) {
+    long deadline = System.nanoTime() + timeout.toNanos();
+    // This node no longer leads any shard: in-flight requests complete within one apply or are
+    // rejected, so a short wait suffices.
+    while (sessionContext.requestMemory().heldBytes() > 0 && System.nanoTime() - deadline < 0) {
+      try {
+        Thread.sleep(10);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        return;
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    server.close();
+  }
+}

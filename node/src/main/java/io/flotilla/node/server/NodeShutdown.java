@@ -1,0 +1,95 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.proto.metadata.Node;
+import java.io.IOException;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tracks whether the node should stop and with which exit code. Thread-safe. */
+final class NodeShutdown {
+  private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);
+
+  private final CountDownLatch stopRequested = new CountDownLatch(1);
+
+  private final AtomicReference<NodeExitCode> exitCode =
+      new AtomicReference<>(NodeExitCode.STOPPED);
+
+  private final Node self;
+  private final DataDirectory directory;
+
+  NodeShutdown(Node self, DataDirectory directory) {
+    this.self = self;
+    this.directory = directory;
+  }
+
+  /** Requests shutdown and returns immediately. */
+  void requestStop(String reason) {
+    if (stopRequested.getCount()
+        > 0) { // Process exit triggers the shutdown hook, which requests a stop again.
+      log.info("stopping node {}: {}", self.getName(), reason);
+    }
+    stopRequested.countDown();
+  }
+
+  /** Waits until shutdown is requested and returns the exit code. */
+  NodeExitCode awaitStop() throws InterruptedException {
+    stopRequested.await();
+    return exitCode.get();
+  }
+
+  void retire() {
+    if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.RETIRED)) {
+      log.error(
+          "node {} ({}) has been replaced or removed and its id is retired permanently;"
+              + " stopping and leaving its data unchanged",
+          self.getName(),
+          self.getId());
+      requestStop("node has been replaced or removed");
+    }
+  }
+
+  /** Stops the node permanently because one of its replicas diverged from the majority. */
+  void stopDiverged(String reason) {
+    if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.UNTRUSTED_DATA)) {
+      try {
+        directory.markDiverged(reason);
+      } catch (IOException e) {
+        log.error("failed to mark the data directory as diverged", e);
+      }
+      requestStop("a replica diverged from the majority");
+    }
+  }
+
+  static void rejectIfDiverged(DataDirectory directory) throws IOException, StartupException {
+    String reason = directory.divergenceReason();
+    if (reason != null) {
+      throw new StartupException(
+          NodeExitCode.UNTRUSTED_DATA,
+          "data directory "
+              + directory.path()
+              + ": the node stopped because a replica diverged from the majority; nothing was"
+              + " changed. Keep this directory, and give the node an empty one and a new id"
+              + " with \"flotilla node replace\". "
+              + reason,
+          null);
+    }
+  }
+
+  boolean isRetired() {
+    return exitCode.get() == NodeExitCode.RETIRED;
+  }
+
+  /** Waits up to {@code millis} and returns whether shutdown was requested. */
+  boolean awaitStopRequest(long millis) throws InterruptedException {
+    return stopRequested.await(millis, TimeUnit.MILLISECONDS);
+  }
+
+  /** Releases all waiting threads because the node is closing. */
+  void markClosing() {
+    stopRequested.countDown();
+  }
+}

@@ -1,0 +1,266 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.commands.NodeInfo;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.MembershipProbe;
+import io.flotilla.node.metadata.PeerAddressBook;
+import io.flotilla.node.metadata.PeerAddressBook.NodeAddresses;
+import io.flotilla.node.peer.AddressGossipFrames;
+import io.flotilla.node.peer.LinkStatus;
+import io.flotilla.node.peer.PeerCounters;
+import io.flotilla.node.peer.PeerMesh;
+import io.flotilla.node.peer.RaftFrames;
+import io.flotilla.node.raft.transport.RaftLinks;
+import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.proto.identity.HeldGroup;
+import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.Greeting;
+import io.flotilla.statemachine.ids.NodeId;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tracks the addresses and liveness of the other nodes. */
+final class PeerLinks {
+  private static final Logger log = LoggerFactory.getLogger(PeerLinks.class);
+
+  /**
+   * Maximum time a restarting node waits for links to a majority before its replicas campaign.
+   * Alone it could not elect a leader and would only log failures.
+   */
+  private static final Duration PEER_WAIT = Duration.ofSeconds(1);
+
+  /**
+   * Selects the address used to connect to a peer: its advertised address, except in network
+   * partition tests.
+   */
+  @FunctionalInterface
+  interface Dialer {
+    InetSocketAddress at(NodeId peer, InetSocketAddress advertised);
+
+    /** Uses the advertised address. */
+    Dialer DIRECT = (peer, advertised) -> advertised;
+  }
+
+  private volatile @Nullable PeerMesh mesh;
+  private final PeerAddressBook addressBook;
+  private final MembershipProbe probe;
+  private final NodeConfig config;
+  private final DataDirectory directory;
+  private final ClusterViews views;
+  private final NodeShutdown shutdown;
+  private final Dialer dialer;
+
+  PeerLinks(
+      NodeConfig config,
+      DataDirectory directory,
+      ClusterViews views,
+      NodeShutdown shutdown,
+      Dialer dialer,
+      Node self,
+      GrpcNodeClient nodeClient) {
+    this.config = config;
+    this.directory = directory;
+    this.views = views;
+    this.shutdown = shutdown;
+    this.dialer = dialer;
+    addressBook = new PeerAddressBook(self);
+    probe = new MembershipProbe(self, nodeClient, this::onProbeResponse);
+  }
+
+  /** Connects both meshes to the other nodes and keeps them connected when addresses change. */
+  void connect(PeerMesh peerMesh, PeerMesh messageLinks, Membership membership) {
+    AddressGossipFrames unused = new AddressGossipFrames(peerMesh, addressBook);
+    views.subscribe(addressBook::fromMetadata);
+    addressBook.onMove(() -> peerMesh.peers(this::peerAddresses));
+    addressBook.onMove(() -> messageLinks.peers(this::peerAddresses));
+    addressBook.addPersisted(membership.getKnownNodesList());
+    mesh = peerMesh;
+  }
+
+  /** Does the same for the mesh that carries Raft messages. */
+  RaftLinks raftLinks(PeerMesh raftMesh) {
+    RaftFrames frames =
+        new RaftFrames(
+            raftMesh,
+            node ->
+                addressBook.of(node).stream()
+                    .map(NodeAddresses::raft)
+                    .map(PeerLinks::socket)
+                    .toList());
+    addressBook.onMove(frames::addressesChanged);
+    return frames;
+  }
+
+  /**
+   * Called before replicas campaign: waits briefly for the other nodes and checks whether they
+   * consider this node retired.
+   */
+  void awaitPeers(Membership membership) throws StartupException, InterruptedException {
+    if (directory.groups().containsValue(HeldGroup.State.STATE_CREATING)) {
+      return; // No node campaigns until all nodes have created their replicas.
+    }
+    long probedNanos = System.nanoTime();
+    CompletableFuture<Void> responses = probe.probe(adminEndpoints());
+    awaitMajority(membership);
+    rejectIfRetired(responses, probedNanos);
+  }
+
+  /** Waits briefly for links to a majority of the nodes. */
+  private void awaitMajority(Membership membership) throws InterruptedException {
+    int known = membership.getKnownNodesCount();
+    long deadline = System.nanoTime() + PEER_WAIT.toNanos();
+    while (System.nanoTime() - deadline < 0) {
+      long alive =
+          membership.getKnownNodesList().stream()
+              .filter(n -> isAlive(new NodeId(n.getId())))
+              .count();
+      if (2 * alive > known || shutdown.awaitStopRequest(5)) {
+        return;
+      }
+    }
+  }
+
+  /**
+   * Waits, up to the startup limit, for probe responses that report this node as replaced or
+   * abandoned. Otherwise two nodes abandoned together could elect each other.
+   */
+  private void rejectIfRetired(CompletableFuture<Void> responses, long probedNanos)
+      throws StartupException, InterruptedException {
+    try {
+      long left = PEER_WAIT.toNanos() - (System.nanoTime() - probedNanos);
+      Object unused = responses.get(Math.max(0, left), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      log.debug("some nodes have not responded yet, will probe them again later");
+    } catch (ExecutionException e) {
+      throw new AssertionError("the probe future never fails", e);
+    }
+    if (shutdown.isRetired()) {
+      throw new StartupException(
+          NodeExitCode.RETIRED,
+          "this node has been replaced, removed or abandoned: its id is retired",
+          null);
+    }
+  }
+
+  /** Persists the nodes' addresses for the next startup. */
+  void persistAddresses(MetadataState state) throws IOException {
+    directory.saveKnownNodes(
+        addressBook.withLatestAddresses(
+            state.getClusterId().isEmpty() ? knownNodes() : state.getNodesList()));
+  }
+
+  /** Probes the other nodes periodically, and more often while the metadata group has no leader. */
+  void probePeers(boolean leaderless) {
+    probe.tick(leaderless, this::adminEndpoints, System.nanoTime());
+  }
+
+  private List<Node> knownNodes() {
+    Membership membership = directory.membership();
+    return membership == null ? List.of() : membership.getKnownNodesList();
+  }
+
+  /** Returns the admin endpoints to probe: all known addresses plus the configured ones. */
+  private Set<ClusterView.Endpoint> adminEndpoints() {
+    Set<ClusterView.Endpoint> endpoints = new LinkedHashSet<>();
+    addressBook.others(NodeAddresses::admin).values().forEach(endpoints::addAll);
+    SettingsMapping.bootstrapConfig(config)
+        .members()
+        .forEach(member -> endpoints.add(member.admin()));
+    return endpoints;
+  }
+
+  /** Handles another node's response to the membership probe. */
+  private void onProbeResponse(Greeting greeting) {
+    if (greeting.getAskerRetired()) {
+      shutdown.retire();
+    }
+    Membership membership = directory.membership();
+    if (membership != null && membership.getClusterId().equals(greeting.getClusterId())) {
+      addressBook.announced(
+          new NodeId(greeting.getNode().getId()), NodeAddresses.of(greeting.getNode()));
+    }
+  }
+
+  ClusterView.@Nullable Endpoint adminOf(NodeId node) {
+    ClusterView.Node known = views.get().node(node);
+    if (known != null) {
+      return known.admin();
+    }
+    Membership membership = directory.membership();
+    if (membership != null) {
+      for (Node n : membership.getKnownNodesList()) {
+        if (n.getId().equals(node.hex())) {
+          return new ClusterView.Endpoint(n.getAdmin().getHost(), n.getAdmin().getPort());
+        }
+      }
+    }
+    return null;
+  }
+
+  private Map<NodeId, List<InetSocketAddress>> peerAddresses() {
+    Map<NodeId, List<InetSocketAddress>> addresses = new HashMap<>();
+    addressBook
+        .others(NodeAddresses::peer)
+        .forEach((node, endpoints) ->
+            addresses.put(
+                node,
+                endpoints.stream().map(endpoint -> dialer.at(node, socket(endpoint))).toList()));
+    return addresses;
+  }
+
+  private static InetSocketAddress socket(ClusterView.Endpoint at) {
+    return InetSocketAddress.createUnresolved(at.host(), at.port());
+  }
+
+  /** Returns one counter of the links that carry ReadIndex rounds; 0 before they exist. */
+  long count(ToLongFunction<PeerCounters> counter) {
+    PeerMesh peerMesh = mesh;
+    return peerMesh == null ? 0 : counter.applyAsLong(peerMesh.counters());
+  }
+
+  @Nullable LinkStatus link(NodeId other) {
+    PeerMesh peerMesh = mesh;
+    return peerMesh == null ? null : peerMesh.link(other);
+  }
+
+  /** Whether the link to the other node is up. */
+  boolean isAlive(NodeId other) {
+    LinkStatus link = link(other);
+    return other.equals(directory.nodeId())
+        || (link != null && link.state() == LinkStatus.State.UP);
+  }
+
+  long lastContactMillis(NodeId other) {
+    LinkStatus link = link(other);
+    return link == null ? 0 : link.lastReceivedMillis();
+  }
+
+  List<NodeInfo.Link> up() {
+    PeerMesh peerMesh = mesh;
+    return peerMesh == null
+        ? List.of()
+        : peerMesh.links().stream()
+            .filter(link -> link.state() == LinkStatus.State.UP)
+            .map(link -> new NodeInfo.Link(link.node(), true, link.sinceMillis(), 0))
+            .toList();
+  }
+}

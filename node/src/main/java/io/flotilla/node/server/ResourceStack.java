@@ -1,0 +1,84 @@
+package io.flotilla.node.server;
+
+import static io.flotilla.node.raft.RaftHost.rootOf;
+
+import io.flotilla.node.config.ConfigKey;
+import io.flotilla.node.config.HostPort;
+import io.flotilla.node.config.NodeConfig;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.Callable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stack of the resources a node has opened. They are closed in reverse order, so a failed startup
+ * closes exactly what it opened.
+ */
+final class ResourceStack {
+  private static final Logger log = LoggerFactory.getLogger(ResourceStack.class);
+
+  private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+
+  private final NodeConfig config;
+
+  ResourceStack(NodeConfig config) {
+    this.config = config;
+  }
+
+  <T extends AutoCloseable> T push(T resource) {
+    opened.push(resource);
+    return resource;
+  }
+
+  <T extends AutoCloseable> T onPort(ConfigKey<HostPort> key, Callable<T> listen)
+      throws StartupException {
+    try {
+      return push(listen.call());
+    } catch (Exception e) {
+      throw new StartupException(
+          NodeExitCode.PORT_UNAVAILABLE,
+          "cannot listen on " + config.of(key) + " (" + key + "): " + rootOf(e).getMessage(),
+          e);
+    }
+  }
+
+  /** Fails early if a port that will be bound later is in use. */
+  void probe(ConfigKey<HostPort> key) throws StartupException {
+    AutoCloseable free =
+        onPort(
+            key,
+            () -> {
+              ServerSocket socket = new ServerSocket();
+              try {
+                socket.setReuseAddress(true); // A port that is only in TIME_WAIT counts as free.
+                socket.bind(config.of(key).bindAddress());
+                return socket;
+              } catch (IOException e) {
+                socket.close();
+                throw e;
+              }
+            });
+    opened.remove(free);
+    try {
+      free.close();
+    } catch (Exception e) {
+      throw new StartupException(
+          NodeExitCode.PORT_UNAVAILABLE, "cannot release " + config.of(key) + " (" + key + ")", e);
+    }
+  }
+
+  /** Closes all resources, continuing after failures. */
+  void close() {
+    while (!opened.isEmpty()) {
+      AutoCloseable resource = opened.pop();
+      try {
+        resource.close();
+      } catch (Exception e) {
+        log.warn("failed to close {}, continuing shutdown", resource, e);
+      }
+    }
+  }
+}

@@ -1,0 +1,400 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.routing.Route;
+import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.session.CommandRegistry.BoundCommand;
+import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.RequestGate.Stage;
+import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Validates, routes and dispatches each request of a session.
+ *
+ * <pre>
+ *   known? arity? password? in MULTI? ─▶ ACL ─▶ slot and route ─▶ memory, disk ─▶ mode ─▶ paused?
+ *      │                                                                                     │
+ *      ▼ rejection                               run ◀── in order? ◀── queued by MULTI? ◀────┘
+ * </pre>
+ *
+ * <p>All checks run before anything executes, in the order of Redis's {@code processCommand}, so
+ * that errors match Redis's. A request that must wait is held here, at most one at a time, and is
+ * dispatched again from the start when the wait ends; see {@link WaitReasons}.
+ */
+final class CommandDispatcher {
+  /**
+   * With more reply bytes than this queued, even immediate node commands wait for the earlier
+   * replies.
+   */
+  private static final long MAX_AHEAD_BYTES = 1 << 20;
+
+  private final Session session;
+  private final SessionContext context;
+  private final CommandRegistry registry;
+  private final ClientState client;
+  private final ReplyQueue replyQueue;
+  private final WaitReasons waits;
+  private final ShardRequests shards;
+  private final TransactionState transactions;
+
+  /** The registry entry of the most recent command. */
+  private @Nullable BoundCommand lastEntry;
+
+  /** The request that is waiting for earlier replies, a leader or the end of a pause. */
+  private @Nullable ClientRequest held;
+
+  /** Whether requests are being dispatched. Their replies are written when that finishes. */
+  private boolean busy;
+
+  /** The slot ownership epoch under which the queued requests were routed. */
+  private long slotsEpoch;
+
+  CommandDispatcher(Session session) {
+    this.session = session;
+    this.context = session.context();
+    this.registry = context.registry();
+    this.client = session.client();
+    this.replyQueue = session.replyQueue();
+    this.waits = session.waits();
+    this.shards = session.shards();
+    this.transactions = session.transactions();
+    this.slotsEpoch = context.router().table().view().slotsEpoch();
+  }
+
+  boolean isBusy() {
+    return busy;
+  }
+
+  boolean holdsRequest() {
+    return held != null;
+  }
+
+  /** Dispatches a new request. */
+  void onRequest(byte[][] argv, long cost, boolean muted, long sinceNanos) {
+    busy = true;
+    dispatch(new ClientRequest(session, find(argv), argv, cost, muted, sinceNanos));
+    busy = false;
+  }
+
+  /** Looks up the request's command, which is often the same as the last one. */
+  @SuppressWarnings("ReferenceEquality") // commands are unique within a table
+  private @Nullable BoundCommand find(byte[][] argv) {
+    Command command = registry.table().find(argv);
+    BoundCommand last = lastEntry;
+    if (command == null || (last != null && last.command() == command)) {
+      return command == null ? null : last;
+    }
+    if (!isKnown(command)) {
+      return null;
+    }
+    lastEntry = registry.entry(command);
+    return lastEntry;
+  }
+
+  /**
+   * Whether the cluster has reached the command's feature level, so that all replicas of the shard
+   * support it. The level never decreases. Before the first cluster view, the request waits for the
+   * view anyway.
+   */
+  private boolean isKnown(Command command) {
+    ClusterView view = context.router().table().view();
+    return view.version() == 0 || command.isAvailableAt(view.featureLevel());
+  }
+
+  // ------------------------------------------------------------------ checks
+
+  private void dispatch(ClientRequest request) {
+    if (request.entryIfKnown() == null && CrossProtocolGuard.isHttp(request.arguments()[0])) {
+      context.crossProtocolGuard().warn(session.connection().remote(), context.nanoTime());
+      session.connection().abort();
+      return;
+    }
+    Reply rejection = rejection(request);
+    if (rejection != null) {
+      reject(request, rejection);
+      return;
+    }
+    BoundCommand entry = request.entry();
+    client.lastCommand(entry.command().fullName());
+    if ((entry.target() == Target.KEYS || entry.target() == Target.SLOT)
+        && !findShard(request, entry)) {
+      return;
+    }
+    rejection = entry.denyOom() ? growthRejection(request) : null;
+    if (rejection == null && request.cost() > Admission.LARGE_BYTES) {
+      rejection = context.admission().largeRequestRejection();
+    }
+    if (rejection == null) {
+      rejection = registry.rejection(Stage.MODE, session, request);
+    }
+    if (rejection != null) {
+      reject(request, rejection);
+    } else if (isPaused(entry)) {
+      pause(request);
+    } else if (transactions.isOpen() && entry.isQueued()) {
+      transactions.queue(request);
+    } else if (!replyQueue.isEmpty() && waitsForEarlierReplies(entry)) {
+      hold(request, Reason.IN_ORDER);
+    } else {
+      if (!entry.isExec()) { // EXEC does both itself, once it knows what it runs
+        Monitor.feed(session, request);
+        replyQueue.add(request);
+      }
+      entry.runner().run(session, request);
+    }
+  }
+
+  /**
+   * Only its shard can determine whether a script adds data, and one that releases a lock or drains
+   * a queue must run even when memory is short.
+   */
+  private @Nullable Reply growthRejection(ClientRequest request) {
+    Command command = request.entry().command();
+    Reply rejection = context.admission().rejection(command);
+    if (rejection instanceof Reply.Error error
+        && error.code().equals("OOM")
+        && command.runsScriptThatWrites()
+        && !transactions.isOpen()) {
+      request.overLimit();
+      return null;
+    }
+    return rejection;
+  }
+
+  /**
+   * Checks the request itself and the client's permissions; returns the error, or null if there is
+   * none.
+   */
+  private @Nullable Reply rejection(ClientRequest request) {
+    BoundCommand entry = request.entryIfKnown();
+    byte[][] argv = request.arguments();
+    // Check again: the command may have been looked up before the node knew the cluster's level.
+    if (entry == null
+        || !(entry.command().isAvailableAt(FeatureLevel.FIRST) || isKnown(entry.command()))) {
+      return context.unsupported(argv, transactions.isOpen(), ErrorReplies.unknownCommand(argv));
+    }
+    int count = argv.length;
+    if (count > 1 && entry.command().hasSubcommands()) {
+      return context.unsupported(argv, transactions.isOpen(), ErrorReplies.unknownSubcommand(argv));
+    }
+    if (!entry.command().acceptsCount(count)) {
+      return RedisErrors.wrongArity(entry.command().fullName());
+    }
+    if (!session.isAuthenticated() && !entry.noAuth()) {
+      return ErrorReplies.NOT_AUTHENTICATED;
+    }
+    if (transactions.isOpen() && entry.noMulti()) {
+      return entry.isWatch() ? ErrorReplies.WATCH_IN_MULTI : ErrorReplies.NOT_IN_MULTI;
+    }
+    return registry.rejection(Stage.PERMISSIONS, session, request);
+  }
+
+  /** Rejects a request without running it. */
+  void reject(ClientRequest request, Reply rejection) {
+    BoundCommand entry = request.entryIfKnown();
+    if (entry != null) {
+      entry.recordRejection();
+    }
+    transactions.onRejected(entry, rejection);
+    replyQueue.add(request);
+    request.completeNotRun(rejection);
+  }
+
+  private boolean waitsForEarlierReplies(BoundCommand entry) {
+    return switch (entry.ordering()) {
+      case IMMEDIATE ->
+          entry.target() == Target.NODE && session.flow().pendingBytes() > MAX_AHEAD_BYTES;
+      case AFTER_WATCHES -> transactions.awaitsVersions();
+      case IN_ORDER -> true;
+    };
+  }
+
+  // ------------------------------------------------------------------ routing
+
+  /**
+   * Finds the shard of the request's keys; returns false if the request has completed or is
+   * waiting.
+   */
+  private boolean findShard(ClientRequest request, BoundCommand entry) {
+    boolean named = entry.target() == Target.SLOT;
+    byte[][] argv = request.arguments();
+    int slot = named ? KeySlot.named(argv) : KeySlot.of(entry, argv);
+    if (slot == KeySlot.CROSS_SLOT) {
+      reject(request, ErrorReplies.CROSS_SLOT);
+      return false;
+    }
+    if (slot < 0) {
+      return named || routesToAnyShard(request);
+    }
+    if (named && !isCovered(slot)) {
+      replyQueue.add(request);
+      request.complete(KeyedCommand.emptyReply(request));
+      return false;
+    }
+    Route.Local local = routeLocally(request, slot, entry.readsReplicas() && client.isReadOnly());
+    if (local == null) {
+      return false;
+    }
+    request.setRoute(slot, local);
+    return true;
+  }
+
+  /**
+   * A script without keys runs on any shard. A node that leads none redirects it to the leader of
+   * the first slot; in a transaction the other commands determine the shard.
+   */
+  private boolean routesToAnyShard(ClientRequest request) {
+    return !context.router().table().led().isEmpty()
+        || transactions.isOpen()
+        || routeLocally(request, 0, false) != null;
+  }
+
+  /** Whether the slot's keys count as this node's, for this connection. */
+  private boolean isCovered(int slot) {
+    RouteTable routes = context.router().table();
+    return routes.route(slot, shards.coversReplicas(routes)) instanceof Route.Local;
+  }
+
+  /**
+   * Returns the slot's shard if it is served here. Otherwise the request has been redirected, or
+   * waits until a route is known.
+   *
+   * @param allowReplica whether a replica may serve it
+   */
+  Route.@Nullable Local routeLocally(ClientRequest request, int slot, boolean allowReplica) {
+    RouteTable routes = context.router().table();
+    Route route = routes.route(slot, allowReplica);
+    if (allowReplica && route instanceof Route.Local here && shards.isCatchingUp(here.shard())) {
+      route = routes.route(slot, false);
+    }
+    boolean inCutOver =
+        route instanceof Route.Local local && shards.isInCutOver(local.shard(), slot);
+    // In-flight requests may still bounce back from the slot's previous shard, and must not be
+    // overtaken.
+    if ((inCutOver || routes.view().slotsEpoch() != slotsEpoch) && !replyQueue.isEmpty()) {
+      hold(request, Reason.IN_ORDER);
+      return null;
+    }
+    slotsEpoch = routes.view().slotsEpoch();
+    if (route instanceof Route.Local local && !inCutOver) {
+      return local;
+    }
+    boolean outdated =
+        inCutOver || (route instanceof Route.Moved && shards.isOutdated(routes, slot));
+    if ((outdated || isTransient(route))
+        && context.nanoTime() - request.sinceNanos() < context.settings().parkNanos()) {
+      hold(request, Reason.NO_LEADER);
+      context.router().onChange(routes, session::scheduleRecheck);
+    } else {
+      reject(
+          request,
+          outdated ? ErrorReplies.CLUSTER_DOWN : KeyedCommand.notServedReply(request, route));
+    }
+    return null;
+  }
+
+  private static boolean isTransient(Route route) {
+    return route instanceof Route.Down down && down.reason() != Route.Reason.NOT_SERVED;
+  }
+
+  // ------------------------------------------------------------------ waiting
+
+  private void hold(ClientRequest request, Reason reason) {
+    held = request;
+    waits.begin(reason);
+  }
+
+  private boolean isPaused(BoundCommand entry) {
+    ClientRegistry.Pause pause = context.clients().pause();
+    return pause.untilMillis() > 0
+        && pause.untilMillis() > context.wallMillis()
+        && (pause.all() || entry.changes() || (entry.isExec() && transactions.changes()));
+  }
+
+  private void pause(ClientRequest request) {
+    hold(request, Reason.PAUSED);
+    context.clients().addPaused(session);
+    long millis = Math.max(1, context.clients().pause().untilMillis() - context.wallMillis());
+    session.connection().loop().schedule(this::recheck, TimeUnit.MILLISECONDS.toNanos(millis));
+  }
+
+  /**
+   * Dispatches the request that waited for earlier replies; returns false if that queued nothing.
+   */
+  boolean dispatchInOrder() {
+    if (!waits.has(Reason.IN_ORDER)) {
+      return false;
+    }
+    dispatchHeld();
+    return !replyQueue.isEmpty();
+  }
+
+  private void dispatchHeld() {
+    ClientRequest request = held;
+    if (request == null) {
+      return;
+    }
+    clearHeld();
+    boolean outer = busy;
+    busy = true;
+    dispatch(request);
+    busy = outer;
+    waits.resume();
+  }
+
+  private void clearHeld() {
+    held = null;
+    if (waits.has(Reason.PAUSED)) {
+      context.clients().removePaused(session);
+    }
+    waits.end(Reason.IN_ORDER);
+    waits.end(Reason.NO_LEADER);
+    waits.end(Reason.PAUSED);
+  }
+
+  /** Rechecks the requests that wait for anything other than earlier replies. */
+  void recheck() {
+    if (session.isClosed()) {
+      return;
+    }
+    ParkedRequests parked = shards.parked();
+    if (!parked.isEmpty()) {
+      boolean outer = busy;
+      busy = true; // replies are written after all requests have been rechecked
+      parked.recheck();
+      busy = outer;
+      session.flushCompleted();
+    }
+    // The held request arrived after the parked ones, and must not overtake them.
+    if (!session.isClosed() && parked.isEmpty() && !waits.has(Reason.IN_ORDER) && held != null) {
+      dispatchHeld();
+      session.flushCompleted();
+    }
+    waits.resume();
+  }
+
+  /** Called periodically to recheck requests whose wait may have timed out. */
+  void tick(long nowNanos) {
+    shards.parked().removeCompleted();
+    ClientRequest request = held;
+    boolean timedOut =
+        request != null
+            && waits.has(Reason.NO_LEADER)
+            && nowNanos - request.sinceNanos() >= context.settings().parkNanos();
+    if (timedOut || !shards.parked().isEmpty()) {
+      recheck();
+    }
+  }
+
+  /** Called when the connection has closed. Waiting requests will not run. */
+  void close() {
+    clearHeld();
+    shards.parked().close();
+  }
+}

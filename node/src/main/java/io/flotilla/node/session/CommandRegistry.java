@@ -1,0 +1,428 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metrics.DurationHistogram;
+import io.flotilla.node.session.CommandRunner.Ordering;
+import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.RequestGate.Stage;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The command table as sessions use it: each command with its runner and its statistics.
+ *
+ * <p>Startup fails if a node command has no binding, or if a binding names a command that is not in
+ * the table. Thread-safe, and immutable except for the statistics.
+ */
+public final class CommandRegistry {
+  /** Collects the runners of the node's commands, and the gates that may reject commands. */
+  public static final class Bindings {
+    private final Map<String, CommandRunner> runners = new HashMap<>();
+    private final List<RequestGate> gates = new ArrayList<>();
+    private final Map<String, ClientFilter> clientFilters = new HashMap<>();
+    private final Map<String, LongSupplier> gauges = new HashMap<>();
+    private @Nullable Authenticator authenticator;
+
+    /**
+     * Binds a command that runs once all earlier replies of the connection are ready. Use it for
+     * anything that observes, changes or emits.
+     */
+    public Bindings inOrder(String fullName, NodeCommand command) {
+      return run(fullName, new NodeCommandRunner(command, Ordering.IN_ORDER));
+    }
+
+    /**
+     * Binds a command that runs as soon as it arrives. Use it for commands that depend on nothing
+     * else.
+     */
+    public Bindings immediate(String fullName, NodeCommand command) {
+      return run(fullName, new NodeCommandRunner(command, Ordering.IMMEDIATE));
+    }
+
+    /** Binds a custom runner, which is also allowed for shard commands. */
+    public Bindings run(String fullName, CommandRunner runner) {
+      if (runners.put(fullName, runner) != null) {
+        throw new IllegalStateException("command " + fullName + " is bound twice");
+      }
+      return this;
+    }
+
+    /**
+     * Adds a gate that checks every request. Gates of the same stage run in the order they were
+     * bound.
+     */
+    public Bindings gate(RequestGate gate) {
+      gates.add(gate);
+      return this;
+    }
+
+    /** Sets the authenticator, which is required. */
+    public Bindings authenticator(Authenticator value) {
+      authenticator = value;
+      return this;
+    }
+
+    /** Adds a CLIENT LIST or KILL filter for this uppercase keyword, replacing any built-in one. */
+    public Bindings clientFilter(String keyword, ClientFilter filter) {
+      clientFilters.put(keyword, filter);
+      return this;
+    }
+
+    /** Binds an INFO field to a value, which may be read from any thread. */
+    public Bindings gauge(String field, LongSupplier value) {
+      gauges.put(field, value);
+      return this;
+    }
+  }
+
+  /** A command with its dispatch attributes and statistics. */
+  public static final class BoundCommand {
+    private final Command command;
+    private final @Nullable CommandRunner runner;
+    private final Target target;
+    private final Ordering ordering;
+    private final int onlyKeyIndex;
+    private final boolean noAuth;
+    private final boolean noMulti;
+    private final boolean denyOom;
+    private final boolean changes;
+    private final boolean monitored;
+    private final boolean isClientReply;
+    private final boolean exec;
+    private final boolean watch;
+    private final boolean queued;
+    private final boolean shardCommand;
+    private final DurationHistogram durations = new DurationHistogram();
+    private final LongAdder nestedCalls = new LongAdder();
+    private final LongAdder rejected = new LongAdder();
+    private final LongAdder failed = new LongAdder();
+
+    private BoundCommand(Command command, @Nullable CommandRunner runner) {
+      this.command = command;
+      this.runner = runner;
+      this.target = runner == null ? Target.NODE : runner.target();
+      this.ordering = runner == null ? Ordering.IMMEDIATE : runner.ordering();
+      this.onlyKeyIndex = command.singleKeyIndex();
+      this.noAuth = command.has(CommandFlag.NO_AUTH);
+      this.noMulti = command.has(CommandFlag.NO_MULTI);
+      this.denyOom = command.has(CommandFlag.DENYOOM) || command.runsScriptThatWrites();
+      this.changes =
+          command.has(CommandFlag.WRITE)
+              || command.has(CommandFlag.MAY_REPLICATE)
+              || command.writes()
+              || PUBLISHING.contains(command.fullName());
+      this.isClientReply = command.fullName().equals("client|reply");
+      this.exec = command.fullName().equals("exec");
+      this.watch = command.fullName().equals("watch");
+      this.queued = !NEVER_QUEUED.contains(command.fullName());
+      this.shardCommand =
+          command.body() instanceof Body.Write || command.body() instanceof Body.Read;
+      // Redis skips a script here only to show it earlier, ahead of the commands it calls.
+      this.monitored =
+          command.runsScript()
+              || (!command.has(CommandFlag.SKIP_MONITOR) && !command.has(CommandFlag.ADMIN));
+    }
+
+    /** The command. */
+    public Command command() {
+      return command;
+    }
+
+    /** How often it ran. */
+    public long calls() {
+      return durations.count() + nestedCalls.sum();
+    }
+
+    /** Total time from arrival to reply, in microseconds: the latency seen by clients. */
+    public long micros() {
+      return durations.sumNanos() / 1000;
+    }
+
+    /**
+     * Latency of each call, from arrival to reply. Excludes calls inside a transaction or script,
+     * because the client waits for the whole.
+     */
+    public DurationHistogram durations() {
+      return durations;
+    }
+
+    /** How often it was rejected before it ran. */
+    public long rejectedCalls() {
+      return rejected.sum();
+    }
+
+    /** How often it ran and returned an error. */
+    public long failedCalls() {
+      return failed.sum();
+    }
+
+    /** Its runner. */
+    CommandRunner runner() {
+      if (runner == null) {
+        throw new IllegalStateException(
+            command.fullName() + " is a container command and has no runner");
+      }
+      return runner;
+    }
+
+    Target target() {
+      return target;
+    }
+
+    Ordering ordering() {
+      return ordering;
+    }
+
+    /** Whether a shard's state machine executes it. */
+    boolean isShardCommand() {
+      return shardCommand;
+    }
+
+    /** Whether it covers all keys that this node leads, or those in one slot. */
+    boolean coversShards() {
+      return target == Target.SHARDS || target == Target.SLOT;
+    }
+
+    /** Whether a replica may serve it to clients that allow replica reads. */
+    boolean readsReplicas() {
+      return (target == Target.KEYS || target == Target.SLOT) && !changes;
+    }
+
+    boolean isExec() {
+      return exec;
+    }
+
+    boolean isWatch() {
+      return watch;
+    }
+
+    /** Whether MULTI queues it. */
+    boolean isQueued() {
+      return queued;
+    }
+
+    int onlyKeyIndex() {
+      return onlyKeyIndex;
+    }
+
+    boolean noAuth() {
+      return noAuth;
+    }
+
+    boolean noMulti() {
+      return noMulti;
+    }
+
+    boolean denyOom() {
+      return denyOom;
+    }
+
+    boolean changes() {
+      return changes;
+    }
+
+    boolean monitored() {
+      return monitored;
+    }
+
+    /** Whether it is CLIENT REPLY, which also controls its own reply. */
+    boolean isClientReply() {
+      return isClientReply;
+    }
+
+    void recordCall(long tookNanos, boolean error) {
+      durations.record(tookNanos);
+      if (error) {
+        failed.increment();
+      }
+    }
+
+    /** Records a call inside a transaction or script. */
+    void recordNestedCall(boolean error) {
+      nestedCalls.increment();
+      if (error) {
+        failed.increment();
+      }
+    }
+
+    void recordRejection() {
+      rejected.increment();
+    }
+
+    private void reset() {
+      durations.reset();
+      nestedCalls.reset();
+      rejected.reset();
+      failed.reset();
+    }
+  }
+
+  /** Commands that run immediately even after MULTI, as in {@code processCommand}. */
+  private static final Set<String> NEVER_QUEUED =
+      Set.of("exec", "discard", "multi", "watch", "quit", "reset");
+
+  /**
+   * Commands that count as writes, as for CLIENT PAUSE WRITE, although COMMAND shows no such flag.
+   */
+  private static final Set<String> PUBLISHING = Set.of("publish", "spublish");
+
+  /** Commands that take a slot instead of a key. */
+  private static final Set<String> BY_SLOT =
+      Set.of("cluster|countkeysinslot", "cluster|getkeysinslot");
+
+  private final CommandTable table;
+  private final IdentityHashMap<Command, BoundCommand> entries = new IdentityHashMap<>();
+  private final Authenticator authenticator;
+  private final RequestGate[] permissionGates;
+  private final RequestGate[] modeGates;
+  private final Map<String, ClientFilter> clientFilters;
+  private final Map<String, LongSupplier> gauges;
+
+  /** Creates the registry for this table and these bindings. */
+  public CommandRegistry(CommandTable table, Bindings bindings) {
+    this.table = table;
+    Bindings all = new Bindings();
+    TransactionState.bind(all);
+    bindings.runners.forEach(all::run);
+    for (Command command : table.all()) {
+      CommandRunner bound = all.runners.remove(command.fullName());
+      entries.put(command, new BoundCommand(command, bound == null ? runner(command) : bound));
+    }
+    if (!all.runners.isEmpty()) {
+      throw new IllegalStateException(
+          "bound commands are missing from the table: " + all.runners.keySet());
+    }
+    authenticator = Objects.requireNonNull(bindings.authenticator, "no authenticator is bound");
+    permissionGates = gates(bindings, Stage.PERMISSIONS);
+    modeGates = gates(bindings, Stage.MODE);
+    clientFilters = Map.copyOf(bindings.clientFilters);
+    gauges = Map.copyOf(bindings.gauges);
+  }
+
+  private static RequestGate[] gates(Bindings bindings, Stage stage) {
+    return bindings.gates.stream()
+        .filter(gate -> gate.stage() == stage)
+        .toArray(RequestGate[]::new);
+  }
+
+  /** The default runner of an unbound command; null for a command that never runs. */
+  private static @Nullable CommandRunner runner(Command command) {
+    return switch (command.body()) {
+      case Body.Read read -> shardRunner(command);
+      case Body.Write write -> shardRunner(command);
+      case Body.Fixed fixed ->
+          new NodeCommandRunner(
+              (NodeCommand.Sync) (session, argv) -> fixed.reply(), Ordering.IMMEDIATE);
+      case Body.Container container -> null;
+      case Body.Node node ->
+          throw new IllegalStateException(
+              "nothing is bound to " + command.fullName() + ", which is a node command");
+    };
+  }
+
+  private static CommandRunner shardRunner(Command command) {
+    if (BY_SLOT.contains(command.fullName())) {
+      return KeyedCommand.BY_SLOT;
+    }
+    return command.keySpecs().isEmpty()
+        ? new ShardFanOut(ShardCoverage.of(command.fullName()))
+        : KeyedCommand.BY_KEYS;
+  }
+
+  /** The authenticator. */
+  public Authenticator authenticator() {
+    return authenticator;
+  }
+
+  /** The table. */
+  public CommandTable table() {
+    return table;
+  }
+
+  /** All entries, in table order. */
+  public List<BoundCommand> entries() {
+    List<BoundCommand> all = new ArrayList<>();
+    for (Command command : table.all()) {
+      all.add(entry(command));
+    }
+    return all;
+  }
+
+  /** The total number of calls of all commands. */
+  public long calls() {
+    return entries.values().stream().mapToLong(BoundCommand::calls).sum();
+  }
+
+  /** Sets all counters to zero. */
+  public void resetCounters() {
+    entries.values().forEach(BoundCommand::reset);
+  }
+
+  /** The value that a feature provides for this INFO field; 0 if none does. */
+  public long gauge(String field) {
+    return gauges.getOrDefault(field, () -> 0).getAsLong();
+  }
+
+  /** The additional CLIENT LIST and KILL filters, by keyword. */
+  public Map<String, ClientFilter> clientFilters() {
+    return clientFilters;
+  }
+
+  /** The first error from the gates of a stage; null if the request may proceed. */
+  @Nullable Reply rejection(Stage stage, Session session, ClientRequest request) {
+    for (RequestGate gate : gatesOf(stage)) {
+      Reply rejection = gate.rejection(session, request);
+      if (rejection != null) {
+        return rejection;
+      }
+    }
+    return null;
+  }
+
+  /** The first error from any gate for a queued request that EXEC is about to run. */
+  @Nullable Reply rejectionInExec(Session session, ClientRequest queued) {
+    for (Stage stage : Stage.values()) {
+      for (RequestGate gate : gatesOf(stage)) {
+        Reply rejection = gate.rejectionInExec(session, queued);
+        if (rejection != null) {
+          return rejection;
+        }
+      }
+    }
+    return null;
+  }
+
+  private RequestGate[] gatesOf(Stage stage) {
+    return stage == Stage.PERMISSIONS ? permissionGates : modeGates;
+  }
+
+  /** The command that these arguments name. */
+  Command command(byte[][] argv) {
+    Command command = table.find(argv);
+    if (command == null) {
+      throw new IllegalArgumentException("unknown command: " + Ascii.text(argv[0]));
+    }
+    return command;
+  }
+
+  BoundCommand entry(Command command) {
+    BoundCommand entry = entries.get(command);
+    if (entry == null) {
+      throw new IllegalStateException(command.fullName() + " belongs to another command table");
+    }
+    return entry;
+  }
+}

@@ -1,0 +1,193 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metrics.LatencyEvent;
+import io.flotilla.node.resp.Connection;
+import io.flotilla.node.session.CommandRegistry.BoundCommand;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Queue of a connection's requests that have no reply yet, or whose reply waits for earlier ones.
+ *
+ * <pre>
+ *   add ─▶ │ GET b · SET a ✓ · GET c · PING ✓ │ ─▶ socket       ✓ has its reply; GET c is pending
+ *                            ▲ push: after the last request that has its reply
+ * </pre>
+ *
+ * <p>Requests complete in any order and are removed from the head, so replies are written in
+ * request order. A push overtakes pending requests, which must not delay it, but never a completed
+ * one: a value that was read before a key changed must not reach the client after the invalidation.
+ */
+final class ReplyQueue {
+  /** A push, and the completed request after which it is written. */
+  private record Push(ClientRequest behind, Reply reply) {}
+
+  private final SessionContext context;
+  private final Connection connection;
+  private final ClientState client;
+  private final ReplyFlowControl flow;
+  private final ArrayDeque<ClientRequest> queue = new ArrayDeque<>();
+
+  /** In queue order. */
+  private final ArrayDeque<Push> pushes = new ArrayDeque<>(1);
+
+  private long pushBytes;
+
+  /** The {@code nanoTime} of the run of replies being written; 0 outside a run. */
+  private long runNanos;
+
+  ReplyQueue(
+      SessionContext context, Connection connection, ClientState client, ReplyFlowControl flow) {
+    this.context = context;
+    this.connection = connection;
+    this.client = client;
+    this.flow = flow;
+  }
+
+  boolean isEmpty() {
+    return queue.isEmpty();
+  }
+
+  /** Whether every earlier reply has been written. */
+  @SuppressWarnings("ReferenceEquality") // identity is intended
+  boolean isFirst(ClientRequest request) {
+    return queue.peekFirst() == request;
+  }
+
+  /** The size of the pushes that wait behind a reply. */
+  long pushBytes() {
+    return pushBytes;
+  }
+
+  /** The requests whose replies have not been written, in order. */
+  Iterable<ClientRequest> requests() {
+    return queue;
+  }
+
+  /** Appends a request. */
+  void add(ClientRequest request) {
+    queue.add(request);
+  }
+
+  /** Starts or ends a run of replies that share one clock read. */
+  void inRun(boolean value) {
+    runNanos = value ? context.nanoTime() : 0;
+  }
+
+  /** Writes the replies that are next in order. */
+  void drain() {
+    for (ClientRequest first = queue.peekFirst(); first != null; first = queue.peekFirst()) {
+      Reply reply = first.reply();
+      if (reply == null) {
+        return;
+      }
+      queue.pollFirst();
+      write(first, reply);
+      if (!pushes.isEmpty()) {
+        writePushesBehind(first);
+      }
+    }
+  }
+
+  private void write(ClientRequest request, Reply reply) {
+    if (!request.isSilent()) {
+      connection.reply(reply, client.protocol());
+    }
+    flow.written(request);
+    connection.releaseRequest(request.cost());
+    boolean failed = reply instanceof Reply.Error;
+    if (failed) {
+      context.counters().error(((Reply.Error) reply).code());
+    }
+    if (request.hasRun()) {
+      BoundCommand entry = request.entry();
+      long now = runNanos != 0 ? runNanos : context.nanoTime();
+      entry.recordCall(now - request.sinceNanos(), failed);
+      recordTime(request);
+    }
+  }
+
+  /** Reports an executed request to SLOWLOG and LATENCY. */
+  void recordTime(ClientRequest request) {
+    if (request.executionNanos() > 0) {
+      boolean fast = request.entry().command().has(CommandFlag.FAST);
+      context
+          .latency()
+          .record(
+              fast ? LatencyEvent.FAST_COMMAND : LatencyEvent.COMMAND, request.executionNanos());
+    }
+    if (isSlow(request) && !request.entry().command().has(CommandFlag.SKIP_SLOWLOG)) {
+      recordSlow(request, SecretRedaction.redacted(request));
+    }
+  }
+
+  /**
+   * A shard times a transaction as a whole, so it is logged as EXEC followed by each command's name
+   * and first argument.
+   */
+  void recordTransaction(ClientRequest exec, List<ClientRequest> commands) {
+    if (exec.executionNanos() == 0 || !isSlow(exec)) {
+      return;
+    }
+    Stream<byte[]> args =
+        commands.stream()
+            .filter(each -> each.entry().isShardCommand())
+            .flatMap(each -> Arrays.stream(each.arguments()).limit(2));
+    recordSlow(exec, Stream.concat(Arrays.stream(exec.arguments()), args).toArray(byte[][]::new));
+  }
+
+  private boolean isSlow(ClientRequest request) {
+    long limit = context.settings().slowLogMicros();
+    return limit >= 0 && request.executionNanos() / 1000 >= limit;
+  }
+
+  private void recordSlow(ClientRequest request, byte[][] shown) {
+    context
+        .slowLog()
+        .add(
+            context.wallMillis() / 1000,
+            request.executionNanos() / 1000,
+            shown,
+            connection.remote(),
+            Ascii.text(client.name()),
+            context.settings().slowLogLength());
+  }
+
+  /** Sends a push, ordered as the class comment describes. */
+  void push(Reply reply) {
+    for (Iterator<ClientRequest> last = queue.descendingIterator(); last.hasNext(); ) {
+      ClientRequest request = last.next();
+      if (request.hasStartedReply()) {
+        pushes.add(new Push(request, reply));
+        pushBytes += ReplySize.of(reply);
+        return;
+      }
+    }
+    connection.reply(reply, client.protocol());
+  }
+
+  @SuppressWarnings("ReferenceEquality") // identity is intended
+  private void writePushesBehind(ClientRequest request) {
+    for (Push next = pushes.peekFirst();
+        next != null && next.behind() == request;
+        next = pushes.peekFirst()) {
+      pushes.pollFirst();
+      pushBytes -= ReplySize.of(next.reply());
+      connection.reply(next.reply(), client.protocol());
+    }
+  }
+
+  /** Called when the connection has closed. */
+  void clear() {
+    queue.clear();
+    pushes.clear();
+    pushBytes = 0;
+  }
+}

@@ -1,0 +1,64 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.session.CommandRegistry.BoundCommand;
+import io.flotilla.node.shard.hooks.ScriptCallListener;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Reports the commands that scripts call to monitors, and counts them like any other command.
+ * Thread-safe.
+ */
+public final class ScriptCallReporter implements ScriptCallListener {
+  /**
+   * A script may occupy the thread that would send its lines. A monitor is disconnected if more
+   * than this would be queued.
+   */
+  private static final long MAX_WAITING_BYTES = 32 << 20;
+
+  /** Overhead of a queued line beyond its text. */
+  private static final int LINE_BYTES = 100;
+
+  private final SessionContext context;
+  private final AtomicLong waitingBytes = new AtomicLong();
+
+  public ScriptCallReporter(SessionContext context) {
+    this.context = context;
+  }
+
+  @Override
+  public void called(Command command, byte[][] argv, boolean failed) {
+    BoundCommand entry = context.registry().entry(command);
+    entry.recordNestedCall(failed);
+    if (entry.monitored() && !context.clients().monitors().isEmpty()) {
+      show(argv);
+    }
+  }
+
+  @Override
+  public void caught(Reply.Error error) {
+    context.counters().error(error.code());
+  }
+
+  private void show(byte[][] argv) {
+    long bytes = LINE_BYTES + Monitor.quotedBytes(argv);
+    Reply line = bytes > MAX_WAITING_BYTES ? null : Monitor.line(context.wallMillis(), "lua", argv);
+    for (Session monitor : context.clients().monitors()) {
+      if (line == null || waitingBytes.get() + bytes > MAX_WAITING_BYTES) {
+        context.clients().stopMonitor(monitor);
+        context.counters().outputLimitDisconnections.increment();
+        monitor.kill();
+      } else {
+        waitingBytes.addAndGet(bytes);
+        monitor
+            .connection()
+            .loop()
+            .execute(() -> {
+              waitingBytes.addAndGet(-bytes);
+              monitor.push(line);
+            });
+      }
+    }
+  }
+}

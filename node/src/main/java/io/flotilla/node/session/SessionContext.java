@@ -1,0 +1,243 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metrics.LatencyEvents;
+import io.flotilla.node.resp.Connection;
+import io.flotilla.node.resp.ConnectionHandler;
+import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.resp.RespServer;
+import io.flotilla.node.routing.Router;
+import io.flotilla.node.session.stats.RateMeter;
+import io.flotilla.node.session.stats.SessionCounters;
+import io.flotilla.node.session.stats.SlotLoad;
+import io.flotilla.node.session.stats.SlowLog;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * State shared by all sessions of a node, and the factory for sessions.
+ *
+ * <p>Thread-safe. Its parts are interfaces or counters; nothing here blocks.
+ */
+public final class SessionContext implements RespServer.Sessions {
+  /** Upper bound of the limit on all clients' unsent replies: a quarter of the heap. */
+  private static final long MAX_OUTPUT_BYTES = Runtime.getRuntime().maxMemory() / 4;
+
+  /** Lower bound of that limit, however full the heap is. */
+  private static final long MIN_OUTPUT_BYTES = MAX_OUTPUT_BYTES / 4;
+
+  /**
+   * Provides specific errors for commands that Flotilla does not support, instead of "unknown
+   * command".
+   */
+  public interface Unsupported {
+    /** The error, or null if there is no specific one for this command. */
+    @Nullable Reply of(byte[][] argv, boolean inTransaction);
+  }
+
+  private final CommandRegistry registry;
+  private final Router router;
+  private final LeaderHints hints;
+  private final ShardLookup shards;
+  private final Admission admission;
+  private final Unsupported unsupported;
+  private final RequestMemoryLimit requestMemory;
+  private final LongSupplier nanoTime;
+  private final LongSupplier wallMillis;
+  private final ClientRegistry clients = new ClientRegistry();
+  private final ClientMemory clientMemory = new ClientMemory(this);
+  private final SessionCounters counters = new SessionCounters();
+  private final SlowLog slowLog = new SlowLog();
+  private final SlotLoad slotLoad = new SlotLoad();
+  private final LatencyEvents latency;
+  private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
+  private final RateMeter commandRate = new RateMeter();
+  private final ReplyMemory replyMemory = new ReplyMemory(MAX_OUTPUT_BYTES);
+  private final PendingReplies pendingReplies = new PendingReplies(replyMemory);
+  private final AtomicInteger parked = new AtomicInteger();
+  private volatile LongSupplier readBytes = () -> MAX_OUTPUT_BYTES;
+  private volatile SessionSettings settings;
+
+  /**
+   * Creates the context.
+   *
+   * @param nanoTime {@code System::nanoTime}, except in tests
+   * @param wallMillis {@code System::currentTimeMillis}, except in tests
+   */
+  public SessionContext(
+      CommandRegistry registry,
+      Router router,
+      LeaderHints hints,
+      ShardLookup shards,
+      Admission admission,
+      Unsupported unsupported,
+      RequestMemoryLimit requestMemory,
+      SessionSettings settings,
+      LongSupplier nanoTime,
+      LongSupplier wallMillis) {
+    this.registry = registry;
+    this.router = router;
+    this.hints = hints;
+    this.shards = shards;
+    this.admission = admission;
+    this.unsupported = unsupported;
+    this.requestMemory = requestMemory;
+    this.settings = settings;
+    this.nanoTime = nanoTime;
+    this.wallMillis = wallMillis;
+    this.latency = new LatencyEvents(wallMillis);
+    replyMemory.limit(MAX_OUTPUT_BYTES, 2 * MAX_OUTPUT_BYTES);
+  }
+
+  @Override
+  public ConnectionHandler open(Connection connection) {
+    counters.connections.increment();
+    Session session = new Session(this, connection);
+    if (!clients.register(session, settings.maxClients())) {
+      counters.rejectedConnections.increment();
+      session.reject(ErrorReplies.TOO_MANY_CLIENTS);
+    }
+    return session;
+  }
+
+  /** The command registry. */
+  public CommandRegistry registry() {
+    return registry;
+  }
+
+  /** The slot router. */
+  public Router router() {
+    return router;
+  }
+
+  /** The connected clients. */
+  public ClientRegistry clients() {
+    return clients;
+  }
+
+  /** The session counters. */
+  public SessionCounters counters() {
+    return counters;
+  }
+
+  /**
+   * Samples the rates and updates the reply limit from the free memory. Call about once per second.
+   */
+  public void tick() {
+    commandRate.sample(registry.calls(), nanoTime());
+    counters().tick(nanoTime());
+    // Buffered replies have reduced the free memory, and must not lower their own limit.
+    long limit =
+        Math.clamp(
+            Math.min(readBytes.getAsLong(), MAX_OUTPUT_BYTES) + replyMemory.bytes() / 4,
+            MIN_OUTPUT_BYTES,
+            MAX_OUTPUT_BYTES);
+    replyMemory.limit(limit, Math.max(2 * limit, MAX_OUTPUT_BYTES));
+  }
+
+  /** Ties the limit on unsent replies to the total memory that one read on each shard may use. */
+  public void limitRepliesBy(LongSupplier bytes) {
+    readBytes = bytes;
+  }
+
+  /** The memory used by all clients' requests and unsent replies. */
+  public long clientBytes() {
+    return requestMemory().heldBytes() + replyMemory.bytes();
+  }
+
+  /** Commands per second, over the last few seconds. */
+  public long commandsPerSecond() {
+    return commandRate.perSecond();
+  }
+
+  /** The slow log. */
+  public SlowLog slowLog() {
+    return slowLog;
+  }
+
+  /** Per-slot request statistics. */
+  public SlotLoad slotLoad() {
+    return slotLoad;
+  }
+
+  /** The latency events. */
+  public LatencyEvents latency() {
+    return latency;
+  }
+
+  /** The memory tracker for requests. */
+  public RequestMemoryLimit requestMemory() {
+    return requestMemory;
+  }
+
+  /** The current settings. */
+  public SessionSettings settings() {
+    return settings;
+  }
+
+  /** Changes the settings. */
+  public synchronized void settings(UnaryOperator<SessionSettings> change) {
+    settings = change.apply(settings);
+    clientMemory.enforce();
+  }
+
+  /** Monotonic time. */
+  public long nanoTime() {
+    return nanoTime.getAsLong();
+  }
+
+  /** The wall clock, Unix milliseconds. */
+  public long wallMillis() {
+    return wallMillis.getAsLong();
+  }
+
+  Reply unsupported(byte[][] argv, boolean inTransaction, Reply otherwise) {
+    Reply known = unsupported.of(argv, inTransaction);
+    return known == null ? otherwise : known;
+  }
+
+  LeaderHints hints() {
+    return hints;
+  }
+
+  ShardLookup shards() {
+    return shards;
+  }
+
+  ClientMemory clientMemory() {
+    return clientMemory;
+  }
+
+  Admission admission() {
+    return admission;
+  }
+
+  CrossProtocolGuard crossProtocolGuard() {
+    return crossProtocolGuard;
+  }
+
+  /**
+   * The number of requests, across all sessions, currently waiting for their shard to have a ready
+   * leader.
+   */
+  public int parkedNow() {
+    return parked.get();
+  }
+
+  AtomicInteger parked() {
+    return parked;
+  }
+
+  /** The memory tracker for unsent replies. */
+  public ReplyMemory replyMemory() {
+    return replyMemory;
+  }
+
+  PendingReplies pendingReplies() {
+    return pendingReplies;
+  }
+}

@@ -1,0 +1,87 @@
+package io.flotilla.node.session.stats;
+
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
+
+/** Counters for all sessions since startup or CONFIG RESETSTAT. Thread-safe. */
+public final class SessionCounters {
+  /** Normal use never produces more distinct error codes than this; same limit as Redis. */
+  private static final int MAX_ERROR_CODES = 128;
+
+  public final LongAdder connections = new LongAdder();
+  public final LongAdder rejectedConnections = new LongAdder();
+  public final LongAdder commands = new LongAdder();
+  public final LongAdder errorReplies = new LongAdder();
+  public final LongAdder reads = new LongAdder();
+  public final LongAdder bytesIn = new LongAdder();
+  public final LongAdder bytesOut = new LongAdder();
+  public final LongAdder outputLimitDisconnections = new LongAdder();
+  public final LongAdder evictedClients = new LongAdder();
+
+  /** Commands that failed without effect and waited for their shard's leader. */
+  public final LongAdder parked = new LongAdder();
+
+  /** Parked commands that eventually got CLUSTERDOWN. */
+  public final LongAdder leaderWaitTimeouts = new LongAdder();
+
+  private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
+
+  private final RateMeter inRate = new RateMeter();
+  private final RateMeter outRate = new RateMeter();
+
+  public void tick(long nowNanos) {
+    inRate.sample(bytesIn.sum(), nowNanos);
+    outRate.sample(bytesOut.sum(), nowNanos);
+  }
+
+  /** Bytes received per second, over the last few seconds. */
+  public long bytesInPerSecond() {
+    return inRate.perSecond();
+  }
+
+  /** Bytes sent per second, over the last few seconds. */
+  public long bytesOutPerSecond() {
+    return outRate.perSecond();
+  }
+
+  public void error(String code) {
+    errorReplies.increment();
+    LongAdder counter = errors.get(code);
+    if (counter == null && errors.size() < MAX_ERROR_CODES) {
+      counter = errors.computeIfAbsent(code, key -> new LongAdder());
+    }
+    if (counter != null) {
+      counter.increment();
+    }
+  }
+
+  /** The number of error replies, by error code. */
+  public Map<String, Long> errors() {
+    Map<String, Long> counts = new TreeMap<>();
+    errors.forEach((code, counter) -> counts.put(code, counter.sum()));
+    return counts;
+  }
+
+  /** Sets all to zero. */
+  public void reset() {
+    for (LongAdder counter :
+        new LongAdder[] {
+          connections,
+          rejectedConnections,
+          commands,
+          errorReplies,
+          reads,
+          bytesIn,
+          bytesOut,
+          outputLimitDisconnections,
+          evictedClients,
+          parked,
+          leaderWaitTimeouts
+        }) {
+      counter.reset();
+    }
+    errors.clear();
+  }
+}

@@ -1,0 +1,94 @@
+package io.flotilla.node.shard;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.statemachine.log.LogEntry;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Replicates a command that is too large for one entry as a sequence of chunks, so that other
+ * clients' batches can interleave with them. The chunked command has no effect until an entry
+ * references it. Thread-safe.
+ */
+final class ChunkedCommandSender {
+  /** Maximum overhead of a chunk's entry beyond its content. */
+  private static final int ENVELOPE_BYTES = 64;
+
+  static final Failure LOST =
+      new Failure.NotReady("it changed while a large command was being replicated");
+
+  private final ShardReplica shard;
+  private final LocalShards node;
+
+  /**
+   * IDs need to be unique only within a term: chunks are discarded when it ends, and no other
+   * process leads in it.
+   */
+  private final AtomicLong ids = new AtomicLong();
+
+  ChunkedCommandSender(ShardReplica shard, LocalShards node) {
+    this.shard = shard;
+    this.node = node;
+  }
+
+  private int chunkBytes() {
+    return Math.min(ProposalSettings.CHUNK_BYTES, node.entryBytesMax() - ENVELOPE_BYTES);
+  }
+
+  /** Whether a command of this size is sent in chunks. */
+  boolean shouldChunk(int bytes) {
+    return bytes > chunkBytes() + ENVELOPE_BYTES
+        && bytes <= node.commandBytesMax
+        && shard.supportsChunking();
+  }
+
+  /** The size above which a command is rejected. */
+  int commandBytesMax() {
+    return Math.max(node.entryBytesMax(), shard.supportsChunking() ? node.commandBytesMax : 0);
+  }
+
+  /**
+   * Returns the chunked command's ID once all chunks are applied locally; fails with {@code
+   * ProposalException}.
+   */
+  CompletableFuture<Long> send(ByteString content) {
+    CompletableFuture<Long> sent = new CompletableFuture<>();
+    sendFrom(content, ids.incrementAndGet(), 0, sent);
+    return sent;
+  }
+
+  private void sendFrom(
+      ByteString rest, long chunkedId, int chunkIndex, CompletableFuture<Long> sent) {
+    ByteString chunk = rest.substring(0, Math.min(rest.size(), chunkBytes()));
+    var unused =
+        shard
+            .propose(timestamp -> new LogEntry.Chunk(timestamp, chunkedId, chunkIndex, chunk))
+            .whenComplete((position, failure) -> {
+              if (failure != null) {
+                sent.completeExceptionally(failure);
+              } else if (chunk.size() == rest.size()) {
+                sent.complete(chunkedId);
+              } else {
+                sendFrom(rest.substring(chunk.size()), chunkedId, chunkIndex + 1, sent);
+              }
+            });
+  }
+
+  /** Proposes a sealed internal entry as a chunked command. */
+  void propose(ControlProposal control) {
+    long term = shard.term();
+    var unused =
+        send(UnsafeByteOperations.unsafeWrap(control.entry()))
+            .thenCompose(
+                chunkedId -> shard.propose(timestamp -> new LogEntry.Unpack(timestamp, chunkedId)))
+            .whenComplete((position, failure) -> {
+              if (failure == null && position.term() == term) {
+                control.applied(position);
+              } else {
+                control.failed(new Failure.Unknown("the leader has changed"));
+              }
+            });
+  }
+}

@@ -1,0 +1,369 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.GroupTerm;
+import io.flotilla.node.consensus.ProposalException;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.hooks.EntryBudgets;
+import io.flotilla.node.shard.hooks.MemoryQuotas;
+import io.flotilla.node.shard.hooks.NoListeners;
+import io.flotilla.node.shard.hooks.ScriptCallListener;
+import io.flotilla.node.shard.hooks.Subscribers;
+import io.flotilla.node.shard.readindex.ReadIndexRequest;
+import io.flotilla.node.shard.readindex.ReadIndexResponse;
+import io.flotilla.node.shard.readindex.ReadIndexTransport;
+import io.flotilla.node.shard.readindex.ReplicaProgress;
+import io.flotilla.node.shard.readindex.TermCheckRequest;
+import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.log.BatchId;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Registry of the shards that have a replica on this node, plus their shared state: ReadIndex
+ * rounds, batch numbers, ticks, and the handling of frames from other nodes.
+ *
+ * <p>Wiring: create one per node; have the Raft host's state machine factory call {@link #open};
+ * have the peer mesh deliver frames to {@link #onTermCheck} and the related handlers; call {@link
+ * #start} once and {@link #close} at shutdown. Groups that are not shards (the metadata group)
+ * register with {@link #registerGroup}.
+ *
+ * <p>Thread-safe unless a method states otherwise. The <i>home</i> loop drives the rounds. Ideally
+ * it also serves the client connections (or some of them) and the peer sockets; an unpipelined read
+ * (P = 1) then needs no context switch outside the kernel.
+ */
+public final class LocalShards implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(LocalShards.class);
+
+  /** Interval between deadline checks; the resolution of all deadlines on the order of seconds. */
+  private static final long TICK_NANOS = 50_000_000;
+
+  final NodeId self;
+  final long incarnation;
+  final ConnectionLoop home;
+  final ReadIndexTransport peers;
+  final ProposalSettings settings;
+  final Clocks clocks;
+  final ProposalCounters counters = new ProposalCounters();
+  volatile Subscribers subscribers = NoListeners.INSTANCE;
+  volatile ClientCaches caches = NoListeners.INSTANCE;
+  volatile @Nullable ScriptCallListener scriptCallListener;
+  volatile boolean sweepsPaused;
+
+  volatile int commandBytesMax;
+  volatile Runnable slotsChanged = () -> {};
+  volatile MemoryQuotas memoryQuotas = MemoryQuotas.UNDIVIDED;
+  volatile EntryBudgets budgets = EntryBudgets.UNLIMITED;
+
+  private final ReadIndexCoordinator rounds;
+  private final ReplicaProgress progress;
+  private final AtomicLong batches = new AtomicLong();
+  private final AtomicLong requestNumbers = new AtomicLong();
+  private final ConcurrentMap<GroupId, ShardReplica> shards = new ConcurrentHashMap<>();
+
+  /**
+   * Every group that has a replica on this node, shard or not. The node responds to term checks for
+   * each.
+   */
+  private final ConcurrentMap<GroupId, ReadIndexCoordinator.Queue> queues =
+      new ConcurrentHashMap<>();
+
+  private final ConcurrentMap<GroupId, ShardLog> logs = new ConcurrentHashMap<>();
+  private volatile int peerMaxEntryBytes = Integer.MAX_VALUE;
+  private volatile boolean closed;
+
+  /**
+   * Creates an empty registry.
+   *
+   * @param incarnation identifies this process of the node; unique per process
+   * @param home the loop that drives the rounds
+   */
+  public LocalShards(
+      NodeId self,
+      long incarnation,
+      ConnectionLoop home,
+      ReadIndexTransport peers,
+      ProposalSettings settings,
+      Clocks clocks) {
+    this.self = self;
+    this.incarnation = incarnation;
+    this.home = home;
+    this.peers = peers;
+    this.settings = settings;
+    this.clocks = clocks;
+    this.progress = new ReplicaProgress(clocks.nanoTime());
+    this.rounds =
+        new ReadIndexCoordinator(self, incarnation, home, peers, settings, clocks, counters);
+  }
+
+  // ------------------------------------------------------------------------------ groups
+
+  /**
+   * Opens a shard's replica on its log. Called by the Raft host's state machine factory.
+   *
+   * @param checks receives the local results of CHECK entries, on the shard loop
+   */
+  public ShardReplica open(
+      ShardLog log, ShardLoop loop, CommandTable table, BiConsumer<GroupId, CheckResult> checks) {
+    GroupId group = log.group();
+    if (shards.containsKey(group)) {
+      remove(group); // The replica is being reopened; the old one still has pending requests.
+    }
+    long seed = group.uuid().getMostSignificantBits() * 31 + group.uuid().getLeastSignificantBits();
+    ShardReplica shard =
+        new ShardReplica(
+            this, log, loop, table, seed, check -> checks.accept(group, check), rounds);
+    shards.put(group, shard);
+    queues.put(group, shard.queue());
+    logs.put(group, log);
+    return shard;
+  }
+
+  /** Sets the event listeners for shards opened from now on. */
+  public void setListeners(Subscribers newSubscribers, ClientCaches newCaches) {
+    subscribers = newSubscribers;
+    caches = newCaches;
+  }
+
+  /** Sets the script call listener for shards opened from now on. */
+  public void setScriptCallListener(ScriptCallListener listener) {
+    scriptCallListener = listener;
+  }
+
+  /** Pauses or resumes active expiration by the leaders on this node. Used by DEBUG. */
+  public void setSweepsPaused(boolean paused) {
+    sweepsPaused = paused;
+  }
+
+  /** Sets the budgets that limit batches and reads. */
+  public void setBudgets(EntryBudgets newBudgets) {
+    budgets = newBudgets;
+  }
+
+  /** The total memory that one read on each shard may use. */
+  public long readBytes() {
+    return Meter.product(budgets.readBytes(), Math.max(1, shards.size()));
+  }
+
+  /** Sets the maximum command size. Commands too large for one entry are chunked. */
+  public void setMaxCommandBytes(int bytes) {
+    commandBytesMax = bytes;
+  }
+
+  /** Sets the listener that is called on a shard's loop when the shard's served slots change. */
+  public void onSlotsChanged(Runnable listener) {
+    slotsChanged = listener;
+  }
+
+  /** Sets the source of each shard's memory quota. */
+  public void setMemoryQuotas(MemoryQuotas quotas) {
+    memoryQuotas = quotas;
+  }
+
+  /**
+   * Registers a non-shard group for ReadIndex rounds: this node responds to its term checks and may
+   * start rounds for it.
+   */
+  public void registerGroup(ShardLog log) {
+    queues.put(log.group(), new ReadIndexCoordinator.Queue(log, null, settings));
+    logs.put(log.group(), log);
+  }
+
+  /** Removes this group's replica. */
+  public void remove(GroupId group) {
+    queues.remove(group);
+    logs.remove(group);
+    progress.remove(group);
+    ShardReplica shard = shards.remove(group);
+    if (shard != null) {
+      shard.close();
+    }
+  }
+
+  /**
+   * Limits the entry size of all shards to what the other nodes accept. An entry too large for a
+   * follower's log would never be committed there and would block all later entries.
+   */
+  public void peerMaxEntryBytes(int bytes) {
+    int own = settings.entryBytesMax();
+    if (bytes < own && bytes != peerMaxEntryBytes) {
+      log.warn(
+          "max entry size differs between nodes, using the smallest: peerBytes={}"
+              + " localBytes={}. Set write.max-command-mebibytes to the same value on all nodes",
+          bytes,
+          own);
+    }
+    peerMaxEntryBytes = bytes;
+  }
+
+  /** The maximum entry size: the smallest limit among the nodes' logs. */
+  int entryBytesMax() {
+    return Math.min(settings.entryBytesMax(), peerMaxEntryBytes);
+  }
+
+  /** The shard with this group ID; null if this node has no replica of it. */
+  public @Nullable ShardReplica shard(GroupId group) {
+    return shards.get(group);
+  }
+
+  /** All shards that have a replica here. */
+  public Collection<ShardReplica> shards() {
+    return Collections.unmodifiableCollection(shards.values());
+  }
+
+  /** Apply progress of the local replicas and their peers. */
+  public ReplicaProgress progress() {
+    return progress;
+  }
+
+  /** Counters for all local shards. */
+  public ProposalCounters counters() {
+    return counters;
+  }
+
+  BatchId nextBatchId() {
+    return new BatchId(self, incarnation, batches.incrementAndGet());
+  }
+
+  long nextRequestNumber() {
+    return requestNumbers.incrementAndGet();
+  }
+
+  /**
+   * Returns a read index for the group, confirmed by a round after this call. A replica that has
+   * applied it has everything that was acknowledged before the call. Fails with {@link
+   * ProposalException} if this node is not the leader or cannot confirm its leadership. Completes
+   * on the home loop.
+   */
+  public CompletableFuture<Long> confirmedIndex(GroupId group) {
+    CompletableFuture<Long> index = new CompletableFuture<>();
+    onHome(() -> requestReadIndex(group, response -> complete(index, response)));
+    return index;
+  }
+
+  void complete(CompletableFuture<Long> index, long response) {
+    if (response == ReadIndexResponse.REJECTED) {
+      index.completeExceptionally(
+          new ProposalException(
+              "read index not confirmed", new Failure.Unconfirmed("this node is not the leader")));
+    } else {
+      index.complete(response);
+    }
+  }
+
+  private void requestReadIndex(GroupId group, LongConsumer callback) {
+    ReadIndexCoordinator.Queue queue = queues.get(group);
+    if (queue == null) {
+      callback.accept(ReadIndexResponse.REJECTED);
+    } else {
+      rounds.requestReadIndex(queue, callback);
+    }
+  }
+
+  // ------------------------------------------------------------------------------ frames
+
+  /**
+   * Handles another node's term check: returns the terms of the requested groups that this node
+   * hosts.
+   */
+  public TermCheckResponse onTermCheck(TermCheckRequest request) {
+    counters.frameHandled();
+    List<GroupTerm> terms = new ArrayList<>(request.groups().size());
+    for (GroupTerm requested : request.groups()) {
+      ShardLog log = logs.get(requested.group());
+      if (log != null) {
+        terms.add(new GroupTerm(requested.group(), log.currentTerm()));
+      }
+    }
+    return new TermCheckResponse(request.incarnation(), request.round(), terms);
+  }
+
+  /** Handles the response to one of this node's term checks. */
+  public void onTermCheckResponse(NodeId from, TermCheckResponse response) {
+    onHome(() -> rounds.onResponse(from, response));
+  }
+
+  /**
+   * Handles a read index request from another node's replica. The response is sent later, on the
+   * home loop.
+   */
+  public void onReadIndexRequest(ReadIndexRequest request, ReadIndexResponder responder) {
+    onHome(() ->
+        requestReadIndex(
+            request.group(),
+            index ->
+                responder.respond(
+                    new ReadIndexResponse(request.incarnation(), request.number(), index))));
+  }
+
+  /** Callback that sends a {@link ReadIndexResponse}. */
+  public interface ReadIndexResponder {
+    void respond(ReadIndexResponse response);
+  }
+
+  /** Handles the response to a local replica's read index request. */
+  public void onReadIndexResponse(ReadIndexResponse response) {
+    if (response.incarnation() == incarnation) {
+      onHome(() -> shards.values().forEach(shard -> shard.onReadIndexResponse(response)));
+    }
+  }
+
+  private void onHome(Runnable task) {
+    if (home.isOnLoop()) {
+      task.run();
+    } else {
+      home.execute(task);
+    }
+  }
+
+  // ------------------------------------------------------------------------------ lifecycle
+
+  /** Starts the periodic deadline checks and sweeps. */
+  public void start() {
+    home.schedule(this::tick, TICK_NANOS);
+  }
+
+  private void tick() {
+    if (closed) {
+      return;
+    }
+    long now = clocks.nanoTime().getAsLong();
+    for (ShardReplica shard : shards.values()) {
+      shard.tick(now);
+    }
+    progress.tick(now);
+    home.schedule(this::tick, TICK_NANOS);
+  }
+
+  /**
+   * Fails all pending requests: as definitely not applied if they never reached a log, otherwise
+   * with an unknown outcome.
+   */
+  @Override
+  public void close() {
+    closed = true;
+    for (GroupId group : List.copyOf(shards.keySet())) {
+      remove(group);
+    }
+  }
+}

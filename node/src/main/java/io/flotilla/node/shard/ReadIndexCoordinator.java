@@ -1,0 +1,292 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.readindex.ReadIndexResponse;
+import io.flotilla.node.shard.readindex.ReadIndexRounds;
+import io.flotilla.node.shard.readindex.ReadIndexTransport;
+import io.flotilla.node.shard.readindex.ReadPoint;
+import io.flotilla.node.shard.readindex.TermCheckRequest;
+import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Drives this node's {@link ReadIndexRounds}: queues reads and read index requests, starts rounds,
+ * and dispatches the results.
+ *
+ * <p>A round starts from a task posted to the home loop, so that it covers one pass over all ready
+ * sockets, and only for waiting groups that have no round in flight. If several connections are
+ * busy, it lingers according to {@link LingerPolicy}: a round's frames cost each node about 20 to
+ * 30 µs of CPU, regardless of the number of reads.
+ *
+ * <p>Confined to the home loop.
+ */
+final class ReadIndexCoordinator implements ReadIndexRounds.Driver {
+  /** Tick interval for in-flight rounds; well below the resend interval. */
+  private static final long TICK_NANOS = 10_000_000;
+
+  private final ConnectionLoop home;
+  private final ReadIndexTransport peers;
+  private final LongSupplier nanoTime;
+  private final ProposalCounters counters;
+  private final ReadIndexRounds rounds;
+  private final LingerPolicy linger;
+  private final List<Queue> waiting = new ArrayList<>();
+  private final List<Queue> open = new ArrayList<>();
+  private boolean beginPosted;
+  private boolean timerArmed;
+  private boolean ticking;
+
+  ReadIndexCoordinator(
+      NodeId self,
+      long incarnation,
+      ConnectionLoop home,
+      ReadIndexTransport peers,
+      ProposalSettings settings,
+      Clocks clocks,
+      ProposalCounters counters) {
+    this.home = home;
+    this.peers = peers;
+    this.nanoTime = clocks.nanoTime();
+    this.counters = counters;
+    this.rounds =
+        new ReadIndexRounds(
+            self,
+            incarnation,
+            settings.roundDeadlineNanos(),
+            settings.roundResendNanos(),
+            ReadPoint::take,
+            this);
+    this.linger = new LingerPolicy(settings.readLingerNanos(), nanoTime.getAsLong());
+  }
+
+  /** A round as {@link LingerPolicy} sees it: complete when all of its groups are. */
+  private static final class StartedRound {
+    long startNanos;
+    int lingerToken;
+    int pendingGroups;
+  }
+
+  /**
+   * One group's requests: those waiting for its next round and those covered by its in-flight
+   * round.
+   */
+  static final class Queue {
+    private final ShardLog log;
+    private final @Nullable ShardReader reader;
+    private final long readDeadlineNanos;
+    private List<BatchSlice> slices = new ArrayList<>(2);
+    private List<LongConsumer> callbacks = new ArrayList<>(2);
+    private List<BatchSlice> inFlightSlices = List.of();
+    private List<LongConsumer> inFlightCallbacks = List.of();
+    private boolean isWaiting;
+    private boolean isOpen;
+    private StartedRound started = new StartedRound();
+
+    /**
+     * Creates an empty queue.
+     *
+     * @param reader runs the confirmed reads; null for a group that only serves read index requests
+     */
+    Queue(ShardLog log, @Nullable ShardReader reader, ProposalSettings settings) {
+      this.log = log;
+      this.reader = reader;
+      this.readDeadlineNanos = settings.readDeadlineNanos();
+    }
+
+    /** Moves the waiting requests into a round. That round must not confirm later arrivals. */
+    private void open(StartedRound round) {
+      started = round;
+      isWaiting = false;
+      isOpen = true;
+      if (!slices.isEmpty()) {
+        inFlightSlices = slices;
+        slices = new ArrayList<>(2);
+      }
+      if (!callbacks.isEmpty()) {
+        inFlightCallbacks = callbacks;
+        callbacks = new ArrayList<>(2);
+      }
+    }
+  }
+
+  /** Queues reads that run once a read index is confirmed. */
+  void read(Queue queue, BatchSlice slice) {
+    for (int i = 0; i < slice.count; i++) {
+      ShardStrand strand = slice.requests[i].strand;
+      if (strand != null) {
+        linger.join(strand.inReads);
+      }
+    }
+    linger.recordActivity(nanoTime.getAsLong());
+    ReadBatch.merge(queue.slices, slice);
+    enqueue(queue);
+  }
+
+  /** Records that replies to confirmed reads have just been written. */
+  void served() {
+    linger.recordActivity(nanoTime.getAsLong());
+  }
+
+  /**
+   * Requests a confirmed read index. On failure the callback receives {@link
+   * ReadIndexResponse#REJECTED}.
+   */
+  void requestReadIndex(Queue queue, LongConsumer callback) {
+    queue.callbacks.add(callback);
+    enqueue(queue);
+  }
+
+  private void enqueue(Queue queue) {
+    if (!queue.isWaiting) {
+      queue.isWaiting = true;
+      waiting.add(queue);
+    }
+    if (!queue.isOpen) {
+      postBegin();
+    }
+  }
+
+  private void postBegin() {
+    if (!beginPosted) {
+      beginPosted = true;
+      home.execute(this::maybeBegin);
+    }
+  }
+
+  private void maybeBegin() {
+    beginPosted = false;
+    List<ShardLog> logs = null;
+    StartedRound started = new StartedRound();
+    long now = nanoTime.getAsLong();
+    for (int i = 0; i < waiting.size(); ) {
+      Queue queue = waiting.get(i);
+      if (queue.isOpen) {
+        i++;
+        continue;
+      }
+      if (logs == null) {
+        long wait = linger.waitNanos(now);
+        if (wait > 0) {
+          armTimer(wait);
+          return;
+        }
+        logs = new ArrayList<>(waiting.size());
+      }
+      waiting.remove(i);
+      queue.open(started);
+      open.add(queue);
+      logs.add(queue.log);
+    }
+    if (logs == null) {
+      return;
+    }
+    started.startNanos = now;
+    started.lingerToken = linger.sent();
+    started.pendingGroups = logs.size();
+    counters.round();
+    rounds.begin(logs, now);
+    peers.flush();
+    if (rounds.hasPending() && !ticking) {
+      ticking = true;
+      home.schedule(this::tick, TICK_NANOS);
+    }
+  }
+
+  private void armTimer(long waitNanos) {
+    if (!timerArmed) {
+      timerArmed = true;
+      home.schedule(
+          () -> {
+            timerArmed = false;
+            maybeBegin();
+          },
+          waitNanos);
+    }
+  }
+
+  private void tick() {
+    ticking = false;
+    rounds.tick(nanoTime.getAsLong());
+    peers.flush();
+    if (rounds.hasPending()) {
+      ticking = true;
+      home.schedule(this::tick, TICK_NANOS);
+    }
+  }
+
+  /** Handles a peer's response. */
+  void onResponse(NodeId from, TermCheckResponse response) {
+    rounds.onResponse(from, response);
+  }
+
+  // ------------------------------------------------------------------------------ outcomes
+
+  @Override
+  public void send(NodeId to, TermCheckRequest frame) {
+    counters.frameSent();
+    peers.sendTermCheck(to, frame);
+  }
+
+  @Override
+  public void confirmed(ShardLog log, long term, long readIndex) {
+    Queue queue = close(log);
+    List<BatchSlice> slices = queue.inFlightSlices;
+    List<LongConsumer> callbacks = queue.inFlightCallbacks;
+    queue.inFlightSlices = List.of();
+    queue.inFlightCallbacks = List.of();
+    long now = nanoTime.getAsLong();
+    counters.readIndexTime().record(now - queue.started.startNanos);
+    if (!slices.isEmpty() && queue.reader != null) {
+      ReadBatch batch = new ReadBatch(slices, readIndex, now + queue.readDeadlineNanos, true);
+      counters.confirmed(batch.count());
+      queue.reader.read(batch);
+    }
+    for (LongConsumer callback : callbacks) {
+      callback.accept(readIndex);
+    }
+  }
+
+  @Override
+  public void failed(ShardLog log, Failure cause) {
+    Queue queue = close(log);
+    List<BatchSlice> slices = queue.inFlightSlices;
+    List<LongConsumer> callbacks = queue.inFlightCallbacks;
+    queue.inFlightSlices = List.of();
+    queue.inFlightCallbacks = List.of();
+    for (BatchSlice slice : slices) {
+      counters.unconfirmed(slice.count);
+      slice.setOutcome(cause);
+      slice.deliver();
+    }
+    for (LongConsumer callback : callbacks) {
+      callback.accept(ReadIndexResponse.REJECTED);
+    }
+  }
+
+  /** Ends the group's round. Requests that arrived meanwhile may start the next one. */
+  private Queue close(ShardLog log) {
+    for (int i = 0; i < open.size(); i++) {
+      Queue queue = open.get(i);
+      if (queue.log.equals(log)) {
+        open.remove(i);
+        queue.isOpen = false;
+        if (--queue.started.pendingGroups == 0) {
+          linger.completed(queue.started.lingerToken, nanoTime.getAsLong());
+        }
+        if (queue.isWaiting) {
+          postBegin();
+        }
+        return queue;
+      }
+    }
+    throw new AssertionError("no round in flight for group " + log.group());
+  }
+}

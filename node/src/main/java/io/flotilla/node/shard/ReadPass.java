@@ -1,0 +1,134 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs reads in one pass of the shard loop until they have used up a budget of reply bytes or work.
+ * A read that starts gets its full limits, regardless of what earlier reads used. Quick reads, such
+ * as GET, have a separate budget, so they do not wait for slow ones. Confined to the shard loop.
+ */
+final class ReadPass {
+  /** The reply bytes after which no further read starts. */
+  private static final long MAX_BYTES = 4 << 20;
+
+  /** The work after which no further read starts: about 10 ms. */
+  private static final long MAX_STEPS = 1_000_000;
+
+  /** The largest reply for {@link ReplyCapacity#SMALL}. */
+  private static final long SMALL_BYTES = 16 << 10;
+
+  private static final Reply DISCONNECTED = Reply.error("ERR the client has disconnected");
+
+  private final ShardReplica shard;
+  private final ShardMachine machine;
+  private final LocalShards node;
+  private final SplittableRandom random = new SplittableRandom();
+
+  private long limitBytes;
+  private final Budget quick = new Budget();
+  private final Budget slow = new Budget();
+
+  // Usage of the last read, or of all reads of a transaction so far.
+  private long itemBytes;
+  private long itemSteps;
+
+  private static final class Budget {
+    long bytes;
+    long steps;
+
+    void renew() {
+      bytes = 0;
+      steps = 0;
+    }
+
+    boolean isSpent() {
+      return bytes >= MAX_BYTES || steps >= MAX_STEPS;
+    }
+  }
+
+  ReadPass(ShardReplica shard, ShardMachine machine, LocalShards node) {
+    this.shard = shard;
+    this.machine = machine;
+    this.node = node;
+  }
+
+  /**
+   * Starts a pass.
+   *
+   * @param renewsSlow false to carry over the slow reads' remaining budget from earlier passes
+   */
+  void begin(boolean renewsSlow) {
+    shard.events.begin(true);
+    limitBytes = node.budgets.readBytes();
+    machine.limitReads(limitBytes);
+    quick.renew();
+    if (renewsSlow) {
+      slow.renew();
+    }
+  }
+
+  boolean isExhausted() {
+    return quick.isSpent() || slow.isSpent();
+  }
+
+  private Budget budgetOf(Request request) {
+    return request.mayBeSlow() ? slow : quick;
+  }
+
+  /**
+   * Runs a read if it is allowed to run now.
+   *
+   * @return its reply; {@link Reply#DEFERRED} if the pass's budget is exhausted or there is no
+   *     capacity for the reply; null if it must wait for the replicated clock
+   */
+  @Nullable Reply read(Request request, long nowMillis) {
+    ReplyCapacity capacity = request.replyCapacity();
+    if (capacity == ReplyCapacity.CLOSED) {
+      return DISCONNECTED;
+    }
+    if (request.continuesTransaction()) {
+      if (itemBytes > limitBytes) {
+        return Meter.replyTooLarge(limitBytes);
+      }
+      return itemSteps > machine.maxSteps()
+          ? Meter.tooMuchWork(machine.maxSteps())
+          : run(request, nowMillis, ReplyCapacity.ANY);
+    }
+    if (budgetOf(request).isSpent() || !request.fits(capacity)) {
+      return Reply.DEFERRED;
+    }
+    itemBytes = 0;
+    itemSteps = 0;
+    return run(request, nowMillis, capacity);
+  }
+
+  private @Nullable Reply run(Request request, long nowMillis, ReplyCapacity capacity) {
+    machine.trackAccess(request.usesKeys());
+    Reply reply =
+        machine.read(
+            request.command(), request.argv(), request.caller, nowMillis, random.nextLong());
+    long replyBytes = machine.lastReadBytes();
+    Budget budget = budgetOf(request);
+    budget.bytes += replyBytes;
+    budget.steps += machine.lastReadSteps();
+    if (reply != null && capacity == ReplyCapacity.SMALL && replyBytes > SMALL_BYTES) {
+      // The size is known only after running it. A lower limit would not work: a script could catch
+      // the error.
+      request.hasLargeReply = true;
+      shard.onReadFinished(request, null);
+      return Reply.DEFERRED;
+    }
+    shard.onReadFinished(request, reply);
+    if (reply != null) {
+      itemBytes += replyBytes;
+      itemSteps += machine.lastReadSteps();
+      request.onReplyBuilt(replyBytes);
+    }
+    return reply;
+  }
+}

@@ -1,0 +1,341 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.apply.CostEstimate;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One command or transaction submitted to a shard.
+ *
+ * <p>The session subclasses it with the state needed to put the reply in order, so a command costs
+ * one object and no future or lambda. Exactly one of {@link #onReply} and {@link #failed} is
+ * called, once, on the connection's loop; {@code ConnectionListener.onRequestsCompleted} follows
+ * the last of a run of such calls.
+ */
+public abstract class Request {
+  /** The kind of access that a request needs. */
+  public enum Kind {
+    /** Linearizable read on the leader. */
+    READ,
+    /** Linearizable read on any replica, which requests a read index from the leader. */
+    REPLICA_READ,
+    /** Read of this replica's current state, as in Redis after READONLY; may be stale. */
+    STALE_READ,
+    /** Write, which goes through the log. */
+    WRITE
+  }
+
+  /**
+   * Memory overhead of a pending request beyond its argument bytes: objects, array headers and its
+   * reply.
+   */
+  private static final int OVERHEAD_BYTES = 200;
+
+  /** Maximum encoding overhead in an entry, per item and per argument. */
+  private static final int ITEM_BYTES = 10;
+
+  private static final int ARGUMENT_BYTES = 5;
+
+  /**
+   * Cap on the bytes that one request counts toward a shard's queue; the node's request memory
+   * limit bounds larger ones.
+   */
+  private static final int MAX_QUEUED_BYTES = 8 << 20;
+
+  /** Larger reads are not logged. */
+  private static final int MAX_LOGGED_READ_BYTES = 64 * 1024;
+
+  final Kind kind;
+  final Permissions caller;
+  private final @Nullable Command command;
+  private final byte[][] argv;
+  private @Nullable BatchItem logged;
+
+  /** Upper bound on its size in the log. */
+  int logBytes;
+
+  /** The ID under which it was replicated in chunks; 0 if it was not. */
+  long chunkedId;
+
+  /** Approximate memory held while it is pending. */
+  final int bytes;
+
+  /** The strand that accepted it. */
+  @Nullable ShardStrand strand;
+
+  /** The next request in the strand's queue. */
+  @Nullable Request next;
+
+  /**
+   * The state machine's name for its client while the client is blocked. Accessed on the shard
+   * loop.
+   */
+  Waiter.@Nullable Name waiter;
+
+  /** Whether its client should stop blocking. */
+  volatile boolean withdrawn;
+
+  /** Its timeout reply, set once an entry has woken and then deferred it. */
+  volatile @Nullable Reply timeoutReply;
+
+  /** Whether its reply turned out to be too large for {@link ReplyCapacity#SMALL}. */
+  boolean hasLargeReply;
+
+  /** Whether it went into a write batch rather than a ReadIndex round. */
+  boolean inWriteBatch;
+
+  /**
+   * Whether it may occupy the state machine for a long time: any transaction, and any command that
+   * is not quick or has many arguments.
+   */
+  private final boolean mayBeSlow;
+
+  /** Whether it is a read followed by a write from the same connection in the same batch. */
+  boolean precedesWrite;
+
+  /** Whether it is a read that its batch writes to the log. */
+  boolean isLoggedRead;
+
+  /** Its execution time in the state machine. Set on the shard loop, before the reply. */
+  long executionNanos;
+
+  /**
+   * Creates a request for one command.
+   *
+   * @param command the command named by the arguments; must be read-only if the kind is a read
+   * @param argv its name and arguments; not copied, so it must never be modified afterward
+   */
+  protected Request(Kind kind, Command command, byte[][] argv) {
+    this(kind, command, argv, Permissions.ALL);
+  }
+
+  /** Creates a request for a script whose caller has restricted permissions. */
+  protected Request(Kind kind, Command command, byte[][] argv, Permissions caller) {
+    this.caller = caller;
+    this.kind = kind;
+    this.command = command;
+    this.argv = argv;
+    this.logged = kind == Kind.WRITE ? new BatchItem.Single(argv, false, caller) : null;
+    this.mayBeSlow = command.mayBeSlow(argv.length);
+    this.logBytes = ITEM_BYTES + sizeOf(argv) + sizeOf(caller);
+    this.bytes = Math.min(OVERHEAD_BYTES + logBytes, MAX_QUEUED_BYTES);
+  }
+
+  /**
+   * Creates a request for a transaction, whose commands are all applied at one log position or not
+   * at all.
+   */
+  protected Request(BatchItem.Transaction transaction) {
+    this.kind = Kind.WRITE;
+    this.command = null;
+    this.argv = new byte[0][];
+    this.mayBeSlow = true;
+    this.logged = transaction;
+    this.caller = transaction.caller();
+    int size = ITEM_BYTES + sizeOf(caller);
+    for (BatchItem.Watched watched : transaction.watched()) {
+      size += watched.key().length + ARGUMENT_BYTES + ITEM_BYTES;
+    }
+    for (byte[][] each : transaction.commands()) {
+      size += ITEM_BYTES + sizeOf(each);
+    }
+    this.logBytes = size;
+    this.bytes =
+        (int)
+            Math.min(
+                OVERHEAD_BYTES * (1L + transaction.commands().size()) + size, MAX_QUEUED_BYTES);
+  }
+
+  private static int sizeOf(Permissions caller) {
+    return caller.allowsAll() ? 0 : ITEM_BYTES + caller.text().length();
+  }
+
+  private static int sizeOf(byte[][] argv) {
+    int size = 0;
+    for (byte[] argument : argv) {
+      size += argument.length + ARGUMENT_BYTES;
+    }
+    return size;
+  }
+
+  /**
+   * Records in the log entry that memory was over the limit when this script was proposed. Call
+   * before submitting.
+   */
+  protected final void overLimit() {
+    logged = new BatchItem.Single(argv, true, caller);
+  }
+
+  /** Upper bound on its size in its batch's entry. */
+  final int entryBytes() {
+    return chunkedId == 0 && (logged != null || mayLogRead()) ? logBytes : 2 * ITEM_BYTES;
+  }
+
+  /**
+   * Whether it is a read that can be expensive and returns the same reply when logged. A read
+   * followed by a write from the same connection can only be deferred together with that write, and
+   * thus by all replicas.
+   */
+  final boolean mayLogRead() {
+    return logged == null
+        && mayBeSlow
+        && logBytes <= MAX_LOGGED_READ_BYTES
+        && (command().has(CommandFlag.READONLY) || command().runsScript())
+        && !command().fullName().startsWith("object|");
+  }
+
+  /** Whether the leader estimates its cost first, below feature level 3. */
+  final boolean mayAmplify() {
+    return logged != null && (command == null || CostEstimate.mayAmplify(command, argv));
+  }
+
+  /** The strand that accepted it. */
+  final ShardStrand strand() {
+    if (strand == null) {
+      throw new IllegalStateException("request was not submitted to a strand");
+    }
+    return strand;
+  }
+
+  /** Whether a follower may serve it. */
+  public final boolean readsReplica() {
+    return kind == Kind.REPLICA_READ || kind == Kind.STALE_READ;
+  }
+
+  /**
+   * Sets the arguments to use if it is resubmitted: a client that was blocked must request what
+   * arrived since it first blocked.
+   */
+  final void setRetryArgs(byte[][] retryArgv) {
+    logged = new BatchItem.Single(retryArgv, false, caller);
+    logBytes = ITEM_BYTES + sizeOf(retryArgv) + sizeOf(caller);
+  }
+
+  /**
+   * The reply to a withdrawn command that must not run; null if it may run. A command that has not
+   * blocked yet still consumes available data, unless its connection has closed.
+   */
+  final @Nullable Reply replyIfAbandoned() {
+    if (!withdrawn) {
+      return null;
+    }
+    Reply reply = timeoutReply;
+    return reply == null && replyCapacity() == ReplyCapacity.CLOSED ? Reply.NIL_ARRAY : reply;
+  }
+
+  final boolean mayBeSlow() {
+    return mayBeSlow;
+  }
+
+  /**
+   * Its execution time in the state machine in nanoseconds, excluding any waiting; 0 for requests
+   * that cannot be slow.
+   */
+  protected final long executionTimeNanos() {
+    return executionNanos;
+  }
+
+  /** Called with the state machine's reply, which may be an error reply. */
+  protected abstract void onReply(Reply reply);
+
+  /** Called if the state machine produced no reply. */
+  protected abstract void failed(Failure failure);
+
+  /** The capacity currently available for its reply. May be called from any thread. */
+  protected ReplyCapacity replyCapacity() {
+    return ReplyCapacity.ANY;
+  }
+
+  /** Whether it may run with this capacity, given what is known about the size of its reply. */
+  public final boolean fits(ReplyCapacity capacity) {
+    return capacity != ReplyCapacity.NONE && !(capacity == ReplyCapacity.SMALL && hasLargeReply);
+  }
+
+  /**
+   * Like {@code ConnectionListener.whenDrained}, for a task that continues with this request: does
+   * not wait for replies that are queued behind this one. Called on the connection's loop.
+   */
+  protected void whenCapacityAvailable(Runnable task) {
+    task.run();
+  }
+
+  /**
+   * Called when a read has produced a reply of this size. Runs on the shard loop, before the reply
+   * is delivered.
+   */
+  protected void onReplyBuilt(long replyBytes) {}
+
+  /** Whether this read must see the same state as the previous one, and shares its limits. */
+  protected boolean continuesTransaction() {
+    return false;
+  }
+
+  /** Its client's ID. Called on the shard loop. */
+  protected long clientId() {
+    return ClientCaches.NO_CLIENT;
+  }
+
+  /** Whether it counts as an access to its keys. Called on the shard loop. */
+  protected boolean usesKeys() {
+    return true;
+  }
+
+  /**
+   * Whether its client caches what it reads until it gets an invalidation. Called on the shard
+   * loop.
+   */
+  protected boolean isCached() {
+    return false;
+  }
+
+  /**
+   * Called on the shard loop once its reply exists. Later pushes to its client must follow that
+   * reply.
+   */
+  protected void orderPushesAfterReply() {}
+
+  /**
+   * Reports the calls of its scripts that its client's ACL denied. Runs on the shard loop, before
+   * the reply is delivered.
+   */
+  protected void denied(List<Denial> denials) {}
+
+  /** Whether it is written to the log. A read that piggybacks on a batch is not. */
+  final boolean isLogged() {
+    return logged != null || isLoggedRead;
+  }
+
+  /** The request's batch item. A read's item exists only on the leader. */
+  final BatchItem item() {
+    if (isLoggedRead) {
+      return new BatchItem.Single(argv, false, caller);
+    }
+    return chunkedId != 0 ? new BatchItem.Chunked(chunkedId) : unpackedItem();
+  }
+
+  /** The request's batch item as if it had not been chunked. */
+  final BatchItem unpackedItem() {
+    return logged != null ? logged : new BatchItem.LocalRead(command(), argv, caller);
+  }
+
+  final Command command() {
+    if (command == null) {
+      throw new IllegalStateException("a transaction has no single command");
+    }
+    return command;
+  }
+
+  final byte[][] argv() {
+    return argv;
+  }
+}

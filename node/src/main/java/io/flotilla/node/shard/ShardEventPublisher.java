@@ -1,0 +1,342 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.ClientCaches.KeyUse;
+import io.flotilla.node.shard.hooks.ClientCaches.Use;
+import io.flotilla.node.shard.hooks.ScriptCallListener;
+import io.flotilla.node.shard.hooks.Subscribers;
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.apply.MachineObserver;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes a replica's state machine events to subscribers and client-side caches, command by
+ * command.
+ *
+ * <p><b>Source.</b> Keyspace notifications and messages from scripts are published by the node that
+ * proposed the entry, so each is published once. Caches are notified of every entry, because a
+ * client may have read from a follower or a former leader.
+ *
+ * <p><b>Order.</b> Events are sent before the entry's replies, so anything a client does after its
+ * reply is ordered after the events. On its own connection the originating client must see the
+ * reply first, and no reader may receive an invalidation before an older reply. A request is
+ * therefore marked with {@link Request#orderPushesAfterReply} before anything is published, and its
+ * connection holds pushes back until the reply.
+ *
+ * <p>Without listeners, a command costs a few flag checks. Confined to the shard loop.
+ */
+final class ShardEventPublisher implements MachineObserver {
+  /**
+   * Limit per request, since a script may catch denials in a loop. Equals the default length of ACL
+   * LOG.
+   */
+  private static final int MAX_DENIALS = 128;
+
+  /**
+   * Memory limit for a script's buffered keyspace notifications, and separately for its key
+   * accesses.
+   */
+  private static final long MAX_SCRIPT_EVENT_BYTES = 16 << 20;
+
+  /** Memory overhead of one event or key access, beyond its key. */
+  private static final int EVENT_OVERHEAD_BYTES = 48;
+
+  private final GroupId shard;
+  private final ShardMachine machine;
+  private final Subscribers subscribers;
+  private final ClientCaches caches;
+  private final Function<Waiter.Name, @Nullable Request> waiters;
+  private @Nullable ScriptCallListener scriptCallListener;
+
+  /** Replicated clock time of the last FLUSHALL that this replica has seen. */
+  long flushedMillis;
+
+  // State of the current entry or run of reads.
+  private boolean own;
+  private boolean anyCache;
+  private boolean anyEvents;
+  private IntFunction<@Nullable Request> requestAt = position -> null;
+
+  // State of the current command, transaction or script.
+  private final List<Runnable> messages = new ArrayList<>();
+  private final List<KeyUse> uses = new ArrayList<>();
+  private final List<Denial> denials = new ArrayList<>();
+  private long eventBytes;
+  private long useBytes;
+  private boolean eventsLost;
+  private boolean cleared;
+  private boolean reading;
+  private byte @Nullable [] lastMissed;
+
+  /** The error from a script's last call, kept until it is known whether it ends the script. */
+  private Reply.@Nullable Error callError;
+
+  /**
+   * Observes the given state machine. {@code waiters} looks up the requests of this node's blocked
+   * clients.
+   */
+  ShardEventPublisher(
+      GroupId shard,
+      ShardMachine machine,
+      Subscribers subscribers,
+      ClientCaches caches,
+      Function<Waiter.Name, @Nullable Request> waiters) {
+    this.shard = shard;
+    this.machine = machine;
+    this.subscribers = subscribers;
+    this.caches = caches;
+    this.waiters = waiters;
+  }
+
+  void setScriptCallListener(@Nullable ScriptCallListener listener) {
+    scriptCallListener = listener;
+  }
+
+  // ------------------------------------------------------------------ calls from the replica
+
+  /**
+   * Starts a run of reads, or an entry whose clients are unknown. {@code isOwn} is true if this
+   * node publishes its events.
+   */
+  void begin(boolean isOwn) {
+    own = isOwn;
+    anyCache = caches.hasTrackingClients();
+    anyEvents =
+        own && !machine.notificationConfig().letters().isEmpty() && subscribers.hasSubscribers();
+  }
+
+  /** Starts a batch proposed by this node, whose requests are looked up by position. */
+  void begin(IntFunction<@Nullable Request> requests) {
+    begin(true);
+    requestAt = requests;
+  }
+
+  /** Called after the entry has been applied. */
+  void end() {
+    requestAt = position -> null;
+    if (hasEvents()) {
+      publish(null, false);
+    }
+  }
+
+  /** Called when a read outside the log has finished. Without a reply it will run again. */
+  void onReadFinished(Request read, @Nullable Reply reply) {
+    reportCaughtError(reply);
+    if (!hasEvents()) {
+      return;
+    }
+    if (reply == null) {
+      reset();
+    } else {
+      publish(read, true);
+    }
+  }
+
+  /** See {@link ClientCaches#invalidateAll}. */
+  void invalidateCaches(boolean asLeader) {
+    caches.invalidateAll(shard, asLeader);
+  }
+
+  // ------------------------------------------------------------------ calls from the state machine
+
+  @Override
+  public void onEvent(EventClass eventClass, String event, byte[] key) {
+    announce(eventClass, event, key);
+    if (anyCache && eventClass != EventClass.NEW) {
+      boolean byServer =
+          eventClass == EventClass.EXPIRED
+              || eventClass == EventClass.EVICTED
+              || event.equals("hexpired");
+      use(byServer ? Use.EXPIRED : Use.WRITTEN, key);
+    }
+  }
+
+  private void use(Use use, byte[] key) {
+    uses.add(new KeyUse(use, key));
+    useBytes += EVENT_OVERHEAD_BYTES + key.length;
+  }
+
+  private void announce(EventClass eventClass, String event, byte[] key) {
+    if (anyEvents && !eventsLost && machine.notificationConfig().has(eventClass)) {
+      eventBytes += EVENT_OVERHEAD_BYTES + key.length;
+      messages.add(() -> subscribers.notifyKeyspaceEvent(machine.notificationConfig(), event, key));
+    }
+  }
+
+  @Override
+  @SuppressWarnings("ReferenceEquality") // a command may look up the same argument twice
+  public void missed(byte[] key) {
+    if (reading && key != lastMissed) {
+      lastMissed = key;
+      announce(EventClass.MISSED, "keymiss", key);
+    }
+  }
+
+  @Override
+  public boolean usesKeys(int position) {
+    Request origin = requestAt.apply(position);
+    return origin == null || origin.usesKeys();
+  }
+
+  @Override
+  public boolean mayDeferRead(int position) {
+    Request origin = requestAt.apply(position);
+    return origin != null && !origin.precedesWrite;
+  }
+
+  @Override
+  public void cleared() {
+    cleared = anyCache;
+    flushedMillis = machine.replicatedTimeMillis();
+  }
+
+  /** Tracks the keys that a script reads, not those it declares, as Redis does since 7.2. */
+  @Override
+  public void readStarted(Command command, byte[][] argv) {
+    reading =
+        (anyCache || anyEvents)
+            && own
+            && command.has(CommandFlag.READONLY)
+            && !command.group().equals("scripting");
+    int[] positions = reading && anyCache ? command.keyIndexes(argv) : null;
+    if (positions != null) {
+      for (int position : positions) {
+        use(Use.READ, argv[position]);
+      }
+    }
+  }
+
+  @Override
+  public void readEnded() {
+    reading = false;
+    lastMissed = null;
+  }
+
+  @Override
+  public void scriptCalled(Command command, byte[][] argv, Reply reply) {
+    eventsLost |= eventBytes > MAX_SCRIPT_EVENT_BYTES;
+    if (useBytes > MAX_SCRIPT_EVENT_BYTES) {
+      invalidateAllInstead();
+    }
+    if (own && scriptCallListener != null) {
+      reportCaughtError(Reply.OK);
+      callError = reply instanceof Reply.Error error ? error : null;
+      scriptCallListener.called(command, argv, callError != null);
+    }
+  }
+
+  /** Keeps one read, so that the originating client's cache is registered with this shard. */
+  private void invalidateAllInstead() {
+    Optional<KeyUse> read = uses.stream().filter(each -> each.use() == Use.READ).findFirst();
+    uses.clear();
+    read.ifPresent(uses::add);
+    useBytes = 0;
+    cleared = true;
+  }
+
+  /** An error that ends its script is counted with the client's reply, not here. */
+  private void reportCaughtError(@Nullable Reply outcome) {
+    if (callError == null) {
+      return;
+    }
+    if (scriptCallListener != null && outcome != null && !(outcome instanceof Reply.Error)) {
+      scriptCallListener.caught(callError);
+    }
+    callError = null;
+  }
+
+  @Override
+  public void published(byte[] channel, byte[] text, boolean inShard) {
+    if (own) {
+      messages.add(() -> subscribers.publish(channel, text, inShard));
+    }
+  }
+
+  @Override
+  public void denied(Denial denial) {
+    if (own && denials.size() < MAX_DENIALS) {
+      denials.add(denial);
+    }
+  }
+
+  @Override
+  public void itemEnded(int position, Reply reply) {
+    reportCaughtError(reply);
+    if (hasEvents()) {
+      publish(requestAt.apply(position), !(reply instanceof Reply.Waits));
+    }
+  }
+
+  @Override
+  public void waiterEnded(Waiter.Name waiter, Reply reply) {
+    if (hasEvents()) {
+      publish(requestOf(waiter), !(reply instanceof Reply.Waits));
+    }
+  }
+
+  /** A client that blocked in the current entry is not yet registered as blocked. */
+  private @Nullable Request requestOf(Waiter.Name waiter) {
+    if (waiter.index() != machine.appliedIndex()) {
+      return waiters.apply(waiter);
+    }
+    int logged = 0;
+    for (int position = 0; ; position++) {
+      Request request = requestAt.apply(position);
+      if (request == null || (request.isLogged() && logged++ == waiter.position())) {
+        return request;
+      }
+    }
+  }
+
+  // ------------------------------------------------------------------ publishing
+
+  private boolean hasEvents() {
+    return cleared || !messages.isEmpty() || !uses.isEmpty() || !denials.isEmpty();
+  }
+
+  private void publish(@Nullable Request origin, boolean hasReply) {
+    if (origin != null && hasReply) {
+      origin.orderPushesAfterReply();
+    }
+    if (origin != null && !denials.isEmpty()) {
+      origin.denied(List.copyOf(denials));
+    }
+    messages.forEach(Runnable::run);
+    if (eventsLost) {
+      subscribers.missedEvents();
+    }
+    if (origin == null || !origin.isCached()) {
+      uses.removeIf(each -> each.use() == Use.READ);
+    }
+    if (!uses.isEmpty()) {
+      caches.keysAccessed(
+          shard, own, origin == null ? ClientCaches.NO_CLIENT : origin.clientId(), uses);
+    }
+    if (cleared) {
+      invalidateCaches(own);
+    }
+    reset();
+  }
+
+  private void reset() {
+    messages.clear();
+    uses.clear();
+    denials.clear();
+    eventBytes = 0;
+    useBytes = 0;
+    eventsLost = false;
+    cleared = false;
+  }
+}

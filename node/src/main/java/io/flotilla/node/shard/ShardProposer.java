@@ -1,0 +1,626 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.statemachine.apply.CostEstimate;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Batches one shard's writes into log entries and delivers exactly one outcome for each write
+ * (docs/architecture.md#writes, whose table is the contract).
+ *
+ * <p><b>Group commit.</b> The log's cost is per entry. While entries are in flight, new requests
+ * collect in the next batch; once the in-flight limit allows, {@link LingerPolicy} decides when the
+ * batch is sent. A limit of one works best with short round trips, because the open batch then
+ * collects all clients that wait for the one in flight.
+ *
+ * <p><b>Order.</b> Batches are proposed one at a time, in the order they were formed, by whichever
+ * thread finds one due: an event loop that has just submitted, the shard loop after apply, or a
+ * timer. {@link #proposing} serializes this without holding the lock: a second thread leaves the
+ * work to the first, which checks again.
+ *
+ * <p><b>Budgets.</b> Requests that an entry has deferred return to the front of the {@link
+ * WriteQueue}. Below feature level 3 entries have no budget, and batches go through an admission
+ * check instead.
+ *
+ * <p><b>Outcomes.</b> A request that may have run is never resubmitted. A proposed batch stays in
+ * {@link #pending} until it is applied (under this leader or a later one), rejected, or overwritten
+ * in the log. At the deadline its clients receive an unknown outcome.
+ *
+ * <p>Thread-safe. The lock is held for a few dozen instructions per pass or batch, and never during
+ * calls to the log or a loop.
+ */
+final class ShardProposer {
+  private final ShardReplica shard;
+  private final ShardLog log;
+  private final ProposalSettings settings;
+  private final IntSupplier entryBytesMax;
+  private final LongSupplier nanoTime;
+  private final ProposalCounters counters;
+  private final Backpressure backpressure;
+
+  private final Object lock = new Object();
+
+  // All fields below are guarded by the lock.
+  private final LingerPolicy linger;
+  private final WriteQueue queue;
+  private final ArrayDeque<ControlProposal> controls = new ArrayDeque<>();
+  private final Map<Long, WriteBatch> pending = new HashMap<>();
+  private int inFlight;
+  private boolean proposing;
+  private boolean checkingAdmission;
+
+  /** Whether the queue may hold a woken command that was withdrawn since. */
+  private boolean hasAbandoned;
+
+  /** Incremented each time all queued requests are failed. */
+  private long queueEpoch;
+
+  private boolean timerArmed;
+  private boolean closed;
+
+  /** The ID that paused writes (0 if none), and when the pause expires. */
+  private long pauseId;
+
+  private long pausedUntilNanos;
+
+  ShardProposer(
+      ShardReplica shard,
+      ShardLog log,
+      ProposalSettings settings,
+      IntSupplier entryBytesMax,
+      Clocks clocks,
+      ProposalCounters counters,
+      Backpressure backpressure) {
+    this.shard = shard;
+    this.log = log;
+    this.settings = settings;
+    this.entryBytesMax = entryBytesMax;
+    this.nanoTime = clocks.nanoTime();
+    this.counters = counters;
+    this.linger = new LingerPolicy(settings.lingerNanos(), nanoTime.getAsLong());
+    this.backpressure = backpressure;
+    this.queue = new WriteQueue(this, settings, backpressure, linger);
+  }
+
+  // ------------------------------------------------------------------------------ submission
+
+  /** Accepts the writes from one pass over an event loop's sockets. Called on that loop. */
+  void submit(BatchSlice slice) {
+    if (!log.isLeader()) {
+      slice.setOutcome(new Failure.NotLeader(log.leader()));
+      slice.deliver();
+      return;
+    }
+    if (!log.isLeaderReady()) { // Reject immediately: reads could overtake a rejection that comes
+      // later.
+      slice.setOutcome(ProposalFailures.failure(Proposal.Rejection.NOT_READY, null));
+      slice.deliver();
+      return;
+    }
+    int maxEntryBytes = entryBytesMax.getAsInt();
+    BatchSlice tooLarge = null;
+    boolean rejected;
+    synchronized (lock) {
+      rejected = closed;
+      long now = nanoTime.getAsLong();
+      for (int i = 0; i < slice.count && !rejected; i++) {
+        Request request = slice.requests[i];
+        if (request.entryBytes() > maxEntryBytes) {
+          tooLarge = tooLarge == null ? new BatchSlice(slice.batcher) : tooLarge;
+          tooLarge.add(request);
+          continue;
+        }
+        queue.add(request, now);
+      }
+      linger.recordActivity(now);
+    }
+    if (rejected) {
+      slice.setOutcome(ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
+      slice.deliver();
+      return;
+    }
+    if (tooLarge != null) {
+      tooLarge.setOutcome(
+          new Failure.TooLarge(
+              "a command of more than "
+                  + shard.chunkSender.commandBytesMax()
+                  + " bytes is too large (write.max-command-mebibytes"
+                  + (shard.supportsChunking() ? ")" : ", 'flotilla upgrade finalize')")));
+      tooLarge.deliver();
+    }
+    propose();
+  }
+
+  /** Records that the replies to a slice have just been written. */
+  void served() {
+    synchronized (lock) {
+      linger.recordActivity(nanoTime.getAsLong());
+    }
+  }
+
+  /** Accepts an internal entry. May be called from any thread. */
+  void propose(ControlProposal control) {
+    boolean rejected;
+    synchronized (lock) {
+      rejected = closed;
+      if (!rejected) {
+        controls.add(control);
+      }
+    }
+    if (rejected) {
+      control.rejected(Proposal.Rejection.CLOSED);
+    } else {
+      propose();
+    }
+  }
+
+  // ------------------------------------------------------------------------------ write pause
+
+  /**
+   * Stops proposing batches until {@link #proposeAndResume} is called or the pause times out. New
+   * requests are batched as usual, and internal entries are still proposed.
+   *
+   * @param id identifies the pause; must not be 0
+   * @return false if another pause is active or the replica is closing
+   */
+  boolean pauseWrites(long id, long timeoutNanos) {
+    synchronized (lock) {
+      if (closed || (isPaused() && pauseId != id)) {
+        return false;
+      }
+      pauseId = id;
+      pausedUntilNanos = nanoTime.getAsLong() + timeoutNanos;
+    }
+    shard.home.schedule(this::propose, timeoutNanos); // otherwise nothing would resume on timeout
+    return true;
+  }
+
+  /**
+   * Ends the pause and proposes this entry ahead of all queued batches.
+   *
+   * @return false if the pause had already ended; batches may then have been proposed since it
+   *     started, and the entry is not proposed
+   */
+  boolean proposeAndResume(long id, ControlProposal control) {
+    synchronized (lock) {
+      if (closed || !isPaused() || pauseId != id) {
+        return false;
+      }
+      pauseId = 0;
+      controls.add(control);
+    }
+    propose();
+    return true;
+  }
+
+  private boolean isPaused() {
+    if (pauseId != 0 && nanoTime.getAsLong() - pausedUntilNanos >= 0) {
+      pauseId = 0;
+    }
+    return pauseId != 0;
+  }
+
+  // ------------------------------------------------------------------------------ proposing
+
+  /** Proposes all entries that are due. May be called from any thread. */
+  void propose() {
+    while (true) {
+      ControlProposal control;
+      WriteBatch batch = null;
+      synchronized (lock) {
+        if (proposing) {
+          return;
+        }
+        control = controls.poll();
+        if (control == null) {
+          batch = nextBatch();
+          if (batch == null) {
+            return;
+          }
+        }
+        proposing = true;
+      }
+      try {
+        if (control != null) {
+          control.seal(shard.clock.nowMillis());
+          if (shard.chunkSender.shouldChunk(control.entry().remaining())) {
+            shard.chunkSender.propose(control);
+          } else {
+            log.propose(control);
+          }
+        } else if (batch != null) {
+          batch.seal(shard.clock.nowMillis(), shard.hasBudgets() ? shard.budget() : null);
+          counters.batch(batch.count, batch.entry().remaining());
+          log.propose(batch);
+        }
+      } catch (RuntimeException | Error e) {
+        if (batch != null) {
+          unknown(batch);
+        }
+        throw e;
+      } finally {
+        synchronized (lock) {
+          proposing = false;
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns the batch that is due, with an ID assigned and counted as in flight; null if none is
+   * due. Requires the lock.
+   */
+  private @Nullable WriteBatch nextBatch() {
+    if (inFlight >= settings.entriesInFlight() || isPaused() || shard.evictor.holdsWrites()) {
+      return null;
+    }
+    if (hasAbandoned) {
+      hasAbandoned = false;
+      queue.removeAbandoned(nanoTime.getAsLong());
+    }
+    WriteBatch batch = queue.peek();
+    if (batch == null || checkingAdmission) {
+      return null;
+    }
+    long wait = queue.lingerNanos(nanoTime.getAsLong());
+    if (wait > 0) {
+      armTimer(wait);
+      return null;
+    }
+    if (shard.hasBudgets()) {
+      // An in-flight batch may defer requests, and later ones from their connection must not
+      // overtake them.
+      if (inFlight > 0 && !Collections.disjoint(pendingStrands(), batch.strands())) {
+        return null;
+      }
+    } else if (needsAdmissionCheck(batch)) {
+      checkingAdmission = inFlight == 0 && shard.estimate(this::checkAdmission);
+      return null;
+    }
+    queue.remove();
+    batch.assignId(shard.nextBatchId());
+    batch.proposedNanos = nanoTime.getAsLong();
+    batch.deadlineNanos = batch.proposedNanos + settings.outcomeDeadlineNanos();
+    counters.batchingTime().record(batch.proposedNanos - batch.createdNanos);
+    batch.inFlight = true;
+    inFlight++;
+    pending.put(batch.number(), batch);
+    return batch;
+  }
+
+  private Set<ShardStrand> pendingStrands() {
+    Set<ShardStrand> strands = new HashSet<>();
+    pending.values().forEach(batch -> strands.addAll(batch.strands()));
+    return strands;
+  }
+
+  private boolean needsAdmissionCheck(WriteBatch batch) {
+    return !batch.admitted
+        && shard.isLimited()
+        && batch.requests().stream().anyMatch(Request::mayAmplify);
+  }
+
+  /** Trims the first batch to the requests that are estimated to fit. Runs on the shard loop. */
+  private void checkAdmission(CostEstimate estimate) {
+    WriteBatch batch;
+    long epoch;
+    synchronized (lock) {
+      batch = queue.peek() == null ? null : queue.remove();
+      epoch = queueEpoch;
+      if (batch != null) {
+        linger.completed(batch.lingerToken, nanoTime.getAsLong());
+      }
+    }
+    BatchAdmission result = batch == null ? null : BatchAdmission.of(batch, estimate);
+    List<Request> tooLate = new ArrayList<>();
+    synchronized (lock) {
+      checkingAdmission = false;
+      if (result != null && epoch == queueEpoch) {
+        queue.putBack(result.deferred(), Set.of(), nanoTime.getAsLong());
+        queue.addAdmitted(result.admitted(), nanoTime.getAsLong());
+      } else if (result != null) {
+        tooLate.addAll(result.admitted());
+        tooLate.addAll(result.deferred());
+      }
+    }
+    fail(tooLate, new Failure.NotLeader(log.leader()));
+    propose();
+  }
+
+  private void armTimer(long waitNanos) {
+    if (!timerArmed) {
+      timerArmed = true;
+      shard.home.schedule(
+          () -> {
+            synchronized (lock) {
+              timerArmed = false;
+            }
+            propose();
+          },
+          waitNanos);
+    }
+  }
+
+  // ------------------------------------------------------------------------------ outcomes
+
+  /**
+   * Returns the batch with this number from this node and incarnation, if its outcome is still
+   * pending.
+   */
+  @Nullable WriteBatch pending(long number) {
+    synchronized (lock) {
+      return pending.get(number);
+    }
+  }
+
+  /**
+   * Handles an applied batch, regardless of the current leader. Called on the shard loop, which
+   * calls {@link #propose} afterward.
+   *
+   * @param exhaustedAt the position of the item that used up the entry's budget, or −1
+   * @param readsExhausted whether the batch's reads have used up their budget
+   * @return whether its clients receive the replies; if not, they have already received an unknown
+   *     outcome
+   */
+  boolean applied(WriteBatch batch, Reply[] replies, int exhaustedAt, boolean readsExhausted) {
+    boolean deliverReplies;
+    List<Request> outOfOrder = List.of();
+    List<ShardStrand> suspended = List.of();
+    synchronized (lock) {
+      deliverReplies = markCompleted(batch);
+      if (deliverReplies && (exhaustedAt >= 0 || readsExhausted)) {
+        outOfOrder = new ArrayList<>();
+        suspended = requeueDeferred(batch, replies, exhaustedAt, readsExhausted, outOfOrder);
+      }
+    }
+    if (deliverReplies) {
+      counters.replicationTime().record(batch.completedNanos - batch.proposedNanos);
+      batch.complete(replies);
+    }
+    fail(outOfOrder, new Failure.Overloaded("the shard's log was slow; the command was not run"));
+    for (ShardStrand strand :
+        suspended) { // queued after the replies, which count toward the connection's capacity
+      strand.batcher().loop.execute(() -> strand.listener.whenDrained(() -> resume(strand)));
+    }
+    return deliverReplies;
+  }
+
+  /**
+   * Requeues an applied batch's deferred requests, and suspends the connections that used up its
+   * budgets. Requires the lock.
+   *
+   * @param outOfOrder receives the deferred requests that can no longer run in order. Only a batch
+   *     whose outcome was temporarily unknown can have any.
+   * @return the connections that were suspended
+   */
+  private List<ShardStrand> requeueDeferred(
+      WriteBatch batch,
+      Reply[] replies,
+      int exhaustedAt,
+      boolean readsExhausted,
+      List<Request> outOfOrder) {
+    Set<ShardStrand> ahead = pendingStrands();
+    Set<ShardStrand> costly = new LinkedHashSet<>();
+    List<Request> deferred = new ArrayList<>();
+    int position = 0;
+    for (Request request : batch.requests()) {
+      if (position == exhaustedAt || (readsExhausted && !request.isLogged())) {
+        costly.add(request.strand());
+      }
+      if (replies[position++] instanceof Reply.Deferred) {
+        backpressure.reserve(request.bytes); // the batch releases its bytes when it completes
+        (closed || ahead.contains(request.strand()) ? outOfOrder : deferred).add(request);
+      }
+    }
+    return queue.putBack(deferred, costly, nanoTime.getAsLong());
+  }
+
+  /**
+   * Requeues the commands of blocked clients that an entry has deferred. Called on the shard loop.
+   */
+  void requeueWoken(List<Request> waiters) {
+    List<Request> fitting = new ArrayList<>();
+    List<Request> tooLarge = new ArrayList<>();
+    for (Request request : waiters) {
+      backpressure.reserve(request.bytes);
+      (request.entryBytes() > entryBytesMax.getAsInt() ? tooLarge : fitting).add(request);
+    }
+    fail(tooLarge, ChunkedCommandSender.LOST); // the session's retry sends the chunks again
+    boolean rejected;
+    synchronized (lock) {
+      rejected = closed;
+      if (!rejected) {
+        queue.putBack(fitting, Set.of(), nanoTime.getAsLong());
+      }
+    }
+    if (rejected) {
+      fail(fitting, ProposalFailures.failure(Proposal.Rejection.CLOSED, null));
+    }
+  }
+
+  /**
+   * Signals that a command passed to {@link #requeueWoken} has been withdrawn. May be called from
+   * any thread.
+   */
+  void onWokenWithdrawn() {
+    synchronized (lock) {
+      hasAbandoned = true;
+    }
+  }
+
+  private void resume(ShardStrand strand) {
+    synchronized (lock) {
+      queue.resume(strand, nanoTime.getAsLong());
+    }
+    propose();
+  }
+
+  /** Fails requests that are in no batch and whose bytes count toward the shard's backpressure. */
+  private void fail(List<Request> requests, Failure cause) {
+    if (!requests.isEmpty()) {
+      WriteBatch failed = new WriteBatch(this, 0);
+      requests.forEach(request -> failed.add(request.strand().batcher(), request));
+      failed.fail(cause);
+    }
+  }
+
+  /**
+   * Handles a batch that definitely did not reach the log. If this replica is not, or not yet, a
+   * ready leader, the queued batches fail too. They came later, and a leader that became ready a
+   * moment later would run them before the rejected commands, which could then not be retried.
+   */
+  void rejected(WriteBatch batch, Proposal.Rejection cause) {
+    boolean first = markCompleted(batch);
+    Failure failure = ProposalFailures.failure(cause, log.leader());
+    List<WriteBatch> later =
+        cause == Proposal.Rejection.NOT_READY || cause == Proposal.Rejection.NOT_LEADER
+            ? takeWaiting()
+            : List.of();
+    if (first) {
+      batch.fail(failure);
+    }
+    for (WriteBatch each : later) {
+      each.fail(failure);
+    }
+    propose();
+  }
+
+  /** Handles a batch whose log index was taken by another entry. */
+  void overwritten(WriteBatch batch) {
+    if (markCompleted(batch)) {
+      batch.fail(new Failure.NotLeader(log.leader()));
+    }
+    propose();
+  }
+
+  /**
+   * Handles a batch that may or may not be applied later. Its clients keep waiting, but it no
+   * longer blocks later batches.
+   */
+  void unknown(WriteBatch batch) {
+    synchronized (lock) {
+      releaseInFlight(batch);
+    }
+    propose();
+  }
+
+  /**
+   * Records that the batch's outcome is known; returns whether its clients still need to be
+   * notified.
+   */
+  private boolean markCompleted(WriteBatch batch) {
+    synchronized (lock) {
+      pending.remove(batch.number());
+      releaseInFlight(batch);
+      boolean first = !batch.completed;
+      batch.completed = true;
+      return first;
+    }
+  }
+
+  private void releaseInFlight(WriteBatch batch) {
+    if (batch.inFlight) {
+      batch.inFlight = false;
+      inFlight--;
+      batch.completedNanos = nanoTime.getAsLong();
+      linger.completed(batch.lingerToken, batch.completedNanos);
+    }
+  }
+
+  /** Fails the batches that are past their deadline. Called periodically on the home loop. */
+  void tick(long nowNanos) {
+    List<WriteBatch> unknown = new ArrayList<>();
+    List<WriteBatch> waitedTooLong;
+    synchronized (lock) {
+      for (Iterator<WriteBatch> it = pending.values().iterator(); it.hasNext(); ) {
+        WriteBatch batch = it.next();
+        if (nowNanos - batch.deadlineNanos >= 0) {
+          it.remove();
+          batch.completed = true;
+          unknown.add(batch);
+        }
+      }
+      waitedTooLong = queue.removeCreatedBy(nowNanos - settings.waitDeadlineNanos(), nowNanos);
+    }
+    for (WriteBatch batch : unknown) {
+      counters.unknown(batch.count);
+      batch.fail(new Failure.Unknown("not applied on this node in time"));
+    }
+    for (WriteBatch batch : waitedTooLong) {
+      batch.fail(new Failure.NotReady("timed out waiting for the shard's log"));
+    }
+  }
+
+  /** Fails everything that was not yet submitted to the log, because leadership was lost. */
+  void leadershipLost() {
+    failWaiting(new Failure.NotLeader(log.leader()), false);
+  }
+
+  /**
+   * Called when the replica closes. The outcome of pending batches can no longer be learned here.
+   */
+  void close() {
+    failWaiting(ProposalFailures.failure(Proposal.Rejection.CLOSED, null), true);
+    List<WriteBatch> unknown = new ArrayList<>();
+    synchronized (lock) {
+      for (WriteBatch batch : pending.values()) {
+        batch.completed = true;
+        unknown.add(batch);
+      }
+      pending.clear();
+    }
+    for (WriteBatch batch : unknown) {
+      counters.unknown(batch.count);
+      batch.fail(new Failure.Unknown("the node is shutting down"));
+    }
+  }
+
+  /** Removes all batches that were not submitted to the log, in arrival order. */
+  private List<WriteBatch> takeWaiting() {
+    synchronized (lock) {
+      queueEpoch++;
+      return queue.removeAll(nanoTime.getAsLong());
+    }
+  }
+
+  private void failWaiting(Failure cause, boolean closing) {
+    List<WriteBatch> waiting;
+    List<ControlProposal> queuedControls;
+    synchronized (lock) {
+      closed |= closing;
+      pauseId = 0;
+      waiting = takeWaiting();
+      queuedControls = new ArrayList<>(controls);
+      controls.clear();
+    }
+    for (WriteBatch batch : waiting) {
+      batch.fail(cause);
+    }
+    for (ControlProposal control : queuedControls) {
+      control.failed(cause);
+    }
+  }
+
+  /** The number of in-flight entries, for diagnostics. */
+  int entriesInFlight() {
+    synchronized (lock) {
+      return inFlight;
+    }
+  }
+}

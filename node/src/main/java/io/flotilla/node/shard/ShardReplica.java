@@ -1,0 +1,836 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.Proposal;
+import io.flotilla.node.consensus.ProposalException;
+import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.metrics.DurationHistogram;
+import io.flotilla.node.shard.hooks.ConnectionListener;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.hooks.EntryBudgets;
+import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.node.shard.readindex.ReadIndexResponse;
+import io.flotilla.node.shard.readindex.ReplicaProgress;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.statemachine.apply.CostEstimate;
+import io.flotilla.statemachine.apply.ItemListener;
+import io.flotilla.statemachine.apply.ServedSlots;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.log.BatchId;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A shard's replica on this node. Connects the state machine to the log that drives it and to the
+ * connections that query it.
+ *
+ * <p>The state machine is accessed only on the shard loop: by {@link #apply} and the other log
+ * callbacks, by the {@link ShardReader}, and by snapshot steps.
+ */
+public final class ShardReplica implements ReplicatedMachine, LocalShard {
+  private static final Logger logger = LoggerFactory.getLogger(ShardReplica.class);
+
+  /** Bytes that a CHECK digests per task on the loop: about 100 µs. */
+  private static final int CHECK_STEP_BYTES = 64 * 1024;
+
+  /**
+   * No slots are imported for this long after FLUSHALL: the client has yet to flush the other
+   * nodes, and their keys must not escape by migrating here.
+   */
+  private static final long AFTER_FLUSH_MILLIS = 1000;
+
+  final ConnectionLoop home;
+  final LeaderClock clock;
+  final ShardEventPublisher events;
+  final ShardEvictor evictor;
+  final ChunkedCommandSender chunkSender;
+
+  private final LocalShards node;
+  private final ShardLog log;
+  private final ShardLoop loop;
+  private final ShardMachine machine;
+  private final ProposalSettings settings;
+  private final ProposalCounters counters;
+  private final ShardProposer proposer;
+  private final ShardReader reader;
+  private final ReadIndexCoordinator rounds;
+  private final ReadIndexCoordinator.Queue queue;
+  private final ReplicaReads replicaReads;
+  private final BlockedRequests blocked;
+  private final Backpressure backpressure;
+  private final ReplicaProgress.Local progress;
+  private final ConcurrentMap<ConnectionLoop, LoopBatcher> batchers = new ConcurrentHashMap<>();
+
+  // Accessed only on the loop.
+  private boolean leading;
+  private boolean appliedOwnBatch;
+  private long ledTerm = -1; // last term this process led; it proposed all of that term's entries
+
+  private volatile boolean checking; // read from any thread
+  private long ledUntilNanos;
+  private long lastCheck;
+  private long sweptNanos;
+  private volatile boolean sweeping;
+  private volatile ServedSlots slots = ServedSlots.NONE;
+  private volatile boolean supportsChunking;
+  private volatile boolean hasBudgets;
+
+  ShardReplica(
+      LocalShards node,
+      ShardLog log,
+      ShardLoop loop,
+      CommandTable table,
+      long groupSeed,
+      Consumer<CheckResult> checks,
+      ReadIndexCoordinator rounds) {
+    this.node = node;
+    this.log = log;
+    this.loop = loop;
+    this.home = node.home;
+    this.settings = node.settings;
+    this.counters = node.counters;
+    this.rounds = rounds;
+    this.progress = node.progress().open(log);
+    this.machine =
+        new ShardMachine(
+            table,
+            groupSeed,
+            check -> {
+              checking = false;
+              checks.accept(check);
+            });
+    this.clock =
+        new LeaderClock(
+            node.clocks.nanoTime(),
+            node.clocks.wallMillis(),
+            ahead ->
+                logger.warn(
+                    "leader time differs from the wall clock, slewing: group={} aheadMillis={}"
+                        + " (negative: behind). Check that the clocks of all nodes are synchronized",
+                    log.group(),
+                    ahead));
+    this.backpressure =
+        new Backpressure(
+            settings.queuedBytesLow(),
+            settings.queuedBytesHigh(),
+            settings.queuedBytesMax(),
+            () ->
+                batchers.values().forEach(batcher -> batcher.loop.execute(batcher::resumeReading)));
+    this.proposer =
+        new ShardProposer(
+            this, log, settings, node::entryBytesMax, node.clocks, counters, backpressure);
+    this.chunkSender = new ChunkedCommandSender(this, node);
+    this.evictor = new ShardEvictor(this, machine, proposer, node);
+    this.blocked = new BlockedRequests(proposer::propose);
+    machine.effects().setListener(blocked::onEffect);
+    this.events =
+        new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);
+    events.setScriptCallListener(node.scriptCallListener);
+    machine.observer(events);
+    this.reader = new ShardReader(this, loop, machine, node);
+    this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
+    this.replicaReads =
+        new ReplicaReads(
+            log,
+            reader,
+            rounds,
+            queue,
+            node.peers,
+            node.incarnation,
+            node::nextRequestNumber,
+            node.clocks,
+            settings,
+            counters);
+  }
+
+  // ------------------------------------------------------------------------------ connections
+
+  @Override
+  public GroupId group() {
+    return log.group();
+  }
+
+  @Override
+  public Strand strand(ConnectionLoop connectionLoop, ConnectionListener listener) {
+    return new ShardStrand(
+        batchers.computeIfAbsent(connectionLoop, l -> new LoopBatcher(this, l)), listener);
+  }
+
+  @Override
+  public boolean isLeading() {
+    return log.isLeaderReady();
+  }
+
+  /**
+   * Whether this replica is the leader and has applied all entries of earlier leaders. Called on
+   * the loop.
+   */
+  boolean leadsWithAllApplied() {
+    return leading && machine.appliedTerm() == log.currentTerm();
+  }
+
+  @Override
+  public ServedSlots slots() {
+    return slots;
+  }
+
+  /** Whether the shard's feature level supports chunked commands. */
+  public boolean supportsChunking() {
+    return supportsChunking;
+  }
+
+  /**
+   * Commits a slot migration step and returns the shard's resulting status. Thread-safe; fails like
+   * {@link #propose}.
+   */
+  public CompletableFuture<MoveStanding> commitMoveStep(MoveStep step) {
+    return propose(timestamp -> new LogEntry.Move(timestamp, step))
+        .thenCompose(applied ->
+            onLoop(now ->
+                step.hasOpen()
+                        && now.replicatedTimeMillis() - events.flushedMillis < AFTER_FLUSH_MILLIS
+                    ? MoveStanding.getDefaultInstance()
+                    : now.moves().status(step.getNumber())));
+  }
+
+  /** Publishes the state machine's served slots and feature level to other threads. */
+  private void publish() {
+    supportsChunking = machine.featureLevel() > FeatureLevel.FIRST;
+    hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
+    ServedSlots before = slots;
+    slots = machine.moves().served();
+    if (slots.served().size() < before.served().size()) {
+      events.invalidateCaches(leading); // before another shard can change keys read here
+    }
+    if (!slots.equals(before)) {
+      node.slotsChanged.run();
+    }
+  }
+
+  /** The replica's memory usage. */
+  public ShardSize size() {
+    return evictor;
+  }
+
+  /** Whether an eviction entry is in flight. */
+  public boolean isEvicting() {
+    return evictor.isEvicting();
+  }
+
+  /** Whether this replica is computing a digest. */
+  public boolean isChecking() {
+    return checking;
+  }
+
+  @Override
+  public long term() {
+    return log.currentTerm();
+  }
+
+  @Override
+  public int replicasPersisted(long index) {
+    int promised = index > 0 ? log.voters().current().size() / 2 : 0;
+    return Math.max(promised, log.followersPersisted(index));
+  }
+
+  @Override
+  public int replicasApplied(long index) {
+    return progress.othersApplied(index);
+  }
+
+  @Override
+  public boolean hasCaughtUp() {
+    return progress.hasCaughtUp();
+  }
+
+  @Override
+  public void expectReplicaReads() {
+    progress.read();
+  }
+
+  @Override
+  public @Nullable LeaderHint leader() {
+    return log.leader();
+  }
+
+  @Override
+  public long blockedBytes() {
+    return blocked.bytes();
+  }
+
+  /** See {@link Strand#withdraw}. */
+  void withdraw(Request request) {
+    request.withdrawn = true;
+    if (request.timeoutReply != null) {
+      proposer.onWokenWithdrawn();
+    }
+    executeIfOpen(() -> blocked.withdraw(request));
+  }
+
+  void submitWrites(BatchSlice slice) {
+    if (tryReserve(slice)) {
+      proposer.submit(slice);
+    }
+  }
+
+  void submitReads(BatchSlice slice) {
+    if (tryReserve(slice)) {
+      onHome(() -> rounds.read(queue, slice));
+    }
+  }
+
+  void submitReplicaReads(BatchSlice slice) {
+    progress.read();
+    if (tryReserve(slice)) {
+      onHome(() -> replicaReads.read(slice));
+    }
+  }
+
+  void submitStaleReads(BatchSlice slice) {
+    progress.read();
+    if (tryReserve(slice)) {
+      List<BatchSlice> slices = new ArrayList<>(1);
+      slices.add(slice);
+      reader.read(
+          new ReadBatch(
+              slices,
+              ReadBatch.ANY_INDEX,
+              node.clocks.nanoTime().getAsLong() + settings.readDeadlineNanos(),
+              false));
+    }
+  }
+
+  private void onHome(Runnable task) {
+    if (home.isOnLoop()) {
+      task.run();
+    } else {
+      home.execute(task);
+    }
+  }
+
+  private boolean tryReserve(BatchSlice slice) {
+    if (backpressure.tryReserve(slice.bytes)) {
+      return true;
+    }
+    counters.overloaded(slice.count);
+    slice.bytes = 0;
+    slice.setOutcome(
+        new Failure.Overloaded(
+            "more than " + settings.queuedBytesMax() + " bytes are queued for this shard"));
+    slice.deliver();
+    return false;
+  }
+
+  /** Called on the connections' loop after the replies to a slice have been written. */
+  void served(Request.Kind kind, boolean inWriteBatch) {
+    if (inWriteBatch) {
+      proposer.served();
+    } else if (kind == Request.Kind.READ && home.isOnLoop()) {
+      rounds.served();
+    }
+  }
+
+  void released(BatchSlice slice) {
+    backpressure.release(slice.bytes);
+  }
+
+  /** The bytes of the requests that count toward the shard's backpressure. */
+  long queuedBytes() {
+    return backpressure.bytes();
+  }
+
+  boolean hasBackpressure() {
+    return backpressure.isActive();
+  }
+
+  // ------------------------------------------------------------------------------ proposals
+
+  /** Whether the shard's feature level lets a batch carry a budget. */
+  boolean hasBudgets() {
+    return hasBudgets;
+  }
+
+  /** Whether this node limits batches at all. */
+  boolean isLimited() {
+    return !node.budgets.equals(EntryBudgets.UNLIMITED);
+  }
+
+  /** The budget of the next batch. */
+  EntryBudget budget() {
+    return node.budgets.forBatch(group());
+  }
+
+  /**
+   * Starts estimating the next batch asynchronously on the loop. Returns false if the replica is
+   * closing.
+   */
+  boolean estimate(Consumer<CostEstimate> callback) {
+    try {
+      loop.execute(() -> {
+        events.begin(false);
+        callback.accept(machine.estimate(budget()));
+      });
+      return true;
+    } catch (RejectedExecutionException e) {
+      return false;
+    }
+  }
+
+  BatchId nextBatchId() {
+    return node.nextBatchId();
+  }
+
+  void propose(ControlProposal control) {
+    proposer.propose(control);
+  }
+
+  /**
+   * Proposes an internal entry. Thread-safe.
+   *
+   * @param factory builds the entry from the leader's time
+   * @return the entry's position once it is applied locally. Completes on the shard loop, so
+   *     dependent stages must not block; fails with {@link ProposalException}
+   */
+  public CompletableFuture<LogPosition> propose(LongFunction<LogEntry> factory) {
+    FutureProposal proposal = new FutureProposal(factory);
+    proposer.propose(proposal);
+    return proposal.outcome;
+  }
+
+  /**
+   * Briefly pauses client writes: none is proposed until {@link #checkAndResume} is called or the
+   * pause times out. Thread-safe.
+   *
+   * @param id identifies the pause; must not be 0
+   * @return the term in which this replica leads; −1 if it is not the leader or another pause is
+   *     active
+   */
+  public long pauseWrites(long id, long timeoutNanos) {
+    long term = log.currentTerm();
+    return log.isLeaderReady()
+            && proposer.pauseWrites(id, timeoutNanos)
+            && log.currentTerm() == term
+        ? term
+        : -1;
+  }
+
+  /**
+   * Ends the write pause with a CHECK entry ahead of all queued writes. If its position has the
+   * term of the pause, no other leader can have accepted a write since.
+   *
+   * @return the same as {@link #propose}; also fails if the pause had already ended
+   */
+  public CompletableFuture<LogPosition> checkAndResume(long id) {
+    FutureProposal proposal = new FutureProposal(timestamp -> new LogEntry.Check(timestamp, id));
+    if (!proposer.proposeAndResume(id, proposal)) {
+      proposal.failed(new Failure.NotReady("the write pause had already ended"));
+    }
+    return proposal.outcome;
+  }
+
+  /** Whether this is the last CHECK entry that was applied. Called on the shard loop. */
+  public boolean isAtCheck(long checkId) {
+    return lastCheck == checkId;
+  }
+
+  /**
+   * Returns a confirmed read index. A replica that has applied it has everything acknowledged so
+   * far.
+   */
+  public CompletableFuture<Long> confirmedIndex() {
+    CompletableFuture<Long> index = new CompletableFuture<>();
+    onHome(() -> rounds.requestReadIndex(queue, response -> node.complete(index, response)));
+    return index;
+  }
+
+  /** An internal entry whose outcome completes a future. */
+  private static final class FutureProposal extends ControlProposal {
+    private final LongFunction<LogEntry> factory;
+    final CompletableFuture<LogPosition> outcome = new CompletableFuture<>();
+
+    FutureProposal(LongFunction<LogEntry> factory) {
+      this.factory = factory;
+    }
+
+    @Override
+    LogEntry createEntry(long timestampMillis) {
+      return factory.apply(timestampMillis);
+    }
+
+    @Override
+    void applied(LogPosition position) {
+      outcome.complete(position);
+    }
+
+    @Override
+    void failed(Failure cause) {
+      outcome.completeExceptionally(new ProposalException("the entry was not applied", cause));
+    }
+  }
+
+  /** Removes expired keys. */
+  private final class Removal extends ControlProposal {
+    private final List<byte[]> keys;
+    private final boolean more;
+
+    Removal(List<byte[]> keys, boolean more) {
+      this.keys = keys;
+      this.more = more;
+    }
+
+    @Override
+    LogEntry createEntry(long timestampMillis) {
+      return new LogEntry.Sweep(timestampMillis, keys);
+    }
+
+    @Override
+    void applied(LogPosition position) {
+      counters.swept(keys.size());
+      sweeping = false;
+      if (more || machine.hasReadyKeys()) {
+        maybeSweep();
+      }
+    }
+
+    @Override
+    void failed(Failure cause) {
+      sweeping = false;
+    }
+  }
+
+  /**
+   * Serves the clients that a sweep at feature level 2 left blocked. An eviction of no keys does
+   * that, including on replicas that run a level 2 version.
+   */
+  private final class ServeReadyKeys extends ControlProposal {
+    @Override
+    LogEntry createEntry(long timestampMillis) {
+      return new LogEntry.Evict(timestampMillis, List.of());
+    }
+
+    @Override
+    void applied(LogPosition position) {
+      sweeping = false;
+      maybeSweep();
+    }
+
+    @Override
+    void failed(Failure cause) {
+      sweeping = false;
+    }
+  }
+
+  private void maybeSweep() {
+    if (!leading || sweeping || node.sweepsPaused) {
+      return;
+    }
+    if (machine.featureLevel() < FeatureLevel.SERVE_AFTER_EVERY_ENTRY && machine.hasReadyKeys()) {
+      sweeping = true;
+      propose(new ServeReadyKeys());
+      return;
+    }
+    long now = clock.nowMillis();
+    long first = machine.firstExpiresAtMillis();
+    if (first < 0 || first > now) {
+      return;
+    }
+    List<byte[]> due = machine.due(now, settings.sweepKeys());
+    List<byte[]> keys = new ArrayList<>(due.size());
+    long bytes = 0;
+    for (byte[] key : due) {
+      bytes += key.length;
+      if (!keys.isEmpty() && bytes > settings.entryBytes()) {
+        break;
+      }
+      keys.add(key);
+    }
+    if (!keys.isEmpty()) {
+      sweeping = true;
+      propose(new Removal(keys, due.size() == settings.sweepKeys() || keys.size() < due.size()));
+    }
+  }
+
+  // ------------------------------------------------------------------------------ log callbacks
+
+  @Override
+  public void apply(long term, long index, ByteBuffer bytes, @Nullable Proposal own) {
+    events.begin(own != null || term == ledTerm);
+    machine.repliesNeeded(blocked.bytes() > 0);
+    switch (own) {
+      case WriteBatch batch -> apply(term, index, batch);
+      case ControlProposal control -> {
+        applyControl(term, index, control.sealedEntry());
+        control.applied(new LogPosition(term, index));
+      }
+      case null, default -> {
+        LogEntry entry = EntryCodec.decode(bytes);
+        WriteBatch batch = entry instanceof LogEntry.Batch other ? ownBatch(other.id()) : null;
+        if (batch != null) {
+          apply(term, index, batch);
+        } else {
+          applyControl(term, index, entry);
+        }
+      }
+    }
+    events.end();
+    machine.effects().release();
+    List<Request> woken = blocked.takeDeferred();
+    if (!woken.isEmpty()) {
+      proposer.requeueWoken(woken);
+    }
+    if (appliedOwnBatch || !woken.isEmpty()) {
+      appliedOwnBatch = false;
+      proposer.propose();
+    }
+    reader.applied();
+  }
+
+  private void apply(long term, long index, WriteBatch batch) {
+    appliedOwnBatch = true;
+    machine.repliesNeeded(true);
+    machine.limitReads(node.budgets.readBytes());
+    ItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
+    events.begin(batch::request);
+    Reply[] replies = machine.apply(term, index, batch.batch(), timer);
+    batch.index = index;
+    evictor.checkMemory(); // before the replies and the next batch are sent
+    boolean repliesDelivered =
+        proposer.applied(batch, replies, machine.exhaustedAt(), machine.areBatchReadsExhausted());
+    if (machine.newWaiters() > 0) {
+      blocked.add(batch, replies, !repliesDelivered);
+    }
+  }
+
+  private void applyControl(long term, long index, LogEntry entry) {
+    switch (entry) {
+      case LogEntry.Sweep sweep -> applyTimed(term, index, sweep, counters.sweeps());
+      case LogEntry.Evict evict -> {
+        long before = machine.evictedKeys();
+        applyTimed(term, index, evict, counters.evictions());
+        counters.evicted(leading ? machine.evictedKeys() - before : 0);
+      }
+      default -> machine.apply(term, index, entry);
+    }
+    evictor.checkMemory();
+    if (entry instanceof LogEntry.Move
+        || entry instanceof LogEntry.Own
+        || entry instanceof LogEntry.Raise) {
+      publish();
+    }
+    if (entry instanceof LogEntry.Check check) {
+      lastCheck = check.checkId();
+      if (!checking) {
+        checking = true;
+        loop.execute(this::stepCheck);
+      }
+    }
+  }
+
+  private void applyTimed(long term, long index, LogEntry entry, DurationHistogram durations) {
+    long startNanos = node.clocks.nanoTime().getAsLong();
+    machine.apply(term, index, entry);
+    durations.record(node.clocks.nanoTime().getAsLong() - startNanos);
+  }
+
+  private @Nullable WriteBatch ownBatch(BatchId id) {
+    return id.incarnation() == node.incarnation && id.node().equals(log.self())
+        ? proposer.pending(id.number())
+        : null;
+  }
+
+  private void stepCheck() {
+    if (checking && machine.step(CHECK_STEP_BYTES)) {
+      executeIfOpen(this::stepCheck);
+    }
+  }
+
+  private void executeIfOpen(Runnable task) {
+    try {
+      loop.execute(task);
+    } catch (RejectedExecutionException e) {
+      // The replica is closing, so the task is no longer needed.
+      return;
+    }
+  }
+
+  @Override
+  public void pass(long term, long index) {
+    machine.skip(term, index);
+    machine.effects().release();
+    reader.applied();
+  }
+
+  @Override
+  public void leaderChanged(@Nullable LeaderHint leader, boolean selfIsLeader) {
+    if (selfIsLeader && !leading) {
+      clock.elected(machine.replicatedTimeMillis());
+    }
+    boolean lost = leading && !selfIsLeader;
+    if (lost || leader == null) {
+      events.invalidateCaches(lost);
+    } else if (selfIsLeader) {
+      ledTerm = leader.term();
+    }
+    leading = selfIsLeader;
+    if (lost) {
+      ledUntilNanos = node.clocks.nanoTime().getAsLong();
+      proposer.leadershipLost();
+    }
+  }
+
+  /**
+   * The current time for reads that were confirmed while this replica was the leader. It keeps
+   * advancing after leadership is lost, because those reads must not see keys that had expired when
+   * they were issued. Called on the loop.
+   */
+  long readersNowMillis() {
+    return clock.nowMillis();
+  }
+
+  /**
+   * Called on the loop after a read has run. A read that outlived the leadership must not stay in a
+   * client's cache.
+   */
+  void onReadFinished(Request read, @Nullable Reply reply) {
+    events.onReadFinished(read, reply);
+    if (!leading && read.kind == Request.Kind.READ && read.isCached()) {
+      events.invalidateCaches(false);
+    }
+  }
+
+  @Override
+  public boolean canSnapshot() {
+    return !machine.hasReadyKeys();
+  }
+
+  @Override
+  public PendingSnapshot beginSnapshot() {
+    return new ShardSnapshotStream(loop, machine);
+  }
+
+  @Override
+  public void restore(LogPosition position, InputStream snapshot) throws IOException {
+    machine.restore(snapshot);
+    if (machine.appliedIndex() != position.index()) {
+      throw new IOException(
+          "the snapshot for " + position + " contains applied index " + machine.appliedIndex());
+    }
+    checking = false;
+    evictor.checkMemory();
+    publish();
+    blocked.restored(machine);
+    events.invalidateCaches(false);
+    reader.applied();
+  }
+
+  // ------------------------------------------------------------------------------ lifecycle
+
+  /** A function that inspects the state machine on its loop; see {@link #onLoop}. */
+  public interface StateQuery<T> {
+    T apply(ShardMachine machine);
+  }
+
+  /** Runs the query on the shard loop, where the future also completes. */
+  public <T> CompletableFuture<T> onLoop(StateQuery<T> query) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    try {
+      loop.execute(() -> {
+        try {
+          result.complete(query.apply(machine));
+        } catch (RuntimeException e) {
+          result.completeExceptionally(e);
+        }
+      });
+    } catch (RejectedExecutionException e) {
+      result.completeExceptionally(e);
+    }
+    return result;
+  }
+
+  /** Checks deadlines and starts sweeps. Called periodically on the home loop. */
+  void tick(long nowNanos) {
+    proposer.tick(nowNanos);
+    reader.tick(nowNanos);
+    replicaReads.tick(nowNanos);
+    if (nowNanos - sweptNanos >= settings.sweepEveryNanos() && log.isLeader()) {
+      sweptNanos = nowNanos;
+      executeIfOpen(this::maybeSweep);
+    }
+    if (evictor.canEvict() && log.isLeader()) {
+      executeIfOpen(
+          evictor::checkMemory); // other shards may need the memory that this one borrowed
+    }
+    if (blocked.hasLostWithdrawals() && log.isLeader()) {
+      executeIfOpen(() -> blocked.retryWithdrawals(machine));
+    }
+    if (blocked.bytes() > 0 && !log.isLeader()) {
+      executeIfOpen(() -> maybeFailBlockedClients(nowNanos));
+    }
+  }
+
+  /**
+   * A partitioned leader never sees the new term that releases its blocked clients, so it fails
+   * them after a timeout.
+   */
+  private void maybeFailBlockedClients(long nowNanos) {
+    if (!leading && nowNanos - ledUntilNanos >= settings.outcomeDeadlineNanos()) {
+      blocked.failAllUnknown();
+    }
+  }
+
+  void onReadIndexResponse(ReadIndexResponse response) {
+    replicaReads.onResponse(response);
+  }
+
+  ReadIndexCoordinator.Queue queue() {
+    return queue;
+  }
+
+  /** Fails all pending requests, each as not applied or unknown. Thread-safe. */
+  void close() {
+    proposer.close();
+    onHome(replicaReads::close);
+    try {
+      loop.execute(this::closeOnLoop);
+    } catch (RejectedExecutionException e) {
+      closeOnLoop();
+    }
+  }
+
+  private void closeOnLoop() {
+    reader.close();
+    blocked.close();
+    events.invalidateCaches(leading);
+  }
+
+  @Override
+  public String toString() {
+    return "shard of group " + log.group();
+  }
+}

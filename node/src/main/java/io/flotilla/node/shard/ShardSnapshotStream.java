@@ -1,0 +1,145 @@
+package io.flotilla.node.shard;
+
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.consensus.SnapshotSupersededException;
+import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardSnapshot;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Streams a shard's snapshot from the loop that walks the keys to the thread that writes them.
+ *
+ * <p>The writer sets the pace: it requests one step from the loop, writes the resulting chunks, and
+ * requests the next, so a slow disk slows only the walk. Only values displaced by concurrent writes
+ * arrive unrequested. Steps are short ({@link #STEP_BYTES}), so a command waits behind one for a
+ * fraction of a millisecond.
+ */
+final class ShardSnapshotStream implements PendingSnapshot {
+  /** Bytes encoded per step: about 100 µs on the loop. */
+  static final int STEP_BYTES = 64 * 1024;
+
+  /**
+   * Between steps the writer sleeps for this multiple of the step's duration, measured from posting
+   * to completion. A walk thus uses at most a quarter of the loop, and less under contention.
+   */
+  private static final int PAUSE_FACTOR = 3;
+
+  /**
+   * Minimum pause. Caps the rate at 32 MB/s, a fraction of a disk's throughput, so that the log's
+   * fsyncs do not wait behind a snapshot's.
+   */
+  private static final long MIN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+  /** Maximum pause, so that a busy shard's snapshot also finishes: 3 MB/s. */
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+  /** How often the writer checks whether the replica has closed. */
+  private static final long POLL_MILLIS = 100;
+
+  /** Queue marker: this step is done and more follow. */
+  private static final byte[] STEP_DONE = new byte[0];
+
+  /** Queue marker: the snapshot is complete. */
+  private static final byte[] END = new byte[0];
+
+  /** Marks the end of a snapshot that a restore has aborted. */
+  private static final byte[] SUPERSEDED = new byte[0];
+
+  private final ShardLoop loop;
+  private final ShardMachine machine;
+  private final LinkedBlockingQueue<byte[]> chunks = new LinkedBlockingQueue<>();
+  private final ShardSnapshot snapshot;
+  private final LogPosition position;
+  private volatile boolean closed;
+
+  /** Starts the snapshot. Called on the shard loop. */
+  ShardSnapshotStream(ShardLoop loop, ShardMachine machine) {
+    this.loop = loop;
+    this.machine = machine;
+    this.snapshot = machine.beginSnapshot(chunks::add);
+    this.position = new LogPosition(snapshot.term(), snapshot.index());
+  }
+
+  @Override
+  public LogPosition position() {
+    return position;
+  }
+
+  private void step() {
+    if (closed) {
+      return;
+    }
+    if (snapshot.step(STEP_BYTES)) {
+      chunks.add(STEP_DONE);
+    } else {
+      chunks.add(snapshot.isComplete() ? END : SUPERSEDED);
+    }
+  }
+
+  @Override
+  @SuppressWarnings("ReferenceEquality") // the markers are recognized by identity
+  public void writeTo(OutputStream out) throws IOException {
+    try {
+      loop.execute(this::step);
+      long posted = System.nanoTime();
+      while (true) {
+        byte[] chunk = next();
+        if (chunk == END) {
+          return;
+        } else if (chunk == SUPERSEDED) {
+          throw new SnapshotSupersededException();
+        } else if (chunk == STEP_DONE) {
+          LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted));
+          loop.execute(this::step);
+          posted = System.nanoTime();
+        } else {
+          out.write(chunk);
+        }
+      }
+    } catch (RejectedExecutionException e) {
+      throw new IOException("the shard's replica has closed", e);
+    }
+  }
+
+  private static long pauseNanos(long stepNanos) {
+    return Math.clamp(PAUSE_FACTOR * stepNanos, MIN_PAUSE_NANOS, MAX_PAUSE_NANOS);
+  }
+
+  private byte[] next() throws IOException {
+    try {
+      byte @Nullable [] chunk = null;
+      while (chunk == null) {
+        if (closed) {
+          throw new IOException("the snapshot was canceled");
+        }
+        chunk = chunks.poll(POLL_MILLIS, TimeUnit.MILLISECONDS);
+      }
+      return chunk;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted while writing a snapshot", e);
+    }
+  }
+
+  @Override
+  public void close() {
+    if (closed) {
+      return;
+    }
+    closed = true;
+    try {
+      loop.execute(machine::cancelSnapshot);
+    } catch (RejectedExecutionException e) {
+      // The loop has stopped, and the state machine with it.
+      return;
+    }
+  }
+}

@@ -1,0 +1,189 @@
+package io.flotilla.node.shard;
+
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Queue of one shard's requests that have not been submitted to the log, grouped into batches.
+ *
+ * <p>A connection whose requests used up an entry's budget is <i>suspended</i>: its requests wait
+ * outside the batches until it has capacity for more replies, and then move to the end of the
+ * queue. A pipeline of expensive commands therefore cannot starve other clients or pile up replies.
+ *
+ * <p>Invariant: a connection's queued requests are in order, and either all in batches or all
+ * suspended. Suspended requests do not count toward the shard's {@link Backpressure}, so a client
+ * that never reads delays no other client.
+ *
+ * <p>Not thread-safe: guarded by the proposer's lock.
+ */
+final class WriteQueue {
+  private final ShardProposer proposer;
+  private final ProposalSettings settings;
+  private final Backpressure backpressure;
+  private final LingerPolicy linger;
+  private final ArrayDeque<WriteBatch> full = new ArrayDeque<>();
+  private final Map<ShardStrand, List<Request>> suspended = new LinkedHashMap<>();
+  private @Nullable WriteBatch openBatch;
+
+  WriteQueue(
+      ShardProposer proposer,
+      ProposalSettings settings,
+      Backpressure backpressure,
+      LingerPolicy linger) {
+    this.proposer = proposer;
+    this.settings = settings;
+    this.backpressure = backpressure;
+    this.linger = linger;
+  }
+
+  /**
+   * Appends a request whose bytes count toward the shard's backpressure. An abandoned blocking
+   * command gets its reply instead.
+   */
+  void add(Request request, long nowNanos) {
+    Reply abandoned = request.replyIfAbandoned();
+    if (abandoned != null) {
+      BatchSlice.sendReply(request, abandoned);
+      return;
+    }
+    ShardStrand strand = request.strand();
+    List<Request> held = suspended.isEmpty() ? null : suspended.get(strand);
+    if (held != null) {
+      held.add(request);
+      backpressure.release(request.bytes);
+      return;
+    }
+    WriteBatch batch = openBatch;
+    if (batch != null
+        && (batch.count >= settings.entryCommands()
+            || batch.entryBytes + request.entryBytes() > settings.entryBytes())) {
+      closeOpenBatch();
+      batch = null;
+    }
+    if (batch == null) {
+      batch = new WriteBatch(proposer, nowNanos);
+      openBatch = batch;
+    }
+    batch.add(strand.batcher(), request);
+    linger.join(strand.inWrites);
+  }
+
+  /** Closes the open batch, so that it is sent without lingering. */
+  void closeOpenBatch() {
+    WriteBatch batch = openBatch;
+    if (batch != null) {
+      full.add(batch);
+      batch.lingerToken = linger.sent();
+      openBatch = null;
+    }
+  }
+
+  /** Replies to the abandoned blocking commands in the batches and removes them. */
+  void removeAbandoned(long nowNanos) {
+    putBack(List.of(), Set.of(), nowNanos);
+  }
+
+  /** The first batch, which may still be open. */
+  @Nullable WriteBatch peek() {
+    return full.isEmpty() ? openBatch : full.peek();
+  }
+
+  /** How long the first batch should still wait for more requests. */
+  long lingerNanos(long nowNanos) {
+    return full.isEmpty() ? linger.waitNanos(nowNanos) : 0;
+  }
+
+  /** Removes the first batch, which must exist. */
+  WriteBatch remove() {
+    if (full.isEmpty()) {
+      closeOpenBatch();
+    }
+    return full.remove();
+  }
+
+  /**
+   * Puts requests back at the front of the queue, and suspends connections.
+   *
+   * @param first requests whose bytes count toward the shard's backpressure
+   * @return the newly suspended connections
+   */
+  List<ShardStrand> putBack(List<Request> first, Set<ShardStrand> suspend, long nowNanos) {
+    List<Request> all = new ArrayList<>(first);
+    for (WriteBatch batch : removeBatches(nowNanos)) {
+      all.addAll(batch.requests());
+    }
+    Map<ShardStrand, List<Request>> before = new LinkedHashMap<>(suspended);
+    suspended.replaceAll((strand, later) -> new ArrayList<>());
+    List<ShardStrand> added = new ArrayList<>();
+    for (ShardStrand strand : suspend) {
+      if (suspended.putIfAbsent(strand, new ArrayList<>()) == null) {
+        added.add(strand);
+      }
+    }
+    all.forEach(request -> add(request, nowNanos));
+    before.forEach((strand, later) -> requireNonNull(suspended.get(strand)).addAll(later));
+    closeOpenBatch();
+    return added;
+  }
+
+  /** Puts a batch of these requests at the front of the queue, marked as already admitted. */
+  void addAdmitted(List<Request> requests, long nowNanos) {
+    if (!requests.isEmpty()) {
+      WriteBatch batch = new WriteBatch(proposer, nowNanos);
+      for (Request request : requests) {
+        batch.add(request.strand().batcher(), request);
+        linger.join(request.strand().inWrites);
+      }
+      batch.admitted = true;
+      batch.lingerToken = linger.sent();
+      full.addFirst(batch);
+    }
+  }
+
+  /** Moves a suspended connection's requests to the end of the queue. */
+  void resume(ShardStrand strand, long nowNanos) {
+    List<Request> requests = suspended.remove(strand);
+    if (requests != null) {
+      for (Request request : requests) {
+        backpressure.reserve(request.bytes);
+        add(request, nowNanos);
+      }
+    }
+  }
+
+  /** Removes the batches created at or before this time. */
+  List<WriteBatch> removeCreatedBy(long latestNanos, long nowNanos) {
+    List<WriteBatch> old = new ArrayList<>();
+    for (WriteBatch batch = peek();
+        batch != null && latestNanos - batch.createdNanos >= 0;
+        batch = peek()) {
+      old.add(remove());
+      linger.completed(batch.lingerToken, nowNanos);
+    }
+    return old;
+  }
+
+  /** Removes everything, including the suspended requests. */
+  List<WriteBatch> removeAll(long nowNanos) {
+    List.copyOf(suspended.keySet()).forEach(strand -> resume(strand, nowNanos));
+    return removeBatches(nowNanos);
+  }
+
+  private List<WriteBatch> removeBatches(long nowNanos) {
+    closeOpenBatch();
+    List<WriteBatch> batches = new ArrayList<>(full);
+    full.clear();
+    for (WriteBatch batch : batches) {
+      linger.completed(batch.lingerToken, nowNanos);
+    }
+    return batches;
+  }
+}

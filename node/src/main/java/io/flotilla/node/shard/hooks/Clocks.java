@@ -1,0 +1,14 @@
+package io.flotilla.node.shard.hooks;
+
+import java.util.function.LongSupplier;
+
+/**
+ * A node's two clocks: a monotonic clock for timeouts and a wall clock for timestamps.
+ *
+ * @param nanoTime like {@link System#nanoTime}
+ * @param wallMillis Unix milliseconds; may jump forward or backward
+ */
+public record Clocks(LongSupplier nanoTime, LongSupplier wallMillis) {
+  /** The system clocks. */
+  public static final Clocks SYSTEM = new Clocks(System::nanoTime, System::currentTimeMillis);
+}

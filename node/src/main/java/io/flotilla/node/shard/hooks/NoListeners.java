@@ -1,0 +1,36 @@
+package io.flotilla.node.shard.hooks;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
+import java.util.List;
+
+/** No-op listeners for shards that have no subscribers or tracking clients. */
+public enum NoListeners implements Subscribers, ClientCaches {
+  INSTANCE;
+
+  @Override
+  public boolean hasSubscribers() {
+    return false;
+  }
+
+  @Override
+  public void notifyKeyspaceEvent(NotificationConfig choice, String event, byte[] key) {}
+
+  @Override
+  public void missedEvents() {}
+
+  @Override
+  public void publish(byte[] channel, byte[] text, boolean inShard) {}
+
+  @Override
+  public boolean hasTrackingClients() {
+    return false;
+  }
+
+  @Override
+  public void keysAccessed(
+      GroupId shard, boolean asLeader, long client, List<ClientCaches.KeyUse> uses) {}
+
+  @Override
+  public void invalidateAll(GroupId shard, boolean asLeader) {}
+}

@@ -1,0 +1,15 @@
+package io.flotilla.node.shard.hooks;
+
+/** A replica's memory usage as of its last applied entry. Thread-safe. */
+public interface ShardSize {
+  /** The bytes counted by its state machine. */
+  long bytes();
+
+  /** Whether it has keys that may be evicted. */
+  boolean canEvict();
+
+  /**
+   * Whether the replica has caught up, so that this is the shard's current size and not an old one.
+   */
+  boolean isCurrent();
+}

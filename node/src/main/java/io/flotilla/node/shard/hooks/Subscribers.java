@@ -1,0 +1,23 @@
+package io.flotilla.node.shard.hooks;
+
+import io.flotilla.statemachine.keyspace.NotificationConfig;
+
+/**
+ * The shards' interface to this node's pub/sub subscribers. Called on any shard loop; never blocks.
+ */
+public interface Subscribers {
+  /** Whether any client of this node is subscribed. */
+  boolean hasSubscribers();
+
+  /** Sends a keyspace notification to this node's subscribers on the configured channels. */
+  void notifyKeyspaceEvent(NotificationConfig config, String event, byte[] key);
+
+  /**
+   * Disconnects this node's subscribers, so that they notice that keyspace notifications were
+   * dropped.
+   */
+  void missedEvents();
+
+  /** Publishes a message from a script. */
+  void publish(byte[] channel, byte[] text, boolean inShard);
+}

@@ -1,0 +1,261 @@
+package io.flotilla.node.shard.readindex;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupTerm;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * One node's ReadIndex rounds, which make reads linearizable without writing to the log
+ * (docs/architecture.md#reads). Contains only the protocol: no clock, network or threads.
+ *
+ * <pre>
+ *   begin ──► a {@link ReadPoint} per group ──► one {@link TermCheckRequest} per peer
+ *                                                   │
+ *   driver.confirmed(group, read index) ◄── a quorum of {@link TermCheckResponse} with the same term
+ *   driver.failed(group, cause)         ◄── one response with a higher term, or the round's deadline
+ * </pre>
+ *
+ * <p>Ratis's own read path is not used because it was observed to serve stale reads from a
+ * partitioned leader (docs/internals/ratis.md). A round costs no fsync and no log entry, and each
+ * node responds from a volatile field.
+ *
+ * <p>A round covers many groups with one frame per peer, and each group is decided independently,
+ * so a group whose voters are down does not delay the others. A group has at most one pending
+ * check; reads that arrive meanwhile wait for its next round. A lost frame is resent with the same
+ * round number. This is safe because a response only has to be produced after the round started.
+ *
+ * <p>Invariants: a round number is used once per incarnation. A response counts only for its own
+ * round. A read point is confirmed only by a strict majority of the current voters and, in a joint
+ * configuration, of the old voters too. This node counts where it is a voter; listeners are in
+ * neither set. Each group passed to {@link #begin} gets exactly one outcome.
+ *
+ * <p>Not thread-safe: driven by a single loop.
+ */
+public final class ReadIndexRounds {
+
+  /**
+   * Callbacks that send frames and receive outcomes; invoked from within the enclosing class's
+   * methods.
+   */
+  public interface Driver {
+    /** Sends the frame once; it may be lost, delayed or duplicated. */
+    void send(NodeId to, TermCheckRequest frame);
+
+    /** Reports that no later leader had been elected when the read index was taken. */
+    void confirmed(ShardLog log, long term, long readIndex);
+
+    /** Reports that the group's reads could not be confirmed; they had no effect. */
+    void failed(ShardLog log, Failure cause);
+  }
+
+  private final NodeId self;
+  private final long incarnation;
+  private final long deadlineNanos;
+  private final long resendNanos;
+  private final ReadPoint.Taker taker;
+  private final Driver driver;
+
+  /** Rounds with pending checks, oldest first. */
+  private final Map<Long, Round> rounds = new LinkedHashMap<>();
+
+  private long lastRound;
+
+  /**
+   * Creates an instance with no rounds.
+   *
+   * @param incarnation identifies this process of the node; unique per process
+   * @param deadlineNanos the maximum duration of a round
+   * @param resendNanos how long to wait for a response before resending the frame
+   */
+  public ReadIndexRounds(
+      NodeId self,
+      long incarnation,
+      long deadlineNanos,
+      long resendNanos,
+      ReadPoint.Taker taker,
+      Driver driver) {
+    this.self = self;
+    this.incarnation = incarnation;
+    this.deadlineNanos = deadlineNanos;
+    this.resendNanos = resendNanos;
+    this.taker = taker;
+    this.driver = driver;
+  }
+
+  /** Starts a round for these groups, none of which may have a pending check. */
+  public void begin(Collection<? extends ShardLog> logs, long nowNanos) {
+    Round round = new Round(++lastRound, nowNanos + deadlineNanos, nowNanos + resendNanos);
+    for (ShardLog log : logs) {
+      switch (taker.take(log)) {
+        case ReadPoint.None none -> driver.failed(log, none.cause());
+        case ReadPoint.Point point -> {
+          GroupCheck check = new GroupCheck(log, point, self);
+          if (check.isConfirmed()) {
+            driver.confirmed(log, point.term(), point.readIndex());
+          } else {
+            round.pending.add(check);
+          }
+        }
+      }
+    }
+    if (round.pending.isEmpty()) {
+      return;
+    }
+    rounds.put(round.number, round);
+    round.sendRequests();
+  }
+
+  /** Handles a response; ignores it if it matches no pending check. */
+  public void onResponse(NodeId from, TermCheckResponse response) {
+    if (response.incarnation() != incarnation) {
+      return;
+    }
+    Round round = rounds.get(response.round());
+    if (round == null) {
+      return;
+    }
+    for (GroupTerm peerTerm : response.groups()) {
+      round.onResponse(from, peerTerm);
+    }
+    if (round.pending.isEmpty()) {
+      rounds.remove(round.number);
+    }
+  }
+
+  /** Resends frames that got no response, and fails rounds that are past their deadline. */
+  public void tick(long nowNanos) {
+    for (Iterator<Round> it = rounds.values().iterator(); it.hasNext(); ) {
+      Round round = it.next();
+      if (nowNanos - round.deadline >= 0) {
+        it.remove();
+        for (GroupCheck check : round.pending) {
+          driver.failed(
+              check.log,
+              new Failure.Unconfirmed("no majority of the shard's voters confirmed its leader"));
+        }
+      } else if (nowNanos - round.resendAt >= 0) {
+        round.resendAt = nowNanos + resendNanos;
+        round.sendRequests();
+      }
+    }
+  }
+
+  /** Whether a check is pending, in which case {@link #tick} must be called. */
+  public boolean hasPending() {
+    return !rounds.isEmpty();
+  }
+
+  /** The pending checks of one {@link #begin} call. */
+  private final class Round {
+    final long number;
+    final long deadline;
+    long resendAt;
+    final List<GroupCheck> pending = new ArrayList<>(4);
+
+    Round(long number, long deadline, long resendAt) {
+      this.number = number;
+      this.deadline = deadline;
+      this.resendAt = resendAt;
+    }
+
+    /** Sends each peer the checks that it has not yet acknowledged. */
+    void sendRequests() {
+      Map<NodeId, List<GroupTerm>> byPeer = new LinkedHashMap<>();
+      for (GroupCheck check : pending) {
+        check.addToRequests(byPeer);
+      }
+      byPeer.forEach(
+          (peer, groups) -> driver.send(peer, new TermCheckRequest(incarnation, number, groups)));
+    }
+
+    void onResponse(NodeId from, GroupTerm peerTerm) {
+      for (int i = 0; i < pending.size(); i++) {
+        GroupCheck check = pending.get(i);
+        if (check.log.group().equals(peerTerm.group())) {
+          if (peerTerm.term() > check.point.term()) {
+            pending.remove(i);
+            driver.failed(check.log, new Failure.NotLeader(check.log.leader()));
+          } else if (peerTerm.term() == check.point.term() && check.acknowledge(from)) {
+            pending.remove(i);
+            driver.confirmed(check.log, check.point.term(), check.point.readIndex());
+          }
+          return;
+        }
+      }
+    }
+  }
+
+  /** One group's read point and the voters that have acknowledged it. */
+  private static final class GroupCheck {
+    final ShardLog log;
+    final ReadPoint.Point point;
+    private final GroupTerm term;
+    private final Quorum current;
+    private final Quorum old;
+
+    GroupCheck(ShardLog log, ReadPoint.Point point, NodeId self) {
+      this.log = log;
+      this.point = point;
+      this.term = new GroupTerm(log.group(), point.term());
+      this.current = new Quorum(point.voters().current());
+      this.old = new Quorum(point.voters().old());
+      // This node acknowledged in the last step of taking the read point, which rechecked its term.
+      acknowledge(self);
+    }
+
+    /** Records the voter's acknowledgment; returns true if the read point is now confirmed. */
+    boolean acknowledge(NodeId voter) {
+      current.add(voter);
+      old.add(voter);
+      return isConfirmed();
+    }
+
+    boolean isConfirmed() {
+      return !current.voters.isEmpty()
+          && current.isReached()
+          && (old.voters.isEmpty() || old.isReached());
+    }
+
+    /** Adds this check to the frames for the voters that have not acknowledged yet. */
+    void addToRequests(Map<NodeId, List<GroupTerm>> byPeer) {
+      for (NodeId peer : current.voters) {
+        if (!current.acks.contains(peer)) {
+          byPeer.computeIfAbsent(peer, p -> new ArrayList<>(4)).add(term);
+        }
+      }
+      for (NodeId peer : old.voters) {
+        if (!old.acks.contains(peer) && !current.voters.contains(peer)) {
+          byPeer.computeIfAbsent(peer, p -> new ArrayList<>(4)).add(term);
+        }
+      }
+    }
+  }
+
+  /** A set of voters, more than half of which must acknowledge. */
+  private static final class Quorum {
+    final Set<NodeId> voters;
+    final List<NodeId> acks = new ArrayList<>(4);
+
+    Quorum(Set<NodeId> voters) {
+      this.voters = voters;
+    }
+
+    void add(NodeId voter) {
+      if (voters.contains(voter) && !acks.contains(voter)) {
+        acks.add(voter);
+      }
+    }
+
+    boolean isReached() {
+      return acks.size() * 2 > voters.size();
+    }
+  }
+}

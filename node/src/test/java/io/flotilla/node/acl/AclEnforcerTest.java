@@ -1,0 +1,275 @@
+package io.flotilla.node.acl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.commands.NodeCommands;
+import io.flotilla.node.session.ClientRegistry;
+import io.flotilla.node.session.RespClient;
+import io.flotilla.node.session.TestNode;
+import io.flotilla.proto.metadata.MetadataState;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests that a user cannot bypass its permissions: directly, in a script, in a transaction, or with
+ * a command started earlier.
+ */
+final class AclEnforcerTest {
+  private static final String NO_KEY = "(error) NOPERM No permissions to access a key";
+  private static final String WRONGPASS =
+      "(error) WRONGPASS invalid username-password pair or user is disabled.";
+
+  private final TestNode node = TestNode.leading(1);
+  private final RespClient admin = node.connect();
+  private final RespClient ada = node.connect();
+
+  @AfterEach
+  void close() {
+    ada.close();
+    admin.close();
+    node.close();
+  }
+
+  private RespClient adaWith(String rules) {
+    admin.expect("ACL SETUSER ada on >secret " + rules, "OK");
+    return ada.expect("AUTH ada secret", "OK");
+  }
+
+  @Test
+  void enabledUserAuthenticatesWithAnyOfItsPasswords() {
+    adaWith("+@all >second")
+        .expect("ACL WHOAMI", "\"ada\"")
+        .expect("AUTH ada second", "OK")
+        .expect("AUTH ada third", WRONGPASS)
+        .expect("AUTH nobody secret", WRONGPASS);
+    assertThat(ada.call("CLIENT INFO")).contains("user=ada");
+    admin
+        .expect("ACL SETUSER ada <secret", "OK")
+        .expect("AUTH ada secret", WRONGPASS)
+        .expect("ACL SETUSER ada off", "OK")
+        .expect("AUTH ada second", WRONGPASS);
+    ada.expect("RESET", "RESET").expect("ACL WHOAMI", "\"default\"");
+    assertThat(admin.call("INFO stats")).contains("acl_access_denied_auth:4");
+  }
+
+  @Test
+  void singleSelectorMustAllowCommandAndAllKeys() {
+    adaWith("+@string -incr %R~{a}r* %W~{a}w* (+mget ~{a}x)")
+        .expect("GET {a}r", "nil")
+        .expect("SET {a}w 1", "OK")
+        .expect("SET {a}r 1", NO_KEY)
+        .expect("SET {a}w 1 GET", NO_KEY)
+        .expect("MGET {a}x", "[nil]")
+        .expect("MGET {a}r {a}x", NO_KEY)
+        .expect(
+            "INCR {a}w", "(error) NOPERM User ada has no permissions to run the 'incr' command");
+    admin.expect("ACL DRYRUN ada GET k", "\"User ada has no permissions to access the 'k' key\"");
+    assertThat(admin.call("ACL LOG 1"))
+        .contains("\"reason\", \"command\", \"context\", \"toplevel\", \"object\", \"incr\"");
+    admin.expect("ACL LOG RESET", "OK").expect("ACL LOG", "[]");
+  }
+
+  @Test
+  void invalidRuleChangesNothing() {
+    adaWith("+get");
+    String before = admin.call("ACL LIST");
+    admin
+        .expect(
+            "ACL SETUSER ada ~* +nosuch",
+            "(error) ERR Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL")
+        .expect("ACL LIST", before);
+    ada.expect("GET k", NO_KEY);
+  }
+
+  @Test
+  void scriptRunsWithCallerPermissionsOnEveryPath() {
+    adaWith("+@all ~mine");
+    String script = " return(redis.call('get','theirs')) ";
+    for (String line :
+        List.of("EVAL" + script + "0", "EVAL" + script + "1 mine", "EVAL_RO" + script + "1 mine")) {
+      assertThat(ada.call(line)).contains("ACL failure in script: No permissions to access a key");
+      assertThat(ada.expect("MULTI", "OK").expect(line, "QUEUED").call("EXEC"))
+          .contains("ACL failure in script");
+      admin.expect(line, "nil");
+    }
+    assertThat(ada.call("EVAL redis.call('publish','news','x') 0"))
+        .contains("No permissions to access a channel");
+    ada.expect(
+        "EVAL return{redis.acl_check_cmd('get','mine'),redis.acl_check_cmd('get','theirs')} 0",
+        "[1, nil]");
+  }
+
+  @Test
+  void caughtScriptDenialIsLoggedOnce() {
+    adaWith("+@all ~mine").expect("EVAL redis.acl_check_cmd('get','theirs') 0", "nil");
+    admin.expect("ACL LOG", "[]");
+    for (String command : List.of("EVAL", "EVAL_RO")) {
+      String line = command + " redis.pcall('get','theirs') 1 mine";
+      ada.expect(line, "nil").expect("MULTI", "OK").expect(line, "QUEUED").expect("EXEC", "[nil]");
+    }
+    assertThat(admin.call("ACL LOG"))
+        .contains(
+            "\"count\", 4, \"reason\", \"key\", \"context\", \"lua\", \"object\", \"theirs\"",
+            "user=ada");
+    ada.expect("EVAL " + "redis.pcall('get','theirs');".repeat(200) + " 0", "nil");
+    assertThat(admin.call("INFO stats")).contains("acl_access_denied_key:132");
+  }
+
+  @Test
+  void execRechecksQueuedCommands() {
+    adaWith("+@all ~*").expect("MULTI", "OK").expect("SET k 1", "QUEUED");
+    admin.expect("ACL SETUSER ada -set", "OK");
+    assertThat(ada.call("EXEC")).contains("NOPERM ACLs rules changed");
+    admin.expect("GET k", "nil");
+  }
+
+  @Test
+  void blockedClientIsNotServedAfterPermissionIsRevoked() {
+    adaWith("+@all ~*").pipeline("BLPOP jobs 0");
+    await().until(() -> admin.call("INFO clients").contains("blocked_clients:1"));
+    admin
+        .expect("ACL SETUSER ada resetkeys", "OK")
+        .expect("RPUSH jobs 1", "1")
+        .expect("LLEN jobs", "1");
+    ada.expectNext(NO_KEY);
+  }
+
+  @Test
+  void revokingChannelPermissionClosesSubscriber() {
+    adaWith("+@all &news:*")
+        .expect("PSUBSCRIBE news:a*", "(error) NOPERM No permissions to access a channel")
+        .expect("SUBSCRIBE news:1", "[\"subscribe\", \"news:1\", 1]");
+    admin.expect("ACL SETUSER ada resetchannels &news:1", "OK").expect("PUBLISH news:1 x", "1");
+    ada.expectNext("[\"message\", \"news:1\", \"x\"]");
+    admin.expect("ACL SETUSER ada resetchannels", "OK");
+    assertThat(ada.readToEnd()).isEmpty();
+  }
+
+  @Test
+  void deletingUserClosesItsConnections() {
+    adaWith("+@all").expect("ACL DELUSER ada nobody", "1");
+    assertThat(ada.readToEnd()).isEmpty();
+    admin.expect("ACL USERS", "[\"default\"]").expect("ACL GETUSER ada", "nil");
+  }
+
+  @Test
+  void requirepassAppliesUntilDefaultUserHasPassword() {
+    admin
+        .expect("CONFIG SET requirepass first", "OK")
+        .expect("ACL SETUSER default -flushall", "OK")
+        .expect("CONFIG SET requirepass own", "OK")
+        .expect("AUTH first", WRONGPASS)
+        .expect("ACL SETUSER default >next", "OK")
+        .expect("AUTH own", "OK")
+        .expect("AUTH next", "OK")
+        .expect("ACL SETUSER default <own", "OK")
+        .expect("AUTH own", WRONGPASS);
+    assertThat(admin.call("CONFIG SET requirepass other")).contains("use ACL SETUSER default");
+  }
+
+  @Test
+  void unauthenticatedClientThatNeverReadsIsClosed() {
+    admin.expect("CONFIG SET requirepass secret", "OK");
+    try (RespClient unauthenticated = node.connect()) {
+      String flood = "GET k\r\n".repeat(100_000);
+      await()
+          .untilAsserted(() ->
+              assertThatThrownBy(() -> unauthenticated.raw(flood))
+                  .isInstanceOf(UncheckedIOException.class));
+    }
+  }
+
+  @Test
+  void migratePasswordIsNotParsedAsKeyword() {
+    adaWith("+@all ~mine");
+    admin.raw("ACL DRYRUN ada MIGRATE h 1 \"\" 0 1 AUTH2 KEYS secret KEYS mine\r\n");
+    admin.expectNext("OK");
+  }
+
+  @Test
+  void slowLogRedactsPasswords() {
+    admin.expect("CONFIG SET slowlog-log-slower-than 0", "OK");
+    adaWith("+@all").expect("CONFIG SET requirepass secret", "OK");
+    assertThat(admin.call("SLOWLOG GET"))
+        .contains("SETUSER", "AUTH", "requirepass")
+        .doesNotContain("secret");
+  }
+
+  @Test
+  void unconfirmedChangeIsCommittedAndNamesNode() {
+    node.cluster.users = () -> 0;
+    // The same timeout also covers storing the rule, which must succeed.
+    assertThatThrownBy(() -> users(Duration.ofSeconds(3)).set("ada", List.of("on")))
+        .hasMessageContaining("ACL change committed; node a has not confirmed it");
+    assertThat(node.cluster.metadata().getUsersCount()).isOne();
+  }
+
+  @Test
+  void invalidAclFileImportsNothing() {
+    String file = "# ours\r\nuser ada on >secret ~a:* +@all -replicaof (+get ~b)\r\n\r\n";
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user bob onn"))
+        .hasMessageContaining("line 4: ");
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user " + "b".repeat(129)))
+        .hasMessageContaining("too long");
+    assertThat(node.cluster.metadata().getUsersCount()).isZero();
+    assertThat(users(ClusterUsers.TIMEOUT).load(file)).containsExactly("ada");
+    ada.expect("AUTH ada secret", "OK").expect("GET b", "nil").expect("SET b 1", NO_KEY);
+  }
+
+  /** A partitioned node receives both changes at once. */
+  @Test
+  void recreatedUserDoesNotInheritConnections() {
+    adaWith("+@all");
+    LongSupplier following = node.cluster.users;
+    node.cluster.users = () -> Long.MAX_VALUE;
+    admin.expect("ACL DELUSER ada", "1");
+    node.cluster.users = following;
+    admin.expect("ACL SETUSER ada on >other +@all", "OK");
+    assertThat(ada.readToEnd()).isEmpty();
+  }
+
+  @Test
+  void joiningNodeWaitsForMembershipAndConfirmsOnlyPersistedUsers() {
+    adaWith("+@all");
+    MetadataState state = node.cluster.metadata();
+    AtomicBoolean full = new AtomicBoolean(true);
+    NodeUsers late =
+        new NodeUsers(
+            TestNode.A.hex(),
+            MetadataState.getDefaultInstance(),
+            saved -> {
+              if (full.getAndSet(false)) {
+                throw new IOException("the disk is full");
+              }
+            },
+            Runnable::run);
+    late.markJoining();
+    late.follow(state.toBuilder().clearNodes().build(), new ClientRegistry());
+    assertThat(late.areUnknown()).isTrue();
+    assertThat(late.enforcedVersion()).isZero();
+    late.follow(state, new ClientRegistry());
+    assertThat(late.areUnknown()).isFalse();
+    assertThat(late.enforcedVersion()).isEqualTo(state.getVersion());
+  }
+
+  private ClusterUsers users(Duration timeout) {
+    return new ClusterUsers(
+        node.cluster, NodeCommands.names(node.context.registry().table()), () -> "", timeout);
+  }
+
+  @Test
+  void supportsSubcommandsUsedByTools() {
+    assertThat(admin.call("ACL CAT transaction")).contains("\"multi\"").doesNotContain("\"get\"");
+    assertThat(admin.call("ACL GENPASS 9")).matches("\"[0-9a-f]{3}\"");
+    assertThat(admin.call("ACL HELP")).contains("SETUSER");
+    assertThat(admin.expect("ACL SAVE", "OK").call("ACL LOAD")).contains("flotilla acl import");
+  }
+}

@@ -1,0 +1,37 @@
+package io.flotilla.node.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.proto.metadata.Operation;
+import io.flotilla.proto.metadata.Reshaping;
+import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.metadata.Step;
+import org.junit.jupiter.api.Test;
+
+/** An operation that cannot finish blocks all other plans and {@code node replace}. */
+final class PlanExecutorTest {
+  @Test
+  void cancelledMoveKeepsBothReplicasIfTheQuorumNeedsTheOldOne() {
+    PlacedCluster cluster = new PlacedCluster(1, "aaa", 1, 2);
+    Shard shard = cluster.metadata().getShards(0);
+    String from = shard.getReplicas(0);
+    String staying = shard.getReplicas(1);
+    String to = cluster.ids(node -> !shard.getReplicasList().contains(node.getId())).getFirst();
+    Step.ReplicaMove.Builder move =
+        Step.ReplicaMove.newBuilder().setShard(shard.getId()).setFrom(from).setTo(to);
+    cluster.operations.begin(
+        Reshaping.newBuilder().addSteps(Step.newBuilder().setMoveReplica(move)).build());
+    cluster.advance(2);
+    assertThat(cluster.group(ClusterViewBuilder.group(shard)).voters()).hasSize(3);
+
+    cluster.member(staying).alive = false;
+    cluster.operations.cancel(cluster.last().getNumber());
+    cluster.advance(10);
+
+    assertThat(cluster.last().getState()).isEqualTo(Operation.State.STATE_CANCELLED);
+    assertThat(cluster.metadata().getShards(0).getReplicasList())
+        .containsExactlyInAnyOrder(from, staying, to);
+    cluster.assertConverged();
+  }
+}

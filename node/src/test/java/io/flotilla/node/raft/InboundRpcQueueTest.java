@@ -1,0 +1,238 @@
+package io.flotilla.node.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.raft.transport.InboundRpcQueue;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.FileChunkProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests which RPCs reach a replica, in which order and on which thread. */
+class InboundRpcQueueTest {
+  private static final InboundRpcQueue.Check NO_CHECK = () -> {};
+
+  /** Tasks for the blocking executor; the test runs them explicitly. */
+  private final Queue<Runnable> tasks = new ArrayDeque<>();
+
+  @TempDir Path stagingDir;
+  private FakeRatisReplica replica;
+  private InboundRpcQueue queue;
+
+  @BeforeEach
+  void open() {
+    replica = new FakeRatisReplica(stagingDir);
+    queue = new InboundRpcQueue(replica.division(), tasks::add);
+  }
+
+  private void runTasks() {
+    for (Runnable next = tasks.poll(); next != null; next = tasks.poll()) {
+      next.run();
+    }
+  }
+
+  @Test
+  void leadersAppendRunsOnCallingThread() {
+    AppendEntriesRequestProto append = append(5, 1, 1);
+    CompletableFuture<AppendEntriesReplyProto> response = queue.tryAppend(append);
+    assertThat(replica.appends).hasSize(1);
+    assertThat(tasks).isEmpty();
+    assertThat(response).isNotNull().isNotDone();
+    replica.written(0, append);
+    assertThat(response).isDone();
+  }
+
+  /** It would wait for Ratis's lock, which a vote may hold while the disk is slow. */
+  @Test
+  void appendIsQueuedWhileAnotherRpcRuns() {
+    CompletableFuture<String> vote =
+        queue.enqueue(() -> CompletableFuture.completedFuture("granted"));
+    assertThat(queue.tryAppend(append(5, 1, 1))).isNull();
+    CompletableFuture<AppendEntriesReplyProto> response =
+        queue.enqueueAppend(append(5, 1, 1), NO_CHECK);
+    assertThat(replica.appends).isEmpty();
+    runTasks();
+    assertThat(vote).isCompletedWithValue("granted");
+    assertThat(replica.appends).hasSize(1);
+    assertThat(response).isNotDone();
+    assertThat(queue.tryAppend(append(5, 2, 2))).isNotNull();
+  }
+
+  @Test
+  void newLeadersAppendIsQueuedAndCheckedFirst() {
+    assertThat(queue.tryAppend(append(6, 1, 1))).isNull();
+    CompletableFuture<AppendEntriesReplyProto> response =
+        queue.enqueueAppend(
+            append(6, 1, 1),
+            () -> {
+              throw new IOException("the disk is full");
+            });
+    runTasks();
+    assertThat(response).isCompletedExceptionally();
+    assertThat(replica.appends).isEmpty();
+  }
+
+  /** Ratis's log blocks the caller when its queue is full. */
+  @Test
+  void appendBeyondQueueLimitDoesNotRunInline() {
+    assertThat(queue.tryAppend(append(5, 1, InboundRpcQueue.MAX_QUEUED_ENTRIES))).isNotNull();
+    long next = InboundRpcQueue.MAX_QUEUED_ENTRIES + 1;
+    assertThat(queue.tryAppend(append(5, next, next))).isNull();
+    assertThat(queue.tryAppend(append(5, 1, 3))).as("sent again").isNotNull();
+  }
+
+  @Test
+  void snapshotIsInstalledAfterFsyncAndPendingAppends() {
+    AppendEntriesRequestProto append = append(5, 1, 1);
+    assertThat(queue.tryAppend(append)).isNotNull();
+    CompletableFuture<InstallSnapshotReplyProto> first = queue.install(chunk(0, false), NO_CHECK);
+    runTasks();
+    assertThat(first).isDone();
+    CompletableFuture<InstallSnapshotReplyProto> last = queue.install(chunk(1, true), NO_CHECK);
+    runTasks();
+    assertThat(replica.chunks).hasSize(2);
+    assertThat(replica.chunks.getLast().getSnapshotChunk().getDone()).isFalse();
+    assertThat(last).isNotDone();
+
+    replica.written(0, append);
+    runTasks();
+    assertThat(replica.chunks).hasSize(3);
+    SnapshotChunkProto end = replica.chunks.getLast().getSnapshotChunk();
+    assertThat(end.getDone()).isTrue();
+    assertThat(end.getFileChunksList()).isEmpty();
+    assertThat(end.getRequestIndex()).isEqualTo(2);
+    assertThat(last.join().getRequestIndex()).as("the response identifies the chunk").isEqualTo(1);
+  }
+
+  /** The replica still receives appends during the fsync, which may take seconds. */
+  @Test
+  void snapshotFsyncDoesNotBlockAppends() {
+    CompletableFuture<InstallSnapshotReplyProto> last = queue.install(chunk(1, true), NO_CHECK);
+    tasks.remove().run();
+    assertThat(tasks).as("the fsync task").hasSize(1);
+    assertThat(queue.tryAppend(append(5, 1, 1))).isNotNull();
+    assertThat(last).isNotDone();
+  }
+
+  /** Its response was lost; Ratis would abort the transfer. */
+  @Test
+  void resentChunkGetsSameResponse() {
+    deliver(chunk(0, false));
+    for (boolean done : new boolean[] {false, true}) {
+      int number = done ? 2 : 1;
+      CompletableFuture<InstallSnapshotReplyProto> response =
+          queue.install(chunk(number, done), NO_CHECK);
+      CompletableFuture<InstallSnapshotReplyProto> again =
+          queue.install(chunk(number, done), NO_CHECK);
+      runTasks();
+      assertThat(again.join()).isEqualTo(response.join());
+    }
+    assertThat(replica.chunks)
+        .extracting(chunk -> chunk.getSnapshotChunk().getRequestIndex())
+        .containsExactly(0, 1, 2, 3);
+  }
+
+  @Test
+  void firstChunkDeletesEarlierTransfers() throws IOException {
+    Path left = Files.createDirectories(stagingDir.resolve("snapshot-earlier")).resolve("piece");
+    Files.writeString(left, "some megabytes");
+    InstallSnapshotRequestProto first = chunk(0, false);
+    deliver(
+        first.toBuilder()
+            .setLeaderTerm(4)
+            .setSnapshotChunk(
+                first.getSnapshotChunk().toBuilder().setRequestId("a deposed leader's"))
+            .build());
+    assertThat(left).exists();
+
+    deliver(first);
+    assertThat(stagingDir).isEmptyDirectory();
+    assertThat(replica.chunks).hasSize(1);
+  }
+
+  /** The later transfer removes the files that the earlier one is about to publish. */
+  @Test
+  void supersededTransferIsNotPublished() {
+    AppendEntriesRequestProto append = append(5, 1, 1);
+    var unused = queue.tryAppend(append);
+    CompletableFuture<InstallSnapshotReplyProto> earlier = queue.install(chunk(0, true), NO_CHECK);
+    runTasks();
+    InstallSnapshotRequestProto.Builder later = chunk(0, false).toBuilder();
+    later.getSnapshotChunkBuilder().setRequestId("later");
+    deliver(later.build());
+
+    replica.written(0, append);
+    runTasks();
+
+    assertThat(replica.chunks).noneMatch(chunk -> chunk.getSnapshotChunk().getDone());
+    assertThat(earlier).isCompletedExceptionally();
+  }
+
+  /** Ratis adopts the configuration in a chunk, whatever it responds. */
+  @Test
+  void staleConfigurationDoesNotReachRatis() {
+    CompletableFuture<InstallSnapshotReplyProto> deposed =
+        queue.install(chunk(1, false).toBuilder().setLeaderTerm(4).build(), NO_CHECK);
+    runTasks();
+    assertThat(deposed.join().getResult()).isEqualTo(InstallSnapshotResult.NOT_LEADER);
+    assertThat(deposed.join().getTerm()).isEqualTo(5);
+    assertThat(replica.chunks).isEmpty();
+
+    deliver(chunk(2, false));
+    assertThat(replica.chunks.getLast().hasLastRaftConfigurationLogEntryProto()).isTrue();
+    replica.committed = 100;
+    deliver(chunk(3, false));
+    assertThat(replica.chunks.getLast().hasLastRaftConfigurationLogEntryProto()).isFalse();
+  }
+
+  private void deliver(InstallSnapshotRequestProto chunk) {
+    var unused = queue.install(chunk, NO_CHECK);
+    runTasks();
+  }
+
+  private static RaftRpcRequestProto leaderHeader() {
+    return RaftRpcRequestProto.newBuilder()
+        .setRequestorId(FakeRatisReplica.LEADER.toByteString())
+        .build();
+  }
+
+  private static AppendEntriesRequestProto append(long term, long first, long last) {
+    AppendEntriesRequestProto.Builder append =
+        AppendEntriesRequestProto.newBuilder().setServerRequest(leaderHeader()).setLeaderTerm(term);
+    for (long i = first; i <= last; i++) {
+      append.addEntries(LogEntryProto.newBuilder().setTerm(term).setIndex(i));
+    }
+    return append.build();
+  }
+
+  /** A chunk of a snapshot at entry 100. */
+  private static InstallSnapshotRequestProto chunk(int number, boolean last) {
+    return InstallSnapshotRequestProto.newBuilder()
+        .setServerRequest(leaderHeader())
+        .setLeaderTerm(5)
+        .setLastRaftConfigurationLogEntryProto(LogEntryProto.newBuilder().setIndex(7))
+        .setSnapshotChunk(
+            SnapshotChunkProto.newBuilder()
+                .setRequestId("transfer")
+                .setRequestIndex(number)
+                .setTermIndex(TermIndexProto.newBuilder().setTerm(5).setIndex(100))
+                .addFileChunks(FileChunkProto.newBuilder().setChunkIndex(number))
+                .setDone(last))
+        .build();
+  }
+}

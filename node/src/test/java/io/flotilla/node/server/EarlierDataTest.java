@@ -1,0 +1,181 @@
+package io.flotilla.node.server;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.session.RespClient;
+import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.FinalizeUpgradeRequest;
+import io.flotilla.proto.admin.FinalizeUpgradeResponse;
+import io.flotilla.proto.admin.ImportBegin;
+import io.flotilla.proto.admin.ImportExisting;
+import io.flotilla.proto.admin.ImportRequest;
+import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.testing.TestTimeouts;
+import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A new version must read everything that a released version wrote. Each fixture directory holds a
+ * node's identity and, for the metadata group and one shard, a snapshot and a log that extends
+ * beyond it. The {@code answers-*} files hold that node's replies, each below its command.
+ *
+ * <p>The script record-level-2.py, in the fixture directory, records the level 2 fixtures from the
+ * release. They include blocked clients, and streams that expired while clients were blocked on
+ * them, both before and after the snapshot.
+ */
+@Tag("cluster")
+@Tag("smoke")
+class EarlierDataTest {
+
+  @TempDir Path directory;
+
+  private static InputStream resource(String name) {
+    return requireNonNull(EarlierDataTest.class.getResourceAsStream(name), name);
+  }
+
+  private static void unpack(String name, Path to) throws IOException {
+    try (ZipInputStream zip = new ZipInputStream(resource(name))) {
+      for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+        Path file = to.resolve(entry.getName());
+        if (entry.isDirectory()) {
+          Files.createDirectories(file);
+        } else {
+          Files.createDirectories(requireNonNull(file.getParent()));
+          Files.copy(zip, file);
+        }
+      }
+    }
+  }
+
+  private static byte[] bytes(String name) throws IOException {
+    try (InputStream in = resource(name)) {
+      return in.readAllBytes();
+    }
+  }
+
+  private static String text(String name) throws IOException {
+    return new String(bytes(name), StandardCharsets.UTF_8);
+  }
+
+  private static List<String> recordedReplies(int level) throws IOException {
+    return text("answers-of-level-" + level + ".txt").lines().toList();
+  }
+
+  private static void assertReplies(NodesInProcess nodes, List<String> lines) {
+    try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
+      await().until(() -> client.call("DBSIZE").equals(lines.get(1).strip()));
+      for (int i = 0; i < lines.size(); i += 2) {
+        client.expect(lines.get(i), lines.get(i + 1).substring(2));
+      }
+    }
+    assertThat(nodes.halted()).isNull();
+  }
+
+  private static ManagedChannel adminChannel(NodesInProcess nodes) {
+    return ManagedChannelBuilder.forAddress("127.0.0.1", nodes.port("n1", "admin"))
+        .usePlaintext()
+        .build();
+  }
+
+  private static FinalizeUpgradeResponse finalizeUpgrade(NodesInProcess nodes) {
+    ManagedChannel channel = adminChannel(nodes);
+    try {
+      return AdminGrpc.newBlockingStub(channel)
+          .finalizeUpgrade(FinalizeUpgradeRequest.getDefaultInstance());
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  private static void assertRepliesBeforeAndAfterUpgrade(NodesInProcess nodes, int level)
+      throws Exception {
+    assertReplies(nodes, recordedReplies(level));
+
+    FinalizeUpgradeResponse upgrade = finalizeUpgrade(nodes);
+    assertThat(upgrade.getPreviousLevel()).isEqualTo(level);
+    assertThat(upgrade.getFeatureLevel()).isEqualTo(FeatureLevel.NEWEST);
+    assertThat(upgrade.getShardsBehindList()).isEmpty();
+    nodes.stop("n1");
+    nodes.startAll();
+    assertReplies(nodes, recordedReplies(level));
+  }
+
+  private static void restore(NodesInProcess nodes, byte[] backup) throws Exception {
+    ManagedChannel channel = adminChannel(nodes);
+    try {
+      var call = AdminGrpc.newBlockingV2Stub(channel).importFile();
+      call.write(
+          ImportRequest.newBuilder()
+              .setBegin(
+                  ImportBegin.newBuilder()
+                      .setExisting(ImportExisting.IMPORT_EXISTING_FAIL)
+                      .setSharedState(true))
+              .build());
+      call.write(ImportRequest.newBuilder().setData(ByteString.copyFrom(backup)).build());
+      call.halfClose();
+      while (!requireNonNull(call.read(), "the import ended early").getDone()) {
+        // Only the last progress report matters.
+      }
+    } finally {
+      channel.shutdownNow();
+    }
+  }
+
+  @Test
+  void level1DataLoadsAndSurvivesUpgrade() throws Exception {
+    unpack("data-of-level-1.zip", directory.resolve("n1"));
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
+      nodes.startAll();
+      assertRepliesBeforeAndAfterUpgrade(nodes, 1);
+    }
+  }
+
+  @Test
+  void level2DataReplaysToRecordedDigestAndSurvivesUpgrade() throws Exception {
+    unpack("data-of-level-2.zip", directory.resolve("n1"));
+    String[] recorded = text("digest-of-level-2.txt").strip().split(" ", -1);
+    GroupId shard = new GroupId(UUID.fromString(recorded[0]));
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
+      nodes.startAll();
+
+      // The log ends with a CHECK entry, so replaying it computes a digest.
+      assertThat(nodes.node("n1").checks().of(shard, Long.parseLong(recorded[1])))
+          .succeedsWithin(TestTimeouts.WAIT)
+          .extracting(CheckResult::digest)
+          .isEqualTo(recorded[2]);
+      assertRepliesBeforeAndAfterUpgrade(nodes, 2);
+    }
+  }
+
+  @Test
+  void level2BackupRestoresIntoNewCluster() throws Exception {
+    byte[] backup = bytes("backup-of-level-2.rdb");
+    List<String> recordedReplies = recordedReplies(2);
+    int evalsha = recordedReplies.size() - 2; // a backup has no script cache
+    assertThat(recordedReplies.get(evalsha)).startsWith("EVALSHA");
+    try (NodesInProcess nodes = new NodesInProcess(directory, 1).withStableLeaders()) {
+      nodes.startAll();
+
+      restore(nodes, backup);
+
+      assertReplies(nodes, recordedReplies.subList(0, evalsha));
+    }
+  }
+}

@@ -1,0 +1,235 @@
+package io.flotilla.node.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.GroupTerm;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.consensus.ShardLog.Voters;
+import io.flotilla.node.shard.readindex.ReadIndexRounds;
+import io.flotilla.node.shard.readindex.TermCheckRequest;
+import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+/**
+ * One test per statement in docs/architecture.md#reads about frames, quorums, message loss and
+ * deadlines.
+ */
+final class ReadIndexRoundsTest {
+  private static final NodeId A = node(1);
+  private static final NodeId B = node(2);
+  private static final NodeId C = node(3);
+  private static final NodeId D = node(4);
+  private static final NodeId E = node(5);
+  private static final long INCARNATION = 42;
+  private static final long DEADLINE = 1000;
+  private static final long RESEND = 100;
+
+  private static NodeId node(int number) {
+    return new NodeId("%040x".formatted(number));
+  }
+
+  private static GroupId group(int number) {
+    return new GroupId(new UUID(0, number));
+  }
+
+  private record Sent(NodeId to, TermCheckRequest frame) {}
+
+  private final List<Sent> sent = new ArrayList<>();
+  private final List<String> outcomes = new ArrayList<>();
+
+  private final ReadIndexRounds rounds =
+      new ReadIndexRounds(
+          A,
+          INCARNATION,
+          DEADLINE,
+          RESEND,
+          log -> ((ScriptedLog) log).point(),
+          new ReadIndexRounds.Driver() {
+            @Override
+            public void send(NodeId to, TermCheckRequest frame) {
+              sent.add(new Sent(to, frame));
+            }
+
+            @Override
+            public void confirmed(ShardLog log, long term, long readIndex) {
+              outcomes.add(name(log) + " confirmed at " + term + " up to " + readIndex);
+            }
+
+            @Override
+            public void failed(ShardLog log, Failure cause) {
+              outcomes.add(name(log) + " " + cause.getClass().getSimpleName());
+            }
+
+            private String name(ShardLog log) {
+              return "g" + log.group().uuid().getLeastSignificantBits();
+            }
+          });
+
+  private static ScriptedLog log(int group, long term, long index, Set<NodeId> voters) {
+    return log(group, term, index, voters, Set.of());
+  }
+
+  private static ScriptedLog log(
+      int group, long term, long index, Set<NodeId> voters, Set<NodeId> old) {
+    ScriptedLog log = new ScriptedLog(group(group), A);
+    log.lead(term);
+    log.committed = index;
+    log.voters = new Voters(voters, old);
+    return log;
+  }
+
+  private void respond(NodeId from, long round, int group, long term) {
+    rounds.onResponse(
+        from,
+        new TermCheckResponse(INCARNATION, round, List.of(new GroupTerm(group(group), term))));
+  }
+
+  @Test
+  void oneFramePerPeerCarriesAllItsGroups() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C)), log(2, 4, 20, Set.of(A, B, D))), 0);
+    assertThat(sent)
+        .containsExactlyInAnyOrder(
+            new Sent(
+                B,
+                new TermCheckRequest(
+                    INCARNATION,
+                    1,
+                    List.of(new GroupTerm(group(1), 3), new GroupTerm(group(2), 4)))),
+            new Sent(C, new TermCheckRequest(INCARNATION, 1, List.of(new GroupTerm(group(1), 3)))),
+            new Sent(D, new TermCheckRequest(INCARNATION, 1, List.of(new GroupTerm(group(2), 4)))));
+  }
+
+  @Test
+  void groupsAreDecidedIndependently() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C)), log(2, 4, 20, Set.of(A, D, E))), 0);
+    respond(B, 1, 1, 3);
+    assertThat(outcomes).containsExactly("g1 confirmed at 3 up to 10");
+    respond(D, 1, 2, 4);
+    assertThat(outcomes).hasSize(2).last().isEqualTo("g2 confirmed at 4 up to 20");
+    assertThat(rounds.hasPending()).isFalse();
+  }
+
+  @Test
+  void singleVoterIsQuorum() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A))), 0);
+    assertThat(outcomes).containsExactly("g1 confirmed at 3 up to 10");
+    assertThat(sent).isEmpty();
+    assertThat(rounds.hasPending()).isFalse();
+  }
+
+  @Test
+  void nonVotingLeaderDoesNotCount() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(B, C, D))), 0);
+    respond(B, 1, 1, 3);
+    assertThat(outcomes).isEmpty();
+    respond(C, 1, 1, 3);
+    assertThat(outcomes).containsExactly("g1 confirmed at 3 up to 10");
+  }
+
+  @Test
+  void twoOfFourIsNotQuorum() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C, D))), 0);
+    respond(B, 1, 1, 3);
+    assertThat(outcomes).isEmpty();
+    respond(C, 1, 1, 3);
+    assertThat(outcomes).hasSize(1);
+  }
+
+  @Test
+  void jointConfigurationNeedsBothQuorums() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, D, E), Set.of(A, B, C))), 0);
+    respond(D, 1, 1, 3);
+    respond(E, 1, 1, 3);
+    assertThat(outcomes).isEmpty();
+    respond(B, 1, 1, 3);
+    assertThat(outcomes).containsExactly("g1 confirmed at 3 up to 10");
+  }
+
+  @Test
+  void nonVotersAndDuplicatesDoNotCount() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C, D, E))), 0);
+    respond(B, 1, 1, 3);
+    respond(B, 1, 1, 3);
+    respond(node(9), 1, 1, 3);
+    respond(A, 1, 1, 3);
+    assertThat(outcomes).isEmpty();
+    respond(C, 1, 1, 3);
+    assertThat(outcomes).hasSize(1);
+  }
+
+  @Test
+  void lowerTermOrMissingGroupDoesNotCount() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C))), 0);
+    respond(B, 1, 1, 2);
+    rounds.onResponse(C, new TermCheckResponse(INCARNATION, 1, List.of()));
+    assertThat(outcomes).isEmpty();
+    assertThat(rounds.hasPending()).isTrue();
+    respond(B, 1, 1, 3);
+    assertThat(outcomes).as("the same voter has caught up").hasSize(1);
+  }
+
+  @Test
+  void higherTermFailsGroup() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C))), 0);
+    respond(B, 1, 1, 4);
+    assertThat(outcomes).containsExactly("g1 NotLeader");
+    respond(C, 1, 1, 3);
+    assertThat(outcomes).hasSize(1);
+  }
+
+  @Test
+  void responseToOtherRoundOrIncarnationIsIgnored() {
+    ScriptedLog log = log(1, 3, 10, Set.of(A, B, C));
+    rounds.begin(List.of(log), 0);
+    respond(B, 1, 1, 3);
+    rounds.begin(List.of(log), 10);
+    respond(C, 1, 1, 3);
+    respond(B, 3, 1, 3);
+    rounds.onResponse(
+        B, new TermCheckResponse(INCARNATION - 1, 2, List.of(new GroupTerm(group(1), 3))));
+    assertThat(outcomes).hasSize(1);
+    respond(B, 2, 1, 3);
+    assertThat(outcomes).hasSize(2);
+  }
+
+  @Test
+  void framesAreResentToSilentPeersWithSameRound() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C, D, E))), 0);
+    respond(B, 1, 1, 3);
+    sent.clear();
+    rounds.tick(RESEND - 1);
+    assertThat(sent).isEmpty();
+    rounds.tick(RESEND);
+    assertThat(sent)
+        .hasSize(3)
+        .allMatch(s -> s.frame().round() == 1 && !s.to().equals(B) && !s.to().equals(A));
+    respond(C, 1, 1, 3);
+    assertThat(outcomes).hasSize(1);
+  }
+
+  @Test
+  void roundWithoutResponsesFailsAtDeadline() {
+    rounds.begin(List.of(log(1, 3, 10, Set.of(A, B, C))), 0);
+    rounds.tick(DEADLINE);
+    assertThat(outcomes).containsExactly("g1 Unconfirmed");
+    assertThat(rounds.hasPending()).isFalse();
+    respond(B, 1, 1, 3);
+    assertThat(outcomes).hasSize(1);
+  }
+
+  @Test
+  void nonLeaderFailsWithoutSendingFrames() {
+    ScriptedLog log = log(1, 3, 10, Set.of(A, B, C));
+    log.loseLeadership();
+    rounds.begin(List.of(log), 0);
+    assertThat(outcomes).containsExactly("g1 NotLeader");
+    assertThat(sent).isEmpty();
+  }
+}

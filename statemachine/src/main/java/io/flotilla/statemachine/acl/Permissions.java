@@ -1,0 +1,109 @@
+package io.flotilla.statemachine.acl;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Command;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * ACL permissions of one user. A command is allowed if a single selector allows all of it.
+ * Immutable and thread-safe.
+ *
+ * <p>The node checks permissions before a command runs. The commands that a script calls are only
+ * known at apply time, so the caller's permissions are logged with the script as {@link #text}.
+ */
+public final class Permissions {
+  /** Permissions that allow everything. */
+  public static final Permissions ALL = parse("default\n~* &* +@all");
+
+  private final String user;
+  private final List<Selector> selectors;
+  private final String text;
+  private final boolean all;
+
+  /**
+   * The first selector is the user's root selector. The selectors must not be modified afterward.
+   */
+  public Permissions(String user, List<Selector> selectors) {
+    this.user = user;
+    this.selectors = List.copyOf(selectors);
+    this.text =
+        selectors.stream()
+            .map(Selector::toString)
+            .collect(Collectors.joining("\n", user + "\n", ""));
+    this.all = selectors.stream().anyMatch(Selector::allowsAll);
+  }
+
+  /** Parses the format of {@link #text}; throws {@link AclRuleException} for any other input. */
+  public static Permissions parse(String text) {
+    String[] lines = text.split("\n", -1);
+    if (lines.length < 2) {
+      throw AclRuleException.syntax();
+    }
+    return new Permissions(
+        lines[0], Arrays.stream(lines).skip(1).map(line -> Selector.of(line, null)).toList());
+  }
+
+  /**
+   * Returns the user name followed by one line per selector. Parentheses cannot delimit selectors
+   * because a pattern may end in one.
+   */
+  public String text() {
+    return text;
+  }
+
+  public String user() {
+    return user;
+  }
+
+  public List<Selector> selectors() {
+    return selectors;
+  }
+
+  /** Whether these permissions allow everything. */
+  public boolean allowsAll() {
+    return all;
+  }
+
+  /**
+   * Returns the reason this command is denied, or null if it is allowed. The arity must be valid. A
+   * check that exceeds its {@link CheckBudget} denies the command.
+   */
+  public @Nullable Denial denial(Command command, byte[][] argv) {
+    return all ? null : check(command, argv, CheckBudget.of(argv));
+  }
+
+  /**
+   * As {@link #denial}, without a budget. For scripts, which pay for the check in advance and must
+   * get the same result on replicas of every version.
+   */
+  public @Nullable Denial unlimitedDenial(Command command, byte[][] argv) {
+    return all ? null : check(command, argv, CheckBudget.unlimited());
+  }
+
+  private @Nullable Denial check(Command command, byte[][] argv, CheckBudget budget) {
+    Denial reported = null;
+    for (Selector selector : selectors) {
+      Denial denial = selector.denial(user, command, argv, budget);
+      if (denial == null) {
+        return null;
+      }
+      reported = reported == null || denial.takesPrecedenceOver(reported) ? denial : reported;
+      if (budget.isExhausted()) {
+        break;
+      }
+    }
+    return reported == null || reported.reason() == Denial.Reason.COMMAND
+        ? reported
+        : new Denial(
+            user, reported.reason(), Ascii.text(argv[reported.argIndex()]), reported.argIndex());
+  }
+
+  /** Whether an existing subscription is still allowed. */
+  public boolean allowChannel(byte[] name, boolean isPattern) {
+    CheckBudget budget = CheckBudget.of(name);
+    return selectors.stream().anyMatch(each -> each.allowsChannel(name, isPattern, budget));
+  }
+}

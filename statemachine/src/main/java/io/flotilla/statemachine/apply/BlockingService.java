@@ -1,0 +1,193 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.blocking.Waiter.Name;
+import io.flotilla.statemachine.blocking.Waiters;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.BlockingCondition;
+import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.SharedStreamReplies;
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.KeyChangeListener;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Blocks clients on keys, and serves them within the entry that makes a key ready.
+ *
+ * <pre>
+ *   BLPOP finds nothing ─▶ blocked ─┬─ a command writes its key and ends ─▶ runs again: served or still blocked
+ *                                   ├─ WITHDRAW: timeout or disconnect ─▶ unblocked
+ *                                   └─ first entry of a new term ─▶ dropped
+ * </pre>
+ *
+ * <p><b>Order.</b> After each command, transaction or script, the keys that it touched are checked
+ * in the order of the changes; for each key, the oldest waiter is served first. Keys that a served
+ * command touches (BLMOVE's destination) are checked the same way, until no key is ready. A waiter
+ * that finds nothing keeps its position. From feature level 3 the same happens at the end of every
+ * entry.
+ *
+ * <p><b>Terms.</b> Only the node that proposed a waiter is connected to its client, and it can
+ * withdraw the waiter only as the leader of that term. A new term therefore starts without waiters:
+ * the clients are redirected to the new leader and retry. By then it is known whether an earlier
+ * push served one of them, so no element goes to a client that was asked to retry.
+ */
+final class BlockingService {
+  private final CommandExecutor executor;
+  private final Effects effects;
+  private final long seed;
+  private ShardState state;
+
+  BlockingService(CommandExecutor executor, Effects effects, long seed, ShardState state) {
+    this.executor = executor;
+    this.effects = effects;
+    this.seed = seed;
+    this.state = state;
+  }
+
+  /** Switches to this state. */
+  void rebind(ShardState newState) {
+    state = newState;
+    updateListener();
+  }
+
+  private Waiters waiters() {
+    return state.blocked.waiters;
+  }
+
+  private Keyspace keyspace() {
+    return state.databases().at(Databases.FIRST);
+  }
+
+  /** Listens for key changes only while a client is blocked. */
+  private void updateListener() {
+    keyspace().changeListener(waiters().isEmpty() ? null : new ChangeListener(waiters()));
+  }
+
+  private record ChangeListener(Waiters waiters) implements KeyChangeListener {
+    @Override
+    public void touched(byte[] key) {
+      waiters.touched(key);
+    }
+
+    @Override
+    public void cleared(int slot) {
+      waiters.cleared(slot);
+    }
+  }
+
+  /** Blocks a client. */
+  void add(Name name, BlockingCondition condition) {
+    boolean first = waiters().isEmpty();
+    waiters().add(new Waiter(name, condition));
+    if (first) {
+      updateListener();
+    }
+  }
+
+  /** Serves the clients that wait for ready keys, until no key is ready. */
+  void serve() {
+    Waiters waiters = waiters();
+    if (!waiters.hasReady()) {
+      return;
+    }
+    SharedStreamReplies sharedReplies = new SharedStreamReplies();
+    executor.sharedStreamReplies(sharedReplies);
+    for (byte[] key = waiters.nextReady(); key != null; key = waiters.nextReady()) {
+      serve(key, sharedReplies);
+    }
+    executor.sharedStreamReplies(null);
+    if (waiters.isEmpty()) {
+      updateListener();
+    }
+  }
+
+  /**
+   * One element for a thousand idle workers costs one attempt, because the key is gone after the
+   * first.
+   */
+  private void serve(byte[] key, SharedStreamReplies sharedReplies) {
+    Name last = null;
+    while (true) {
+      Waiter waiter = waiters().next(key, last, keyspace().inspect(key));
+      if (waiter == null) {
+        return;
+      }
+      tryServe(waiter, sharedReplies);
+      last = waiter.name();
+    }
+  }
+
+  private void tryServe(Waiter waiter, SharedStreamReplies sharedReplies) {
+    Name name = waiter.name();
+    boolean overBudget = executor.areWaitersExhausted();
+    Reply reply = SharedStreamReplies.DEFER;
+    if (!overBudget || mayShare(waiter.condition())) {
+      sharedReplies.beginReader(overBudget);
+      executor.begin(false, DeterministicRandom.seed(seed, name.index(), name.position()));
+      byte[][] retryArgv = waiter.condition().retryArgv();
+      reply = sharedReplies.endReader(executor.call(executor.find(retryArgv), retryArgv));
+      executor.endWaiter();
+    }
+    if (SharedStreamReplies.DEFER.equals(reply)) {
+      waiters().remove(name);
+      effects.add(new Effect.Deferred(waiter));
+      return;
+    }
+    executor.observer().waiterEnded(name, reply);
+    if (reply instanceof Reply.Waits) {
+      executor.blockingCondition(); // unchanged condition: the waiter keeps its position
+    } else {
+      waiters().remove(name);
+      effects.add(new Effect.Served(name, reply));
+    }
+  }
+
+  /**
+   * Whether serving a waiter may cost as little as deferring it: see {@link SharedStreamReplies}.
+   */
+  private static boolean mayShare(BlockingCondition condition) {
+    return condition.type().equals(DataType.STREAM)
+        && condition.keys().size() <= SharedStreamReplies.MAX_CHEAP_COUNT;
+  }
+
+  /** Unblocks a client if it is still blocked. */
+  void withdraw(Name name) {
+    Waiter waiter = waiters().remove(name);
+    if (waiter != null) {
+      effects.add(new Effect.Withdrawn(name, waiter.condition().timeoutReply()));
+      if (waiters().isEmpty()) {
+        updateListener();
+      }
+    }
+  }
+
+  /** Redirects the clients blocked on keys in slots that have moved away. */
+  void redirect(SlotSet slots) {
+    for (Waiter waiter : List.copyOf(waiters().all())) {
+      int slot = HashSlot.of(waiter.condition().keys().getFirst());
+      if (slots.has(slot)) {
+        waiters().remove(waiter.name());
+        effects.add(new Effect.Redirected(waiter, slot));
+      }
+    }
+    updateListener();
+  }
+
+  /** Drops all blocked clients when a new term starts. */
+  void dropAll() {
+    List<Waiter> all = new ArrayList<>(waiters().all());
+    for (Waiter waiter : all) {
+      waiters().remove(waiter.name());
+      effects.add(new Effect.Dropped(waiter.name()));
+    }
+    if (!all.isEmpty()) {
+      updateListener();
+    }
+  }
+}

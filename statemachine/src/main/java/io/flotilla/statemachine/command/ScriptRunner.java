@@ -1,0 +1,33 @@
+package io.flotilla.statemachine.command;
+
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+
+/** Runs and caches scripts on behalf of the scripting commands. */
+public interface ScriptRunner {
+  /**
+   * The parameters of a script call.
+   *
+   * @param context the context of the calling command
+   * @param mayWrite whether the script may call write commands
+   */
+  record Call(ReadContext context, List<byte[]> keys, List<byte[]> arguments, boolean mayWrite) {}
+
+  /** Runs this source. A script that may write is also cached. */
+  Reply run(byte[] text, Call call);
+
+  /** Runs the cached script with this SHA1. */
+  Reply runCached(byte[] sha1, Call call);
+
+  /** Runs the function with this name. */
+  Reply runFunction(byte[] name, Call call);
+
+  /** Caches a script and replies with its SHA1. */
+  Reply load(ReadContext context, byte[] text);
+
+  /** Whether the script with this SHA1 is cached. */
+  boolean isCached(byte[] sha1);
+
+  /** Removes all cached scripts. */
+  void flush();
+}

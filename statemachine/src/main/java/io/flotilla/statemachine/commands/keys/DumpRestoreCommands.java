@@ -1,0 +1,164 @@
+package io.flotilla.statemachine.commands.keys;
+
+import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
+import static io.flotilla.statemachine.command.AclCategory.KEYSPACE;
+import static io.flotilla.statemachine.command.CommandFlag.ASKING;
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandSpec.read;
+import static io.flotilla.statemachine.command.CommandSpec.write;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
+
+import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+
+/** DUMP and RESTORE: exchange values with any Redis server in its serialization format. */
+final class DumpRestoreCommands {
+  /**
+   * A payload is one array, built with exclusive access to the shard. A larger one would not fit in
+   * a RESTORE command.
+   */
+  private static final long MAX_DUMPED_BYTES = 256L << 20;
+
+  /** The steps for encoding one element. */
+  private static final int DUMP_STEPS = 2 * Meter.ELEMENT_STEPS;
+
+  /** Bytes checksummed and copied per step. */
+  private static final int CHECKED_BYTES_PER_STEP = 4;
+
+  private static final String SYNTAX =
+      " key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]";
+  private static final Reply.Error BUSY =
+      new Reply.Error("BUSYKEY Target key name already exists.");
+  private static final Reply.Error NEGATIVE_TTL =
+      new Reply.Error("ERR Invalid TTL value, must be >= 0");
+  private static final Reply.Error IDLETIME =
+      new Reply.Error("ERR Invalid IDLETIME value, must be >= 0");
+  private static final Reply.Error FREQ =
+      new Reply.Error("ERR Invalid FREQ value, must be >= 0 and <= 255");
+  private static final Reply.Error BAD_VERSION_OR_CHECKSUM =
+      new Reply.Error("ERR DUMP payload version or checksum are wrong");
+  private static final Reply.Error BAD_FORMAT = new Reply.Error("ERR Bad data format");
+  private static final Reply.Error TOO_LARGE =
+      new Reply.Error("ERR the value is too large to be dumped");
+
+  static List<CommandSpec> specs() {
+    return List.of(
+        read("DUMP key", DumpRestoreCommands::dump)
+            .summary("Serializes a key's value in Redis's DUMP format.")
+            .since("2.6.0")
+            .complexity("O(N) for a value of N elements")
+            .tips("nondeterministic_output"),
+        restore("RESTORE").since("2.6.0"));
+  }
+
+  /** Redis's group {@code server}. */
+  static List<CommandSpec> serverSpecs() {
+    return List.of(restore("RESTORE-ASKING").since("3.0.0").flags(ASKING).categories(KEYSPACE));
+  }
+
+  private static CommandSpec restore(String name) {
+    return write(name + SYNTAX, DumpRestoreCommands::restore)
+        .summary("Stores a DUMP payload under a key.")
+        .complexity("O(N*log(N)) for a value of N elements")
+        .flags(DENYOOM)
+        .categories(DANGEROUS)
+        .keyFlags(OW, UPDATE);
+  }
+
+  private DumpRestoreCommands() {}
+
+  private static Reply dump(ReadContext context, Arguments arguments) {
+    Value value = context.readAny(arguments.at(1));
+    if (value == null) {
+      return Reply.NIL;
+    }
+    if (value.bytesUpTo(MAX_DUMPED_BYTES) > MAX_DUMPED_BYTES) {
+      throw new CommandException(TOO_LARGE);
+    }
+    Meter meter = context.meter();
+    meter.work(value.weight() * DUMP_STEPS + value.footprint() / CHECKED_BYTES_PER_STEP);
+    return Reply.bulk(
+        DumpPayload.of(
+            value,
+            chunkBytes -> {
+              meter.scratch(chunkBytes);
+              meter.reply(1, chunkBytes);
+            }));
+  }
+
+  private static Reply restore(WriteContext context, Arguments arguments) {
+    boolean replace = false;
+    boolean absolute = false;
+    long idle = -1;
+    long frequency = -1;
+    for (int i = 4; i < arguments.count(); i++) {
+      boolean more = i + 1 < arguments.count();
+      if (arguments.is(i, "REPLACE")) {
+        replace = true;
+      } else if (arguments.is(i, "ABSTTL")) {
+        absolute = true;
+      } else if (more && frequency < 0 && arguments.is(i, "IDLETIME")) {
+        idle = arguments.integer(++i);
+        if (idle < 0) {
+          throw new CommandException(IDLETIME);
+        }
+      } else if (more && idle < 0 && arguments.is(i, "FREQ")) {
+        frequency = arguments.integer(++i);
+        if (frequency < 0 || frequency > 255) {
+          throw new CommandException(FREQ);
+        }
+      } else {
+        throw arguments.syntaxError();
+      }
+    }
+    byte[] key = arguments.at(1);
+    if (!replace && context.exists(key)) {
+      throw new CommandException(BUSY);
+    }
+    long ttl = arguments.integer(2);
+    if (ttl < 0) {
+      throw new CommandException(NEGATIVE_TTL);
+    }
+    Value value = value(context, arguments.at(3));
+    long expiresAtMillis = Expirable.NEVER;
+    if (ttl > 0) {
+      expiresAtMillis = absolute ? ttl : ttl + context.nowMillis();
+      if (expiresAtMillis <= context.nowMillis()) {
+        context.remove(key);
+        return Reply.OK;
+      }
+    }
+    context.put(key, value, expiresAtMillis, EventClass.GENERIC, "restore");
+    context.keyspace().setAccessStats(key, idle, (int) frequency);
+    return Reply.OK;
+  }
+
+  private static Value value(WriteContext context, byte[] payload) {
+    context.meter().worked(payload.length / CHECKED_BYTES_PER_STEP);
+    if (!DumpPayload.hasValidFooter(payload)) {
+      throw new CommandException(BAD_VERSION_OR_CHECKSUM);
+    }
+    RestoreReservation reservation = new RestoreReservation(context.meter());
+    DumpPayload.Restored restored;
+    try {
+      restored = DumpPayload.restore(payload, context.hash(), context.limits(), reservation);
+    } catch (CorruptException corrupt) {
+      throw new CommandException(BAD_FORMAT);
+    }
+    reservation.complete(restored.value().footprint());
+    context.pad(restored.expandedBytes());
+    return restored.value();
+  }
+}

@@ -1,0 +1,172 @@
+package io.flotilla.statemachine.commands.keys;
+
+import static io.flotilla.statemachine.command.CommandSpec.read;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Glob;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReadFunction;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.ReplyElements;
+import io.flotilla.statemachine.command.ScanOptions;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * SCAN: iterates over keys in pages, by slot and then by hash within each slot.
+ *
+ * <p>A key that exists for the whole iteration is returned exactly once, unless the client reuses
+ * an old cursor. See {@link ScanCursor} for why a failover does not affect this.
+ *
+ * <p><b>Use by the node.</b> A shard's SCAN covers all slots that the shard owns. A node that leads
+ * several shards, or a shard with noncontiguous slots, must preserve slot order. It takes the
+ * contiguous slot range of one shard that contains the cursor (or the next range) and queries that
+ * shard with {@link #within}. If the reply's cursor is {@code 0} and another range follows, it
+ * substitutes {@link ScanCursor#of} that range's first slot.
+ */
+public final class ScanCommand {
+  /** The default COUNT. */
+  private static final long DEFAULT_COUNT = 10;
+
+  /**
+   * Maximum keys examined per call regardless of COUNT: about a millisecond of work. The client
+   * gets fewer keys and a cursor, which it must handle anyway.
+   */
+  private static final long MAX_COUNT = 10_000;
+
+  private static final int HASHED_BYTES_PER_STEP = 8;
+
+  private static final String SYNTAX = "SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]";
+
+  static List<CommandSpec> specs() {
+    return List.of(spec(ScanCommand::scan));
+  }
+
+  private static CommandSpec spec(ReadFunction function) {
+    return read(SYNTAX, function)
+        .summary("Returns a page of keys and the cursor for the next page.")
+        .since("2.8.0")
+        .complexity("O(1) for a call, O(N) for all N keys")
+        .tips("nondeterministic_output", "request_policy:special", "response_policy:special");
+  }
+
+  private ScanCommand() {}
+
+  /**
+   * Returns a SCAN limited to slots {@code first} to {@code last}, inclusive. It finishes at the
+   * end of that range.
+   */
+  public static Command within(int first, int last) {
+    return spec((context, arguments) -> scan(context, arguments, first, last)).command();
+  }
+
+  private static Reply scan(ReadContext context, Arguments arguments) {
+    return scan(context, arguments, 0, HashSlot.COUNT - 1);
+  }
+
+  /** The parsed options of one call. */
+  private record Query(long count, @Nullable Glob pattern, @Nullable String type) {
+    boolean matches(byte[] key, Value value, Meter meter) {
+      return (type == null || type.equals(value.type().toString()))
+          && (pattern == null || pattern.matches(key, meter::work));
+    }
+  }
+
+  private static Reply scan(ReadContext context, Arguments arguments, int first, int last) {
+    ScanCursor cursor = ScanCursor.at(arguments, 1);
+    Query query = options(arguments);
+    Keyspace keyspace = context.keyspace();
+    Page page = new Page(keyspace, query, context.meter());
+    ScanCursor from = cursor.slot() < first ? ScanCursor.of(first) : cursor;
+    int slot = from.slot();
+    while (page.next == null && slot <= last && slot < HashSlot.COUNT) {
+      page.visit(slot, slot == from.slot() ? from.fromHash() : 0);
+      slot = keyspace.nextSlotWithKeys(slot + 1);
+      if (page.next == null && page.isFull()) {
+        page.next = ScanCursor.of(slot); // the slot ended with the page
+      }
+    }
+    ScanCursor next = page.next == null || page.next.slot() > last ? ScanCursor.END : page.next;
+    return ScanOptions.reply(next.number(), page.keys.list());
+  }
+
+  private static Query options(Arguments arguments) {
+    long count = DEFAULT_COUNT;
+    Glob pattern = null;
+    String type = null;
+    for (int i = 2; i < arguments.count(); i += 2) {
+      if (i + 1 == arguments.count()) {
+        throw arguments.syntaxError();
+      } else if (arguments.is(i, "COUNT")) {
+        count = arguments.integer(i + 1);
+        if (count < 1) {
+          throw new CommandException(RedisErrors.SYNTAX);
+        }
+      } else if (arguments.is(i, "MATCH")) {
+        Glob given = new Glob(arguments.at(i + 1));
+        pattern = given.isEverything() ? null : given;
+      } else if (arguments.is(i, "TYPE")) {
+        type = Ascii.text(arguments.at(i + 1)).toLowerCase(Locale.ROOT);
+      } else {
+        throw arguments.syntaxError();
+      }
+    }
+    return new Query(Math.min(count, MAX_COUNT), pattern, type);
+  }
+
+  /** Collects the keys of one reply and, once full, the cursor of the next page. */
+  private static final class Page {
+    private final Keyspace keyspace;
+    private final Query query;
+    private final Meter meter;
+    private final ReplyElements keys;
+    private long examined;
+    private @Nullable ScanCursor afterLast;
+    private @Nullable ScanCursor next;
+
+    Page(Keyspace keyspace, Query query, Meter meter) {
+      this.meter = meter;
+      this.keys = new ReplyElements(meter);
+      this.keyspace = keyspace;
+      this.query = query;
+    }
+
+    boolean isFull() {
+      return examined >= query.count;
+    }
+
+    /** Examines keys of a slot until the page is full and a new hash prefix starts. */
+    void visit(int slot, long fromHash) {
+      afterLast = null;
+      long skippedBefore = keyspace.expiredSkipped();
+      keyspace.visitSlot(
+          slot,
+          fromHash,
+          (key, value, expiresAtMillis) -> {
+            meter.work(2L * Meter.ELEMENT_STEPS + key.length / HASHED_BYTES_PER_STEP);
+            ScanCursor after = ScanCursor.after(slot, keyspace.hashOf(key));
+            if (isFull() && afterLast != null && !after.equals(afterLast)) {
+              next = afterLast;
+              return false;
+            }
+            afterLast = after;
+            examined++;
+            if (query.matches(key, value, meter)) {
+              keys.add(key);
+            }
+            return true;
+          });
+      meter.worked(2 * (keyspace.expiredSkipped() - skippedBefore));
+    }
+  }
+}

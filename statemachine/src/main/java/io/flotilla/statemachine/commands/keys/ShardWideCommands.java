@@ -1,0 +1,119 @@
+package io.flotilla.statemachine.commands.keys;
+
+import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandFlag.READONLY;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
+import static io.flotilla.statemachine.command.CommandSpec.read;
+import static io.flotilla.statemachine.command.CommandSpec.write;
+
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.ReplyElements;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+
+/**
+ * DBSIZE, FLUSHALL and the CLUSTER slot queries: commands on all keys of a shard or slot, of any
+ * type. The node queries each shard that it leads and merges the replies.
+ */
+final class ShardWideCommands {
+  private static final Reply.Error INVALID_SLOT = new Reply.Error("ERR Invalid slot");
+  private static final Reply.Error INVALID_SLOT_OR_NUMBER =
+      new Reply.Error("ERR Invalid slot or number of keys");
+
+  /** Redis's group {@code server}. */
+  static List<CommandSpec> serverSpecs() {
+    return List.of(
+        read("DBSIZE", (context, arguments) -> Reply.integer(context.keyspace().size()))
+            .summary("Returns the number of keys.")
+            .complexity("O(1)")
+            .flags(FAST)
+            .tips("request_policy:all_shards", "response_policy:agg_sum"),
+        flush("FLUSHALL [ASYNC | SYNC]", "Removes all keys."),
+        flush("FLUSHDB [ASYNC | SYNC]", "Removes all keys: a cluster has one database."));
+  }
+
+  private static CommandSpec flush(String syntax, String summary) {
+    return write(syntax, ShardWideCommands::flush)
+        .summary(summary)
+        .complexity("O(S) for S slots with keys")
+        .categories(DANGEROUS)
+        .tips("request_policy:all_shards", "response_policy:all_succeeded");
+  }
+
+  /**
+   * Redis's group {@code cluster}: the container and the subcommands that need keys. The node
+   * handles the rest.
+   */
+  static List<CommandSpec> clusterSpecs() {
+    return List.of(
+        CommandSpec.container("CLUSTER")
+            .summary("A container for Redis Cluster commands.")
+            .since("3.0.0")
+            .complexity("Depends on subcommand."),
+        read("CLUSTER COUNTKEYSINSLOT slot", ShardWideCommands::countKeysInSlot)
+            .summary("Returns the number of keys in a hash slot.")
+            .since("3.0.0")
+            .complexity("O(1)")
+            .withoutFlags(READONLY)
+            .flags(STALE),
+        read("CLUSTER GETKEYSINSLOT slot count", ShardWideCommands::keysInSlot)
+            .summary("Returns the key names in a hash slot.")
+            .since("3.0.0")
+            .complexity("O(N) where N is the number of requested keys")
+            .withoutFlags(READONLY)
+            .flags(STALE)
+            .tips("nondeterministic_output"));
+  }
+
+  private ShardWideCommands() {}
+
+  private static Reply flush(WriteContext context, Arguments arguments) {
+    if (arguments.count() > 2
+        || (arguments.count() == 2 && !arguments.is(1, "ASYNC") && !arguments.is(1, "SYNC"))) {
+      throw arguments.syntaxError();
+    }
+    long slots =
+        Math.min(context.keyspace().size(), HashSlot.COUNT); // upper bound; slots are dropped whole
+    context.meter().worked(slots * Meter.ELEMENT_STEPS);
+    context.keyspace().clear(slot -> true);
+    return Reply.OK;
+  }
+
+  private static Reply countKeysInSlot(ReadContext context, Arguments arguments) {
+    long slot = arguments.integer(2);
+    if (slot < 0 || slot >= HashSlot.COUNT) {
+      throw new CommandException(INVALID_SLOT);
+    }
+    return Reply.integer(context.keyspace().sizeOfSlot((int) slot));
+  }
+
+  private static Reply keysInSlot(ReadContext context, Arguments arguments) {
+    long slot = arguments.integer(2);
+    long max = arguments.integer(3);
+    if (slot < 0 || slot >= HashSlot.COUNT || max < 0) {
+      throw new CommandException(INVALID_SLOT_OR_NUMBER);
+    }
+    Keyspace keyspace = context.keyspace();
+    ReplyElements keys = new ReplyElements(context.meter());
+    long skippedBefore = keyspace.expiredSkipped();
+    if (max > 0) {
+      keyspace.visitSlot(
+          (int) slot,
+          0,
+          (key, value, expiresAtMillis) -> {
+            keys.add(key);
+            return keys.count() < max;
+          });
+    }
+    context.meter().worked(2 * (keyspace.expiredSkipped() - skippedBefore));
+    return Reply.array(keys.list());
+  }
+}

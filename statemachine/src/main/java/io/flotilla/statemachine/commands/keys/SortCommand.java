@@ -1,0 +1,259 @@
+package io.flotilla.statemachine.commands.keys;
+
+import static io.flotilla.statemachine.command.AclCategory.DANGEROUS;
+import static io.flotilla.statemachine.command.AclCategory.KEYSPACE;
+import static io.flotilla.statemachine.command.AclCategory.LIST;
+import static io.flotilla.statemachine.command.AclCategory.SET;
+import static io.flotilla.statemachine.command.AclCategory.SORTEDSET;
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandSpec.read;
+import static io.flotilla.statemachine.command.CommandSpec.write;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.KeySpec;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.ListValue;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+
+/**
+ * SORT: sorts the elements of a collection and optionally stores them as a list.
+ *
+ * <p>As in Redis Cluster, references to other keys (BY with a pattern, GET) are rejected, because
+ * those keys may be in other slots. BY without a {@code *}, which disables sorting, is allowed.
+ * Ties are broken by byte order, so every replica produces the same result.
+ */
+final class SortCommand {
+  private static final String OPTIONS =
+      " [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]";
+  private static final int NO_INDEX = -1;
+  private static final int COMPARISON_STEPS = 3;
+
+  /** Approximate overhead per list element, in bytes. */
+  private static final int STORED_BYTES = 4;
+
+  private static final Reply.Error NOT_DOUBLES =
+      new Reply.Error("ERR One or more scores can't be converted into double");
+
+  static List<CommandSpec> specs() {
+    return List.of(
+        withDocs(write("SORT key" + OPTIONS + " [STORE destination]", SortCommand::sort))
+            .since("1.0.0")
+            .flags(DENYOOM)
+            .keys(
+                KeySpec.at(1, RO, ACCESS), KeySpec.unknown(RO, ACCESS), KeySpec.unknown(OW, UPDATE))
+            .keyFinder(SortCommand::findKeys),
+        withDocs(read("SORT_RO key" + OPTIONS, SortCommand::sortRo))
+            .since("7.0.0")
+            .keys(KeySpec.at(1, RO, ACCESS), KeySpec.unknown(RO, ACCESS))
+            .keyFinder((argv, keyIndexes) -> {
+              keyIndexes.add(1);
+              return true;
+            }));
+  }
+
+  private static CommandSpec withDocs(CommandSpec spec) {
+    return spec.summary("Orders the elements of a list, set or sorted set by number or by bytes.")
+        .complexity("O(N+M*log(N)) for N elements, of which M are returned")
+        .withoutCategories(KEYSPACE)
+        .categories(SET, SORTEDSET, LIST, DANGEROUS);
+  }
+
+  private SortCommand() {}
+
+  /** Finds the source key and the destination after the last STORE. */
+  private static boolean findKeys(byte[][] argv, KeySpec.IndexList keyIndexes) {
+    keyIndexes.add(1);
+    int destination = NO_INDEX;
+    for (int i = 2; i < argv.length; i++) {
+      if (Ascii.equalsIgnoreCase(argv[i], "LIMIT")) {
+        i += 2;
+      } else if (Ascii.equalsIgnoreCase(argv[i], "GET") || Ascii.equalsIgnoreCase(argv[i], "BY")) {
+        i++;
+      } else if (Ascii.equalsIgnoreCase(argv[i], "STORE") && i + 1 < argv.length) {
+        destination = ++i;
+      }
+    }
+    if (destination != NO_INDEX) {
+      keyIndexes.add(destination);
+    }
+    return true;
+  }
+
+  /** The parsed options. */
+  private record Query(
+      boolean ordered, boolean alpha, boolean descending, long offset, long count, int store) {}
+
+  private static Reply sort(WriteContext context, Arguments arguments) {
+    Query query = options(arguments, true);
+    List<byte[]> sorted = sorted(context, arguments, query);
+    if (query.store == NO_INDEX) {
+      return bulks(context, sorted);
+    }
+    byte[] destination = arguments.at(query.store);
+    if (sorted.isEmpty()) {
+      context.remove(destination);
+      return Reply.ZERO;
+    }
+    long bytes = bytes(sorted);
+    context.meter().store(bytes + bytes / 8 + (long) STORED_BYTES * sorted.size());
+    context.meter().work((long) Meter.ELEMENT_STEPS * sorted.size());
+    ListValue list = ListValue.restoring(true);
+    sorted.forEach(list::pushRight);
+    list.fit(context.limits());
+    context.put(destination, list, Expirable.NEVER, EventClass.LIST, "sortstore");
+    return Reply.integer(sorted.size());
+  }
+
+  private static Reply sortRo(ReadContext context, Arguments arguments) {
+    return bulks(context, sorted(context, arguments, options(arguments, false)));
+  }
+
+  private static Reply bulks(ReadContext context, List<byte[]> elements) {
+    return context.meter().isReplyNeeded()
+        ? Reply.array(elements.stream().map(Reply::bulk).toList())
+        : Reply.NIL;
+  }
+
+  private static long bytes(List<byte[]> elements) {
+    return elements.stream().mapToLong(element -> element.length).sum();
+  }
+
+  private static Query options(Arguments arguments, boolean mayStore) {
+    boolean ordered = true;
+    boolean alpha = false;
+    boolean descending = false;
+    long offset = 0;
+    long count = -1;
+    int store = NO_INDEX;
+    for (int i = 2; i < arguments.count(); i++) {
+      int remaining = arguments.count() - i - 1;
+      if (arguments.is(i, "ASC")) {
+        descending = false;
+      } else if (arguments.is(i, "DESC")) {
+        descending = true;
+      } else if (arguments.is(i, "ALPHA")) {
+        alpha = true;
+      } else if (arguments.is(i, "LIMIT") && remaining >= 2) {
+        offset = arguments.integer(++i);
+        count = arguments.integer(++i);
+      } else if (mayStore && arguments.is(i, "STORE") && remaining >= 1) {
+        store = ++i;
+      } else if (arguments.is(i, "BY") && remaining >= 1) {
+        if (Ascii.text(arguments.at(++i)).indexOf('*') >= 0) {
+          throw new CommandException("ERR BY option of SORT denied in Cluster mode.");
+        }
+        ordered = false;
+      } else if (arguments.is(i, "GET") && remaining >= 1) {
+        throw new CommandException("ERR GET option of SORT denied in Cluster mode.");
+      } else {
+        throw arguments.syntaxError();
+      }
+    }
+    return new Query(ordered, alpha, descending, offset, count, store);
+  }
+
+  /** The result, which is reserved as the reply unless it is to be stored. */
+  private static List<byte[]> sorted(ReadContext context, Arguments arguments, Query query) {
+    SortSource source = SortSource.of(context.readAny(arguments.at(1)));
+    long size = source.size();
+    long from = Math.min(Math.max(query.offset, 0), size);
+    long to = query.count < 0 ? size : Math.min(size, from + Math.min(query.count, size));
+    Meter meter = context.meter();
+    boolean replies = query.store == NO_INDEX;
+    boolean alpha = query.alpha;
+    if (!query.ordered) {
+      if (source.hasOrder() || replies) {
+        return query.descending && source.hasOrder()
+            ? reversed(source.elements(size - to, size - from, meter, replies))
+            : source.elements(from, to, meter, replies);
+      }
+      alpha = true; // a stored result needs a defined order
+    }
+    boolean repliesAll = replies && to - from == size;
+    List<byte[]> elements = source.elements(0, size, meter, repliesAll);
+    long bytes = bytes(elements);
+    int depth = Long.SIZE - Long.numberOfLeadingZeros(size);
+    meter.work(depth * (COMPARISON_STEPS * size + bytes / Meter.BYTES_PER_STEP));
+    meter.work(alpha ? 0 : Meter.ELEMENT_STEPS * size + bytes);
+    order(elements, alpha, query.descending);
+    List<byte[]> result = elements.subList((int) from, (int) to);
+    if (replies && !repliesAll) {
+      meter.reply(result.size(), bytes(result));
+    }
+    return result;
+  }
+
+  private static List<byte[]> reversed(List<byte[]> elements) {
+    Collections.reverse(elements);
+    return elements;
+  }
+
+  private static void order(List<byte[]> elements, boolean alpha, boolean descending) {
+    if (alpha) {
+      Comparator<byte[]> order = Arrays::compareUnsigned;
+      elements.sort(descending ? order.reversed() : order);
+      return;
+    }
+    List<Weighted> weighted = new ArrayList<>(elements.size());
+    for (byte[] element : elements) {
+      weighted.add(new Weighted(weight(element), element));
+    }
+    weighted.sort(descending ? Collections.reverseOrder() : null);
+    for (int i = 0; i < elements.size(); i++) {
+      elements.set(i, weighted.get(i).element);
+    }
+  }
+
+  @SuppressWarnings("ArrayRecordComponent") // compared by weight and bytes, never hashed
+  private record Weighted(double weight, byte[] element) implements Comparable<Weighted> {
+    @Override
+    public int compareTo(Weighted other) {
+      if (weight != other.weight) { // +0 and -0 compare equal here
+        return weight < other.weight ? -1 : 1;
+      }
+      return Arrays.compareUnsigned(element, other.element);
+    }
+  }
+
+  /**
+   * Parses an element as a number like C's {@code strtod}, up to the first zero byte and with no
+   * trailing characters. Leading whitespace is skipped, and an empty string is 0.
+   */
+  private static double weight(byte[] element) {
+    int end = 0;
+    while (end < element.length && element[end] != 0) {
+      end++;
+    }
+    int from = 0;
+    while (from < end
+        && (element[from] == ' ' || (element[from] >= '\t' && element[from] <= '\r'))) {
+      from++;
+    }
+    if (end == 0) {
+      return 0;
+    }
+    double weight = Doubles.parse(Arrays.copyOfRange(element, from, end));
+    boolean underflows = weight != 0 && Math.abs(weight) < Double.MIN_NORMAL;
+    if (Double.isNaN(weight) || underflows) {
+      throw new CommandException(NOT_DOUBLES);
+    }
+    return weight;
+  }
+}

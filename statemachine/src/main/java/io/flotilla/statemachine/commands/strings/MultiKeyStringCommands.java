@@ -1,0 +1,103 @@
+package io.flotilla.statemachine.commands.strings;
+
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandSpec.read;
+import static io.flotilla.statemachine.command.CommandSpec.write;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.INSERT;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
+
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.command.RedisErrors;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** MGET, MSET and MSETNX: multi-key string commands. */
+final class MultiKeyStringCommands {
+  static List<CommandSpec> specs() {
+    return List.of(
+        read("MGET key [key ...]", MultiKeyStringCommands::mget)
+            .summary("Reads several strings; a key that holds no string gives nil.")
+            .complexity("O(N) for N keys")
+            .flags(FAST)
+            .tips("request_policy:multi_shard"),
+        write("MSET key value [key value ...]", MultiKeyStringCommands::mset)
+            .summary("Writes several strings atomically.")
+            .since("1.0.1")
+            .complexity("O(N) for N keys")
+            .flags(DENYOOM)
+            .keyFlags(OW, UPDATE)
+            .tips("request_policy:multi_shard", "response_policy:all_succeeded"),
+        write("MSETNX key value [key value ...]", MultiKeyStringCommands::msetnx)
+            .summary("Writes several strings atomically, unless any of the keys exists.")
+            .since("1.0.1")
+            .complexity("O(N) for N keys")
+            .flags(DENYOOM)
+            .keyFlags(OW, INSERT));
+  }
+
+  private MultiKeyStringCommands() {}
+
+  private static Reply mget(ReadContext context, Arguments arguments) {
+    Meter meter = context.meter();
+    @Nullable StringValue[] strings = new StringValue[arguments.count() - 1];
+    long copiedBytes = 0;
+    for (int i = 0; i < strings.length; i++) {
+      if (context.readAny(arguments.at(i + 1)) instanceof StringValue string) {
+        strings[i] = string;
+        if (StringGetCommands.isShared(string)) {
+          meter.sharedReply(string.length());
+        } else if (string.isChangedInPlace()) {
+          copiedBytes += string.length();
+        } else {
+          meter.reply(0, string.length()); // the lookup has copied it
+        }
+      }
+    }
+    meter.reply(strings.length, copiedBytes);
+    if (!meter.isReplyNeeded()) {
+      return Reply.NIL;
+    }
+    List<Reply> values = new ArrayList<>(strings.length);
+    for (StringValue string : strings) {
+      values.add(string == null ? Reply.NIL : Reply.bulk(string.bytes()));
+    }
+    return Reply.array(values);
+  }
+
+  private static Reply mset(WriteContext context, Arguments arguments) {
+    checkPairs(arguments, "mset");
+    for (int i = 1; i < arguments.count(); i += 2) {
+      StringSetCommands.put(context, arguments.at(i), arguments.at(i + 1));
+    }
+    return Reply.OK;
+  }
+
+  private static Reply msetnx(WriteContext context, Arguments arguments) {
+    checkPairs(arguments, "msetnx");
+    for (int i = 1; i < arguments.count(); i += 2) {
+      if (context.exists(arguments.at(i))) {
+        return Reply.ZERO;
+      }
+    }
+    for (int i = 1; i < arguments.count(); i += 2) {
+      StringSetCommands.put(context, arguments.at(i), arguments.at(i + 1));
+    }
+    return Reply.ONE;
+  }
+
+  private static void checkPairs(Arguments arguments, String name) {
+    if (arguments.count() % 2 == 0) {
+      throw new CommandException(RedisErrors.wrongArity(name));
+    }
+  }
+}

@@ -1,0 +1,152 @@
+package io.flotilla.statemachine.commands.strings;
+
+import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandSpec.write;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.INSERT;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
+import static io.flotilla.statemachine.command.KeySpec.KeyFlag.VARIABLE_FLAGS;
+
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.WriteContext;
+import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
+
+/** SET and the legacy commands that are equivalent to SET with options. */
+final class StringSetCommands {
+  static List<CommandSpec> specs() {
+    return List.of(
+        write(
+                "SET key value [NX | XX] [GET] [EX seconds | PX milliseconds |"
+                    + " EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+                StringSetCommands::set)
+            .summary("Writes a string, replacing any existing value.")
+            .complexity("O(1)")
+            .flags(DENYOOM)
+            .keyFlags(RW, ACCESS, UPDATE, VARIABLE_FLAGS),
+        write("SETNX key value", StringSetCommands::setnx)
+            .summary("Writes a string unless the key already exists.")
+            .complexity("O(1)")
+            .flags(DENYOOM, FAST)
+            .keyFlags(OW, INSERT),
+        write("SETEX key seconds value", StringSetCommands::setex)
+            .summary("Writes a string with a TTL in seconds.")
+            .since("2.0.0")
+            .complexity("O(1)")
+            .flags(DENYOOM)
+            .keyFlags(OW, UPDATE),
+        write("PSETEX key milliseconds value", StringSetCommands::psetex)
+            .summary("Writes a string with a TTL in milliseconds.")
+            .since("2.6.0")
+            .complexity("O(1)")
+            .flags(DENYOOM)
+            .keyFlags(OW, UPDATE),
+        write("GETSET key value", StringSetCommands::getset)
+            .summary("Writes a string and returns the previous value.")
+            .complexity("O(1)")
+            .flags(DENYOOM, FAST)
+            .keyFlags(RW, ACCESS, UPDATE));
+  }
+
+  private StringSetCommands() {}
+
+  /** SET's precondition on the key. */
+  private enum Condition {
+    ALWAYS,
+    ABSENT,
+    PRESENT
+  }
+
+  private static Reply set(WriteContext context, Arguments arguments) {
+    if (arguments.count() == 3) { // the common case
+      put(context, arguments.at(1), arguments.at(2));
+      return Reply.OK;
+    }
+    Condition condition = Condition.ALWAYS;
+    boolean returnsOld = false;
+    boolean keepTtl = false;
+    ExpireOption expire = null;
+    int amountIndex = 0;
+    for (int i = 3; i < arguments.count(); i++) {
+      ExpireOption option;
+      if (arguments.is(i, "NX") && condition != Condition.PRESENT) {
+        condition = Condition.ABSENT;
+      } else if (arguments.is(i, "XX") && condition != Condition.ABSENT) {
+        condition = Condition.PRESENT;
+      } else if (arguments.is(i, "GET")) {
+        returnsOld = true;
+      } else if (arguments.is(i, "KEEPTTL") && expire == null) {
+        keepTtl = true;
+      } else if ((option = ExpireOption.at(arguments, i)) != null
+          && !keepTtl
+          && (expire == null || expire == option)
+          && i + 1 < arguments.count()) {
+        expire = option;
+        amountIndex = ++i;
+      } else {
+        throw arguments.syntaxError();
+      }
+    }
+    long expiresAtMillis =
+        expire == null
+            ? Expirable.NEVER
+            : expire.expiresAtMillis(arguments.integer(amountIndex), context.nowMillis(), "set");
+
+    byte[] key = arguments.at(1);
+    Reply old = returnsOld ? StringGetCommands.value(context, key) : Reply.NIL;
+    if (condition != Condition.ALWAYS && context.exists(key) != (condition == Condition.PRESENT)) {
+      return old;
+    }
+    if (keepTtl) {
+      context.changed(key, StringValue.of(arguments.at(2)), EventClass.STRING, "set");
+    } else {
+      put(context, key, arguments.at(2));
+    }
+    if (expire != null) {
+      context.expireAt(key, expiresAtMillis);
+    }
+    return returnsOld ? old : Reply.OK;
+  }
+
+  private static Reply setnx(WriteContext context, Arguments arguments) {
+    if (context.exists(arguments.at(1))) {
+      return Reply.ZERO;
+    }
+    put(context, arguments.at(1), arguments.at(2));
+    return Reply.ONE;
+  }
+
+  private static Reply setex(WriteContext context, Arguments arguments) {
+    return putExpiring(context, arguments, ExpireOption.EX, "setex");
+  }
+
+  private static Reply psetex(WriteContext context, Arguments arguments) {
+    return putExpiring(context, arguments, ExpireOption.PX, "psetex");
+  }
+
+  private static Reply putExpiring(
+      WriteContext context, Arguments arguments, ExpireOption unit, String name) {
+    long expiresAtMillis = unit.expiresAtMillis(arguments.integer(2), context.nowMillis(), name);
+    put(context, arguments.at(1), arguments.at(3));
+    context.expireAt(arguments.at(1), expiresAtMillis);
+    return Reply.OK;
+  }
+
+  private static Reply getset(WriteContext context, Arguments arguments) {
+    Reply reply = StringGetCommands.value(context, arguments.at(1));
+    put(context, arguments.at(1), arguments.at(2));
+    return reply;
+  }
+
+  /** Replaces any existing value with a string, as SET does. */
+  static void put(WriteContext context, byte[] key, byte[] value) {
+    context.put(key, StringValue.of(value), EventClass.STRING, "set");
+  }
+}

@@ -1,0 +1,76 @@
+package io.flotilla.statemachine.commands.transactions;
+
+import static io.flotilla.statemachine.command.CommandFlag.ALLOW_BUSY;
+import static io.flotilla.statemachine.command.CommandFlag.FAST;
+import static io.flotilla.statemachine.command.CommandFlag.LOADING;
+import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
+import static io.flotilla.statemachine.command.CommandFlag.NO_MULTI;
+import static io.flotilla.statemachine.command.CommandFlag.READONLY;
+import static io.flotilla.statemachine.command.CommandFlag.SKIP_SLOWLOG;
+import static io.flotilla.statemachine.command.CommandFlag.STALE;
+
+import io.flotilla.statemachine.command.AclCategory;
+import io.flotilla.statemachine.command.Arguments;
+import io.flotilla.statemachine.command.CommandGroup;
+import io.flotilla.statemachine.command.CommandSpec;
+import io.flotilla.statemachine.command.KeySpec.KeyFlag;
+import io.flotilla.statemachine.command.ReadContext;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The transaction commands. The session queues the commands between MULTI and EXEC and proposes
+ * them as one batch item, with the versions of the watched keys. The state machine applies all of
+ * them, or none if a version has changed.
+ *
+ * <p>Only WATCH contacts a shard before EXEC. It runs as a read, so the version it records is at
+ * least as recent as the request.
+ */
+public final class TransactionCommands {
+  /** MULTI EXEC DISCARD WATCH UNWATCH. */
+  public static final CommandGroup GROUP =
+      CommandGroup.of("transactions", AclCategory.TRANSACTION, List.of(specs()));
+
+  private TransactionCommands() {}
+
+  private static List<CommandSpec> specs() {
+    return List.of(
+        CommandSpec.node("MULTI")
+            .summary("Opens a transaction; later commands are queued.")
+            .since("1.2.0")
+            .complexity("O(1)")
+            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY),
+        CommandSpec.node("EXEC")
+            .summary("Applies the queued commands atomically.")
+            .since("1.2.0")
+            .complexity("Depends on commands in the transaction")
+            .flags(NOSCRIPT, LOADING, STALE, SKIP_SLOWLOG),
+        CommandSpec.node("DISCARD")
+            .summary("Drops the queued commands and ends the transaction.")
+            .since("2.0.0")
+            .complexity("O(N), when N is the number of queued commands")
+            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY),
+        CommandSpec.read("WATCH key [key ...]", TransactionCommands::watch)
+            .summary("Makes the next EXEC abort if any of the keys changes first.")
+            .since("2.2.0")
+            .complexity("O(1) for every key.")
+            .withoutFlags(READONLY)
+            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY, NO_MULTI)
+            .keyFlags(KeyFlag.RO),
+        CommandSpec.node("UNWATCH")
+            .summary("Stops watching all keys.")
+            .since("2.2.0")
+            .complexity("O(1)")
+            .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY));
+  }
+
+  /** Returns each key's version for the session to record. The client receives OK. */
+  private static Reply watch(ReadContext context, Arguments arguments) {
+    List<Reply> versions = new ArrayList<>(arguments.count() - 1);
+    for (int i = 1; i < arguments.count(); i++) {
+      versions.add(new Reply.Int(context.keyspace().versionOf(arguments.at(i))));
+    }
+    return new Reply.Array(versions);
+  }
+}

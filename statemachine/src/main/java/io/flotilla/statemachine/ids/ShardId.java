@@ -1,0 +1,29 @@
+package io.flotilla.statemachine.ids;
+
+/**
+ * A shard's permanent ID: 40 lowercase hexadecimal digits, as shown by {@code CLUSTER MYSHARDID}.
+ * Never reused.
+ */
+public record ShardId(String hex) implements Comparable<ShardId> {
+  public ShardId {
+    if (!hex.matches("[0-9a-f]{40}")) {
+      throw new IllegalArgumentException(
+          "a shard id must be 40 lowercase hexadecimal digits, not \"" + hex + "\"");
+    }
+  }
+
+  @Override
+  public int compareTo(ShardId other) {
+    return hex.compareTo(other.hex);
+  }
+
+  /** The first eight digits, for display and logs. */
+  public String brief() {
+    return hex.substring(0, 8);
+  }
+
+  @Override
+  public String toString() {
+    return hex;
+  }
+}

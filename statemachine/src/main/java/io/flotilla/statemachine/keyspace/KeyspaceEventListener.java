@@ -1,0 +1,17 @@
+package io.flotilla.statemachine.keyspace;
+
+/** Listener for keyspace events. Called in event order, on the shard loop. */
+@FunctionalInterface
+public interface KeyspaceEventListener {
+  /** No-op listener. */
+  KeyspaceEventListener NO_OP = (eventClass, event, key) -> {};
+
+  /** Called for each event on a key. */
+  void onEvent(EventClass eventClass, String event, byte[] key);
+
+  /** Called when a lookup does not find a key. */
+  default void missed(byte[] key) {}
+
+  /** Called when whole slots are emptied, without an event for each key. */
+  default void cleared() {}
+}

@@ -1,0 +1,53 @@
+package io.flotilla.statemachine.keyspace;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A parsed value of {@value #SETTING}: which keyspace notifications are published, and to which
+ * channels.
+ *
+ * @param letters one per event class and channel type, in the order that Redis shows them
+ */
+public record NotificationConfig(String letters) {
+  /** The name of the cluster setting. */
+  public static final String SETTING = "notify-keyspace-events";
+
+  /** Nothing is published. */
+  public static final NotificationConfig NONE = new NotificationConfig("");
+
+  /** The expansion of {@code A}. The class {@code d} is for modules, which are not supported. */
+  private static final String USUAL = "g$lshzxetd";
+
+  private static final String ALL = USUAL + "nKEm";
+
+  /** Parses a setting value. Returns null if it contains an unknown letter. */
+  public static @Nullable NotificationConfig maybeOf(String value) {
+    String expanded = value.replace("A", USUAL);
+    if (expanded.chars().anyMatch(letter -> ALL.indexOf(letter) < 0)) {
+      return null;
+    }
+    StringBuilder letters = new StringBuilder();
+    ALL.chars().filter(letter -> expanded.indexOf(letter) >= 0).forEach(letters::appendCodePoint);
+    return new NotificationConfig(letters.toString());
+  }
+
+  /** Whether events of this class are published. */
+  public boolean has(EventClass eventClass) {
+    return letters.indexOf(eventClass.letter()) >= 0;
+  }
+
+  /** Whether an event is published to the channel of its key. */
+  public boolean byKey() {
+    return letters.indexOf('K') >= 0;
+  }
+
+  /** Whether a key is published to the channel of its event. */
+  public boolean byEvent() {
+    return letters.indexOf('E') >= 0;
+  }
+
+  /** The value as CONFIG GET shows it. */
+  public String shown() {
+    return letters.replace(USUAL, "A");
+  }
+}

@@ -1,0 +1,95 @@
+package io.flotilla.statemachine.log;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.SipHash;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An entry in a shard's Raft log. Every release must be able to read every type that an older
+ * release wrote.
+ *
+ * <p>Each entry carries the leader's time at its creation. The replicated clock never goes
+ * backward, regardless of that timestamp.
+ */
+public sealed interface LogEntry {
+  /** The leader's time when it created the entry, in Unix milliseconds. */
+  long timestampMillis();
+
+  /** Commands from many connections, in order. */
+  record Batch(
+      BatchId id, long timestampMillis, List<BatchItem> items, @Nullable EntryBudget budget)
+      implements LogEntry {
+    /** A batch without a budget, as below feature level 3. */
+    public Batch(BatchId id, long timestampMillis, List<BatchItem> items) {
+      this(id, timestampMillis, items, null);
+    }
+  }
+
+  /**
+   * Advances the replicated clock. Committed before a read may depend on an expiration time that
+   * the clock has not reached.
+   */
+  record Advance(long timestampMillis) implements LogEntry {}
+
+  /** Removes these keys if they have expired by the replicated clock at this entry. */
+  record Sweep(long timestampMillis, List<byte[]> keys) implements LogEntry {}
+
+  /**
+   * Evicts these keys, unless they have changed since they were selected. From feature level 2 on.
+   */
+  record Evict(long timestampMillis, List<BatchItem.Watched> keys) implements LogEntry {}
+
+  /** Initializes the shard with the cluster's hash function. Only the first one takes effect. */
+  record Genesis(long timestampMillis, SipHash hash) implements LogEntry {}
+
+  /**
+   * Assigns slot ranges to the shard, each with an epoch. A range whose epoch is not newer is a
+   * no-op.
+   */
+  record Own(long timestampMillis, List<SlotRange> slots) implements LogEntry {}
+
+  /**
+   * Makes every replica digest its state at exactly this index and report the result under this ID.
+   */
+  record Check(long timestampMillis, long checkId) implements LogEntry {}
+
+  /**
+   * Updates the settings that affect results, keyed by their CONFIG names. An older or equal
+   * version is a no-op.
+   */
+  record Settle(long timestampMillis, long version, Map<String, String> settings)
+      implements LogEntry {}
+
+  /** Unblocks a client that timed out, disconnected, or was explicitly unblocked. */
+  record Withdraw(long timestampMillis, Waiter.Name waiter) implements LogEntry {}
+
+  /** Replaces all function libraries, versioned by the metadata group. From feature level 2 on. */
+  record Libraries(long timestampMillis, long version, List<ByteString> texts)
+      implements LogEntry {}
+
+  /** A step of a slot migration. From feature level 2 on. */
+  record Move(long timestampMillis, MoveStep step) implements LogEntry {}
+
+  /** A chunk of an item or entry that is too large for the log. From feature level 2 on. */
+  record Chunk(long timestampMillis, long chunkedId, int chunkIndex, ByteString content)
+      implements LogEntry {}
+
+  /** Applies the entry that was sent in chunks. */
+  record Unpack(long timestampMillis, long chunkedId) implements LogEntry {}
+
+  /**
+   * Raises the feature level, which determines what later entries may contain. The level is never
+   * lowered.
+   */
+  record Raise(long timestampMillis, int featureLevel) implements LogEntry {}
+
+  /**
+   * Slots from {@code first} to {@code last}, inclusive, owned under an epoch of the metadata
+   * group.
+   */
+  record SlotRange(int first, int last, long epoch) {}
+}

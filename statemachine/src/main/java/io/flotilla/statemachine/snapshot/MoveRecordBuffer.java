@@ -1,0 +1,141 @@
+package io.flotilla.statemachine.snapshot;
+
+import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.datatypes.Chunks;
+import io.flotilla.statemachine.datatypes.ElementVisitor;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+import io.flotilla.statemachine.keyspace.KeyspaceWalk;
+import java.util.ArrayDeque;
+import java.util.Queue;
+
+/**
+ * Walk visitor that encodes keys as {@link MoveRecords} and buffers them until they are requested.
+ */
+public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
+  /**
+   * Complete records. Writes may add to them at any time, even while a large key is half written.
+   */
+  private final Queue<byte[]> ranges = new ArrayDeque<>();
+
+  private final ByteSink range = new ByteSink(1024);
+  private final ByteSink fragment = new ByteSink(1024);
+  private int remainingKeys;
+  private boolean withinRecord;
+
+  /**
+   * Writes about 64 KB more, or nothing if the walk has ended and everything is written. Returns
+   * whether there may be more.
+   */
+  public boolean next(KeyspaceWalk walk, ByteSink sink) {
+    if (!withinRecord && !ranges.isEmpty()) {
+      byte[] records = ranges.remove();
+      sink.raw(records, 0, records.length);
+      return true;
+    }
+    boolean more = walk.step(1);
+    sink.raw(fragment.array(), 0, fragment.size());
+    fragment.clear();
+    return more || !ranges.isEmpty();
+  }
+
+  /** Whether the last output ended in the middle of a record. */
+  public boolean isWithinRecord() {
+    return withinRecord;
+  }
+
+  @Override
+  public void range(int slot, int keys) {
+    remainingKeys = keys;
+  }
+
+  @Override
+  public int key(byte[] key, Value value, long expiresAtMillis, long version) {
+    int before = range.size();
+    KeyCodec.encode(key, value, expiresAtMillis, 0, range.u8(MoveRecords.KEY));
+    int bytes = range.size() - before;
+    if (--remainingKeys == 0) {
+      ranges.add(range.toByteArray());
+      range.clear();
+    }
+    return bytes;
+  }
+
+  @Override
+  public KeyspaceWalk.LargeValue large(
+      int slot, byte[] key, Value value, long expiresAtMillis, long version) {
+    return ValueCodec.growsByElements(value)
+        ? new ByElements(key, value, expiresAtMillis)
+        : new AsOneRecord(new ChunkedKeyEncoder(key, value, expiresAtMillis, 0));
+  }
+
+  private final class AsOneRecord implements KeyspaceWalk.LargeValue {
+    private final ChunkedKeyEncoder encoder;
+
+    AsOneRecord(ChunkedKeyEncoder encoder) {
+      this.encoder = encoder;
+    }
+
+    @Override
+    public int next() {
+      if (encoder.isFirst()) {
+        fragment.u8(MoveRecords.KEY);
+      }
+      encoder.next(fragment);
+      withinRecord = !encoder.isDone();
+      return fragment.size();
+    }
+
+    @Override
+    public boolean isDone() {
+      return encoder.isDone();
+    }
+
+    @Override
+    public void close() {
+      encoder.close();
+    }
+  }
+
+  private final class ByElements implements KeyspaceWalk.LargeValue {
+    private final byte[] key;
+    private final long expiresAtMillis;
+    private final int tag;
+    private final Chunks chunks;
+    private int chunk;
+
+    ByElements(byte[] key, Value value, long expiresAtMillis) {
+      this.key = key;
+      this.expiresAtMillis = expiresAtMillis;
+      this.tag = ValueCodec.tag(value);
+      this.chunks = value.capture();
+    }
+
+    @Override
+    public int next() {
+      ByteSink elements = new ByteSink(ChunkedKeyEncoder.FRAGMENT_BYTES);
+      ElementVisitor writer = new ValueCodec.Elements(elements, false);
+      while (!isDone()
+          && elements.size() < Math.max(ChunkedKeyEncoder.FRAGMENT_BYTES / 2, key.length)) {
+        chunks.emit(chunk++, writer);
+      }
+      fragment
+          .u8(MoveRecords.ELEMENTS)
+          .block(key)
+          .varint(expiresAtMillis - Expirable.NEVER)
+          .u8(tag)
+          .block(elements.array(), 0, elements.size());
+      return fragment.size();
+    }
+
+    @Override
+    public boolean isDone() {
+      return chunk == chunks.count();
+    }
+
+    @Override
+    public void close() {
+      chunks.close();
+    }
+  }
+}
