@@ -30,10 +30,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class TopologyChanges {
   private final MetadataMachine machine;
+  private final ShardRegistry shards;
   private final Operations operations;
 
-  TopologyChanges(MetadataMachine machine, Operations operations) {
+  TopologyChanges(MetadataMachine machine, ShardRegistry shards, Operations operations) {
     this.machine = machine;
+    this.shards = shards;
     this.operations = operations;
   }
 
@@ -82,13 +84,13 @@ final class TopologyChanges {
   }
 
   private @Nullable String enter(MoveSlots move, Operation.Builder operation) {
-    Shard to = machine.shardOfId(move.getToShard());
+    Shard to = shards.find(move.getToShard());
     if (to == null) {
       return "no shard " + move.getToShard();
     }
     SlotSet left =
         SlotRanges.slots(move.getSlotsList())
-            .where(slot -> machine.slots().owner(slot) != to.getNumber());
+            .where(slot -> shards.slots().owner(slot) != to.getNumber());
     operation.setMoveSlots(move.toBuilder().clearSlots().addAllSlots(SlotRanges.of(left)));
     return null;
   }
@@ -107,7 +109,7 @@ final class TopologyChanges {
       case RETIRE ->
           machine.nodes().containsKey(step.getRetire())
               && !voters.equals(List.of(step.getRetire()))
-              && machine.shards().values().stream()
+              && shards.byNumber().values().stream()
                   .noneMatch(shard -> shard.getReplicasList().contains(step.getRetire()));
       case REMOVE_SHARD -> ownsNothing(step.getRemoveShard());
       case MOVE_REPLICA -> isApplicable(step.getMoveReplica());
@@ -116,7 +118,7 @@ final class TopologyChanges {
   }
 
   private boolean isApplicable(ReplicaMove move) {
-    Shard shard = machine.shardOfId(move.getShard());
+    Shard shard = shards.find(move.getShard());
     return shard != null
         && (move.getFrom().isEmpty() || shard.getReplicasList().contains(move.getFrom()))
         && !shard.getReplicasList().contains(move.getTo())
@@ -130,9 +132,9 @@ final class TopologyChanges {
   }
 
   private boolean ownsNothing(String shardId) {
-    Shard shard = machine.shardOfId(shardId);
+    Shard shard = shards.find(shardId);
     return shard != null
-        && machine.slots().ranges().stream()
+        && shards.slots().ranges().stream()
             .noneMatch(owned -> owned.getShardNumber() == shard.getNumber());
   }
 
@@ -213,7 +215,7 @@ final class TopologyChanges {
 
   /** Records the replicas that the shard's leader reported, regardless of the plan. */
   private @Nullable String recordReplicas(ReplicaMove move, EndStep request) {
-    Shard shard = machine.requireShard(move.getShard());
+    Shard shard = shards.require(move.getShard());
     if (!canHave(shard, request.getVotersList())) {
       return "invalid replica set for shard " + shard.getNumber();
     }
@@ -221,7 +223,7 @@ final class TopologyChanges {
         move.getTo().isEmpty()
             ? shard.getReplicasCount() - 1
             : shard.getReplicasCount() + shard.getMissingReplicas();
-    machine.putShard(
+    shards.put(
         TopologySteps.withReplicas(shard, request.getVotersList()).toBuilder()
             .setMissingReplicas(Math.max(0, wanted - request.getVotersCount()))
             .setSettledTerm(request.getTerm())
@@ -232,7 +234,7 @@ final class TopologyChanges {
   private boolean maybeRemove(String shardId) {
     boolean empty = ownsNothing(shardId) && isIdle(shardId);
     if (empty) {
-      machine.removeShard(machine.requireShard(shardId));
+      shards.remove(shards.require(shardId));
     }
     return empty;
   }
