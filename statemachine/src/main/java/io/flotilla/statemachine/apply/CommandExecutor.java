@@ -523,7 +523,7 @@ final class CommandExecutor {
     lastRead.copiedBytes = meter.copiedReplyBytes();
     lastRead.steps = meter.usedSteps();
     if (keyspace.needsClockAdvance()) {
-      keyspace.rollBackRead();
+      keyspace.stats().rollBackRead();
       return null;
     }
     return reply;

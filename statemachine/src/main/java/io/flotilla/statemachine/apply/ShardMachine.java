@@ -203,9 +203,9 @@ public final class ShardMachine {
 
   private void evict(List<BatchItem.Watched> keys) {
     for (BatchItem.Watched each : keys) {
-      long before = keyspace.evicted();
+      long before = keyspace.stats().evicted();
       keyspace.evict(each.key(), each.version());
-      if (keyspace.evicted() != before) {
+      if (keyspace.stats().evicted() != before) {
         moves.evicted(each.key());
       }
     }
@@ -545,27 +545,27 @@ public final class ShardMachine {
 
   /** The number of key changes since this replica's last snapshot. */
   public long changesSinceSnapshot() {
-    return keyspace.changes() - changesAtSnapshot;
+    return keyspace.stats().changes() - changesAtSnapshot;
   }
 
   /** The number of keys that expired since this replica started or since {@link #resetCounts}. */
   public long expiredKeys() {
-    return keyspace.expired();
+    return keyspace.stats().expired();
   }
 
   /** The number of successful key lookups by this replica's reads, over the same period. */
   public long keyspaceHits() {
-    return keyspace.hits();
+    return keyspace.stats().hits();
   }
 
   /** The number of failed key lookups by this replica's reads, over the same period. */
   public long keyspaceMisses() {
-    return keyspace.misses();
+    return keyspace.stats().misses();
   }
 
   /** Resets the expired, evicted, hit and miss counters. */
   public void resetCounts() {
-    keyspace.resetCounts();
+    keyspace.stats().reset();
   }
 
   /** The number of keys in a slot. */
@@ -628,7 +628,7 @@ public final class ShardMachine {
 
   /** The number of keys evicted since this replica started or since {@link #resetCounts}. */
   public long evictedKeys() {
-    return keyspace.evicted();
+    return keyspace.stats().evicted();
   }
 
   /** Sets whether the next read counts as an access to its keys. */
@@ -660,7 +660,7 @@ public final class ShardMachine {
    */
   public ShardSnapshot beginSnapshot(Consumer<byte[]> chunks) {
     ShardSnapshot snapshot = scans.beginSnapshot(state, chunks);
-    changesAtSnapshot = keyspace.changes();
+    changesAtSnapshot = keyspace.stats().changes();
     return snapshot;
   }
 
@@ -686,7 +686,7 @@ public final class ShardMachine {
     restored.hide(fresh.moving.slots());
     state = fresh;
     rebind();
-    changesAtSnapshot = keyspace.changes();
+    changesAtSnapshot = keyspace.stats().changes();
   }
 
   private void dropState() {

@@ -73,7 +73,7 @@ public final class EvictionSampler {
     while (size < population
         && (victims.isEmpty()
             || (size * GROWTH_FACTOR <= MAX_SAMPLE
-                && victims.stream().mapToLong(Keyspace::bytesOf).sum() < bytes / 2))) {
+                && victims.stream().mapToLong(KeyspaceBytes::of).sum() < bytes / 2))) {
       size *= GROWTH_FACTOR;
       victims = lowestScoring(size, bytes);
     }
@@ -97,7 +97,7 @@ public final class EvictionSampler {
     while (freed < bytes && victims.size() < maxVictims) {
       KeyEntry entry = sample.get(victims.size()).entry();
       victims.add(entry);
-      freed += Keyspace.bytesOf(entry);
+      freed += KeyspaceBytes.of(entry);
     }
     return victims;
   }

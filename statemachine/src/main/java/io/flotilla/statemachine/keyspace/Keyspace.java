@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Hidden slots</b> are being migrated from or to another shard ({@link #hide}). Their keys
  * use memory and are included in walks, but are not counted, listed, expired, evicted or changed.
  *
- * <p>Invariants: {@code keys} is the sum of the visible tables' sizes, and {@code entryBytes} the
- * sum of their entries' bytes; a table is never empty; {@code onlyRanges} has the range of each
+ * <p>Invariants: {@code keys} is the sum of the visible tables' sizes, and {@code bytes} covers
+ * exactly their entries and the hidden slots; a table is never empty; {@code onlyRanges} has the range of each
  * table that never split; an entry is in the heap exactly if it is {@link KeyEntry.Expiring}; every
  * key in a slot's table hashes to that slot.
  *
@@ -54,12 +54,6 @@ public final class Keyspace {
    * next sweep continues.
    */
   private static final int MAX_SWEPT_FIELDS = 10_000;
-
-  /** Fixed size of the per-slot arrays. */
-  private static final long EMPTY_BYTES = 16L * HashSlot.COUNT;
-
-  /** Overhead of a TTL, including its heap slot. */
-  private static final long TTL_BYTES = 24;
 
   private final SipHash hash;
   private final AccessStats accessStats = new AccessStats();
@@ -76,21 +70,14 @@ public final class Keyspace {
 
   private final long[] lastDeletions = new long[HashSlot.COUNT];
   private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
-  private final @Nullable KeyspaceWalk[] walks = new KeyspaceWalk[KeyspaceWalk.MAX_WALKS];
-  private int walksRunning;
-  private int lastWalk;
+  private final KeyspaceBytes bytes = new KeyspaceBytes(expiryIndex);
+  private final KeyspaceStats stats = new KeyspaceStats();
+  private final OpenWalks walks = new OpenWalks();
   private KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
   private @Nullable KeyChangeListener changeListener;
-  private long changes;
-  private long expired;
-  private long evicted;
-  private long hits;
-  private long misses;
   private long expiredSkipped;
   private long keys;
-  private long entryBytes;
   private SlotSet hidden = SlotSet.NONE;
-  private long hiddenBytes;
   private int keysWithTtl;
   private boolean hasHadFieldTtls;
 
@@ -99,11 +86,6 @@ public final class Keyspace {
   private long replicatedTime;
   private long version;
   private boolean needsClockAdvance;
-
-  // hit and miss accounting for the current read: two lookups of one argument count once
-  private byte @Nullable [] counted;
-  private long hitsBefore;
-  private long missesBefore;
 
   // cached location of the last key looked up: a command looks up the same array several times
   private byte[] locatedKey = new byte[0];
@@ -141,15 +123,7 @@ public final class Keyspace {
     accessStats.setTime(now);
     replicatedTime = replicatedTimeMillis;
     needsClockAdvance = false;
-    counted = null;
-    hitsBefore = hits;
-    missesBefore = misses;
-  }
-
-  /** Rolls back the hits and misses of the current read, which will be retried. */
-  public void rollBackRead() {
-    hits = hitsBefore;
-    misses = missesBefore;
+    stats.beginRead();
   }
 
   /** The time of the current command, in Unix milliseconds. */
@@ -167,56 +141,13 @@ public final class Keyspace {
 
   /** Emits a keyspace event. */
   public void notifyEvent(EventClass eventClass, String event, byte[] key) {
-    switch (eventClass) {
-      case EXPIRED -> expired++;
-      case EVICTED -> evicted++;
-      case NEW -> {} // counted by the event that follows
-      default -> changes++;
-    }
+    stats.countEvent(eventClass);
     events.onEvent(eventClass, event, key);
   }
 
-  /**
-   * The number of key changes since this replica started, counting those for which Redis emits
-   * events. Not replicated state.
-   */
-  public long changes() {
-    return changes;
-  }
-
-  /**
-   * The number of keys that this replica has expired since it started or since {@link
-   * #resetCounts}.
-   */
-  public long expired() {
-    return expired;
-  }
-
-  /**
-   * The number of successful key lookups by this replica's reads since it started or since {@link
-   * #resetCounts}. Not replicated state, because each read runs on one replica. Reads within a
-   * transaction, which every replica applies, do not count.
-   */
-  public long hits() {
-    return hits;
-  }
-
-  /** The number of failed key lookups, counted like {@link #hits}. */
-  public long misses() {
-    return misses;
-  }
-
-  /** The number of keys that this replica has evicted over the same period. */
-  public long evicted() {
-    return evicted;
-  }
-
-  /** Resets the expired, evicted, hit and miss counters, for CONFIG RESETSTAT. */
-  public void resetCounts() {
-    expired = 0;
-    evicted = 0;
-    hits = 0;
-    misses = 0;
+  /** This replica's counters of changes, expirations, evictions, hits and misses. */
+  public KeyspaceStats stats() {
+    return stats;
   }
 
   /** Sets the listener for keyspace events. */
@@ -621,7 +552,7 @@ public final class Keyspace {
     tablesOf(hidden).forEach(table -> count(table, true));
     hidden = slots;
     tablesOf(hidden).forEach(table -> count(table, false));
-    hiddenBytes = bytesOfSlots(hidden);
+    bytes.setHidden(bytesOfSlots(hidden));
   }
 
   /** Drops the keys of the hidden slots without events, and unhides the slots. */
@@ -654,9 +585,7 @@ public final class Keyspace {
   /** The contribution of one slot to {@link #bytes}. */
   public long bytesOfSlot(int slot) {
     SlotTable table = tables[slot];
-    return table == null
-        ? 0
-        : table.bytes + (table.expiry == null ? 0 : TTL_BYTES * table.expiry.heap.size());
+    return table == null ? 0 : KeyspaceBytes.of(table);
   }
 
   private List<SlotTable> tablesOf(SlotSet slots) {
@@ -667,7 +596,7 @@ public final class Keyspace {
   private void count(SlotTable table, boolean in) {
     int sign = in ? 1 : -1;
     keys += (long) sign * table.size;
-    entryBytes += sign * table.bytes;
+    bytes.count(table, sign);
     keysWithTtl += sign * table.keysWithTtl;
     if (in) {
       occupied[table.slot >>> 6] |= 1L << table.slot;
@@ -682,15 +611,11 @@ public final class Keyspace {
 
   /** The approximate heap size of the keys and values; the same on all replicas. */
   public long bytes() {
-    return EMPTY_BYTES + bytesOfEntries() + hiddenBytes;
+    return bytes.total();
   }
 
   long bytesOfEntries() {
-    return entryBytes + TTL_BYTES * expiryIndex.size();
-  }
-
-  static long bytesOf(KeyEntry entry) {
-    return entry.bytes() + (entry instanceof KeyEntry.Expiring ? TTL_BYTES : 0);
+    return bytes.visible();
   }
 
   SlotExpiryIndex expiryIndex() {
@@ -758,35 +683,14 @@ public final class Keyspace {
    * running.
    */
   public @Nullable KeyspaceWalk beginWalk(KeyspaceWalk.Visitor visitor) {
-    return beginWalk(Arrays.copyOf(tables, tables.length), visitor);
+    return walks.begin(Arrays.copyOf(tables, tables.length), visitor);
   }
 
   /** Starts a walk over these slots only. */
   public @Nullable KeyspaceWalk beginWalk(SlotSet slots, KeyspaceWalk.Visitor visitor) {
     @Nullable SlotTable[] some = new SlotTable[HashSlot.COUNT];
     tablesOf(slots).forEach(table -> some[table.slot] = table);
-    return beginWalk(some, visitor);
-  }
-
-  private @Nullable KeyspaceWalk beginWalk(
-      @Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
-    for (int walkIndex = 0; walkIndex < walks.length; walkIndex++) {
-      if (walks[walkIndex] == null) {
-        lastWalk++;
-        KeyspaceWalk walk = new KeyspaceWalk(this, walkIndex, lastWalk, snapshotTables, visitor);
-        walks[walkIndex] = walk;
-        walksRunning++;
-        return walk;
-      }
-    }
-    return null;
-  }
-
-  void endWalk(KeyspaceWalk walk) {
-    if (walks[walk.walkIndex] == walk) {
-      walks[walk.walkIndex] = null;
-      walksRunning--;
-    }
+    return walks.begin(some, visitor);
   }
 
   /** Restores a key from a snapshot. */
@@ -864,20 +768,13 @@ public final class Keyspace {
   }
 
   /** Returns the live entry of a key, and counts a hit or miss for a read. */
-  @SuppressWarnings(
-      "ReferenceEquality") // compares arguments, not keys: MGET a a counts two lookups
   private @Nullable KeyEntry lookUp(byte[] key) {
     KeyEntry entry = live(key);
     if (entry == null) {
       events.missed(key);
     }
-    if (!writing && key != counted) {
-      counted = key;
-      if (entry == null) {
-        misses++;
-      } else {
-        hits++;
-      }
+    if (!writing) {
+      stats.countLookup(key, entry != null);
     }
     return entry;
   }
@@ -946,13 +843,14 @@ public final class Keyspace {
     locate(key);
     SlotTable table = tables[locatedSlot];
     if (table == null) {
-      table = new SlotTable(locatedSlot, lastWalk); // created after every running walk started
+      // created after every running walk started
+      table = new SlotTable(locatedSlot, walks.lastNumber());
       tables[locatedSlot] = table;
       onlyRanges[locatedSlot] = table.first();
       occupied[locatedSlot >>> 6] |= 1L << locatedSlot;
     }
     KeyRange range = table.rangeOf(locatedHash);
-    beforeWrite(table, range);
+    walks.beforeWrite(table, range);
     int index = range.find(locatedHash, key);
     if (index >= 0) {
       throw new AssertionError("inserted key already exists in slot " + locatedSlot);
@@ -991,7 +889,7 @@ public final class Keyspace {
     }
     KeyRange buddy = table.maybeBuddy(range);
     if (buddy != range) {
-      beforeWrite(table, buddy);
+      walks.beforeWrite(table, buddy);
       table.join(range, buddy);
     }
   }
@@ -1048,14 +946,12 @@ public final class Keyspace {
   private void updateSize(byte[] key, KeyEntry entry) {
     long grown = entry.recomputeSize();
     if (grown != 0) { // accessing the table is a likely cache miss
-      entryBytes += grown;
-      table(slotOf(key)).bytes += grown;
+      bytes.add(table(slotOf(key)), grown);
     }
   }
 
   private void subtractEntry(SlotTable table, KeyEntry entry) {
-    entryBytes -= entry.bytes();
-    table.bytes -= entry.bytes();
+    bytes.add(table, -entry.bytes());
     if (entry instanceof KeyEntry.Expiring expiring) {
       expiryIndex.cancel(table, expiring);
       if (entry.keyExpiresAtMillis() != Expirable.NEVER) {
@@ -1072,35 +968,12 @@ public final class Keyspace {
   }
 
   private void beforeWrite(byte[] key) {
-    if (walksRunning > 0) {
+    if (walks.anyRunning()) {
       locate(key);
       KeyRange range = maybeRange(locatedSlot, locatedHash);
-      if (range == null || hasPendingWalk(range)) {
+      if (range == null || walks.hasPendingWalk(range)) {
         SlotTable table = table(locatedSlot);
-        beforeWrite(table, table.rangeOf(locatedHash));
-      }
-    }
-  }
-
-  /**
-   * Whether some walk may not have visited the range. Only then is the table accessed, which is a
-   * likely cache miss.
-   */
-  private boolean hasPendingWalk(KeyRange range) {
-    for (KeyspaceWalk walk : walks) {
-      if (walk != null && !range.visitedBy(walk)) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private void beforeWrite(SlotTable table, KeyRange range) {
-    if (walksRunning > 0) {
-      for (KeyspaceWalk walk : walks) {
-        if (walk != null) {
-          walk.maybeVisit(table, range);
-        }
+        walks.beforeWrite(table, table.rangeOf(locatedHash));
       }
     }
   }

@@ -52,7 +52,7 @@ public final class KeyspaceWalk {
   /** Larger than the number of every earlier walk. */
   final int number;
 
-  private final Keyspace keyspace;
+  private final OpenWalks openWalks;
   private @Nullable SlotTable[] tables;
   private final Visitor visitor;
   private final ArrayDeque<LargeValue> captured = new ArrayDeque<>();
@@ -62,8 +62,8 @@ public final class KeyspaceWalk {
   private boolean done;
 
   KeyspaceWalk(
-      Keyspace keyspace, int walkIndex, int number, @Nullable SlotTable[] tables, Visitor visitor) {
-    this.keyspace = keyspace;
+      OpenWalks openWalks, int walkIndex, int number, @Nullable SlotTable[] tables, Visitor visitor) {
+    this.openWalks = openWalks;
     this.walkIndex = walkIndex;
     this.number = number;
     this.tables = tables;
@@ -106,7 +106,7 @@ public final class KeyspaceWalk {
     captured.clear();
     tables = NONE;
     range = null;
-    keyspace.endWalk(this);
+    openWalks.end(this);
   }
 
   /** Visits a range that is about to change, if the walk covers it and has not visited it yet. */

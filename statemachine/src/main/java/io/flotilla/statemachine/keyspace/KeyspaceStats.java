@@ -1,0 +1,101 @@
+package io.flotilla.statemachine.keyspace;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One replica's counters of key changes, expirations, evictions, hits and misses. They are not part
+ * of the replicated state.
+ *
+ * <p>Confined to the shard loop.
+ */
+public final class KeyspaceStats {
+  private long changes;
+  private long expired;
+  private long evicted;
+  private long hits;
+  private long misses;
+
+  // hit and miss accounting for the current read: two lookups of one argument count once
+  private byte @Nullable [] counted;
+  private long hitsBefore;
+  private long missesBefore;
+
+  KeyspaceStats() {}
+
+  /**
+   * The number of key changes since this replica started, counting those for which Redis emits
+   * events. Not replicated state.
+   */
+  public long changes() {
+    return changes;
+  }
+
+  /**
+   * The number of keys that this replica has expired since it started or since {@link
+   * #reset}.
+   */
+  public long expired() {
+    return expired;
+  }
+
+  /** The number of keys that this replica has evicted over the same period. */
+  public long evicted() {
+    return evicted;
+  }
+
+  /**
+   * The number of successful key lookups by this replica's reads since it started or since {@link
+   * #reset}. Not replicated state, because each read runs on one replica. Reads within a
+   * transaction, which every replica applies, do not count.
+   */
+  public long hits() {
+    return hits;
+  }
+
+  /** The number of failed key lookups, counted like {@link #hits}. */
+  public long misses() {
+    return misses;
+  }
+
+  /** Resets the expired, evicted, hit and miss counters, for CONFIG RESETSTAT. */
+  public void reset() {
+    expired = 0;
+    evicted = 0;
+    hits = 0;
+    misses = 0;
+  }
+
+  /** Rolls back the hits and misses of the current read, which will be retried. */
+  public void rollBackRead() {
+    hits = hitsBefore;
+    misses = missesBefore;
+  }
+
+  void beginRead() {
+    counted = null;
+    hitsBefore = hits;
+    missesBefore = misses;
+  }
+
+  /** Counts a hit or a miss of the current read. */
+  @SuppressWarnings("ReferenceEquality") // compares arguments: MGET a a counts two lookups
+  void countLookup(byte[] key, boolean found) {
+    if (key != counted) {
+      counted = key;
+      if (found) {
+        hits++;
+      } else {
+        misses++;
+      }
+    }
+  }
+
+  void countEvent(EventClass eventClass) {
+    switch (eventClass) {
+      case EXPIRED -> expired++;
+      case EVICTED -> evicted++;
+      case NEW -> {} // counted by the event that follows
+      default -> changes++;
+    }
+  }
+}

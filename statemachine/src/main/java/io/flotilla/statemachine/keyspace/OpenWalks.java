@@ -1,0 +1,64 @@
+package io.flotilla.statemachine.keyspace;
+
+import org.jspecify.annotations.Nullable;
+
+/** The walks that are running on a keyspace, at most {@link KeyspaceWalk#MAX_WALKS}. */
+final class OpenWalks {
+  private final @Nullable KeyspaceWalk[] walks = new KeyspaceWalk[KeyspaceWalk.MAX_WALKS];
+  private int walksRunning;
+  private int lastWalk;
+
+  /** Starts a walk over these tables. Returns null if the maximum number of walks is running. */
+  @Nullable KeyspaceWalk begin(@Nullable SlotTable[] snapshotTables, KeyspaceWalk.Visitor visitor) {
+    for (int walkIndex = 0; walkIndex < walks.length; walkIndex++) {
+      if (walks[walkIndex] == null) {
+        lastWalk++;
+        KeyspaceWalk walk = new KeyspaceWalk(this, walkIndex, lastWalk, snapshotTables, visitor);
+        walks[walkIndex] = walk;
+        walksRunning++;
+        return walk;
+      }
+    }
+    return null;
+  }
+
+  void end(KeyspaceWalk walk) {
+    if (walks[walk.walkIndex] == walk) {
+      walks[walk.walkIndex] = null;
+      walksRunning--;
+    }
+  }
+
+  boolean anyRunning() {
+    return walksRunning > 0;
+  }
+
+  /** The number of the walk that started last; no running walk has a larger one. */
+  int lastNumber() {
+    return lastWalk;
+  }
+
+  /**
+   * Whether some walk may not have visited the range. Only then must the caller access the table,
+   * which is a likely cache miss.
+   */
+  boolean hasPendingWalk(KeyRange range) {
+    for (KeyspaceWalk walk : walks) {
+      if (walk != null && !range.visitedBy(walk)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Makes every walk that has not passed this range visit it before it changes. */
+  void beforeWrite(SlotTable table, KeyRange range) {
+    if (walksRunning > 0) {
+      for (KeyspaceWalk walk : walks) {
+        if (walk != null) {
+          walk.maybeVisit(table, range);
+        }
+      }
+    }
+  }
+}
