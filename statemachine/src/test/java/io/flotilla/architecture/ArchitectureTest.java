@@ -1,7 +1,6 @@
 package io.flotilla.architecture;
 
 import static com.tngtech.archunit.base.DescribedPredicate.not;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
@@ -10,13 +9,10 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.lang.ArchRule;
-import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.statemachine.ids.ShardId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,6 +35,7 @@ final class ArchitectureTest {
   /** The layers of the table, from basic types to the entry point. */
   private static final List<String> LAYERS =
       List.of(
+          "ids",
           "bytes",
           "reply",
           "datatypes",
@@ -46,7 +43,7 @@ final class ArchitectureTest {
           "keyspace",
           "rdb",
           "command",
-          "access",
+          "acl",
           "scripting",
           "blocking",
           "commands",
@@ -67,13 +64,6 @@ final class ArchitectureTest {
           "scripting", List.of("keyspace"),
           "log", List.of("keyspace"),
           "metadata", List.of("keyspace"));
-
-  /**
-   * The two ID types that every package may use. They live in the package of the state machine that
-   * assigns them and have no dependencies.
-   */
-  private static final DescribedPredicate<JavaClass> ID_TYPES =
-      belongToAnyOf(NodeId.class, ShardId.class).as("node and shard IDs");
 
   /** The only allowed dependencies of the state machine. The scripting package is exempt. */
   private static final String[] ALLOWED_PACKAGES = {
@@ -102,6 +92,12 @@ final class ArchitectureTest {
   @Test
   void packagesDependOnlyOnEarlierLayers() {
     layeringRules(ROOT, MAIN_CLASSES).forEach(rule -> rule.check(MAIN_CLASSES));
+  }
+
+  /** Also covers the subpackages of one layer, which the layering rules do not order. */
+  @Test
+  void packagesAreFreeOfCycles() {
+    slices().matching(ROOT + ".(**)").should().beFreeOfCycles().check(MAIN_CLASSES);
   }
 
   @Test
@@ -151,8 +147,7 @@ final class ArchitectureTest {
           noClasses()
               .that(resideInAnyPackage(root + "." + name + ".."))
               .should()
-              .dependOnClassesThat(
-                  resideInAnyPackage(packagePatterns(root, forbidden)).and(not(ID_TYPES)))
+              .dependOnClassesThat(resideInAnyPackage(packagePatterns(root, forbidden)))
               .because(
                   "a package may depend only on packages listed before it in docs/architecture.md")
               .allowEmptyShould(false));
