@@ -1,4 +1,7 @@
-/** The node process: creates, starts and stops the components in the required order. */
+/**
+ * The entry point of the node process: {@code Main} reads the configuration and runs the node that
+ * {@code node.server} assembles.
+ */
 @NullMarked
 package io.flotilla.node;
 

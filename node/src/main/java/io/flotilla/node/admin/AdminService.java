@@ -140,21 +140,21 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.node = node;
     this.nodeClient = nodeClient;
     this.executor = executor;
-    this.nodeRpc = new NodeRpcClient(node, nodeClient, executor);
+    this.nodeRpc = new NodeRpcClient(node.status(), nodeClient, executor);
     this.leaders = new LeaderTransfer(nodeRpc, nodeClient);
     this.snapshots = new RequestedSnapshots(nodeRpc, nodeClient, executor);
     this.verification =
         new ReplicaVerification(
             nodeRpc, nodeClient, new ReplicaDigests(nodeClient, executor), executor, checks);
-    this.settings = new ClusterSettings(node);
-    this.draining = new NodeDrain(node, nodeRpc);
-    this.shardLeaders = new LeaderRpcClient(node, nodeClient, () -> joined);
-    this.migrationRpc = new MigrationRpcClient(node, nodeClient, nodeRpc, shardLeaders);
+    this.settings = new ClusterSettings(node.settings());
+    this.draining = new NodeDrain(node.membership(), nodeRpc);
+    this.shardLeaders = new LeaderRpcClient(node.status(), node.imports(), nodeClient, () -> joined);
+    this.migrationRpc = new MigrationRpcClient(node.migration(), nodeClient, nodeRpc, shardLeaders);
     this.placementRpc = new PlacementRpcClient(nodeClient, nodeRpc, shardLeaders);
     SlotOperations records = new SlotOperations(migrationRpc, System::currentTimeMillis);
     this.operations =
         new OperationHandlers(
-            records, new TopologyChangeHandler(node, nodeClient, placementRpc, records));
+            records, new TopologyChangeHandler(node.settings(), nodeClient, placementRpc, records));
   }
 
   /** Returns the RPC client for topology changes. */
@@ -183,7 +183,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "unformed",
-          "node " + node.identity().getName() + " does not know its cluster yet");
+          "node " + node.status().identity().getName() + " does not know its cluster yet");
     }
     return j;
   }
@@ -192,7 +192,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   @Override
   public void identify(IdentifyRequest request, StreamObserver<Identity> out) {
-    RpcHandlers.respond(THIS_NODE, out, node::identity);
+    RpcHandlers.respond(THIS_NODE, out, node.status()::identity);
   }
 
   @Override
@@ -252,7 +252,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             throw new AdminException(
                 Kind.INVALID, "no-nodes", "init needs the admin endpoints of all initial nodes");
           }
-          FormationPlan plan = node.init(admins, request.getShards(), request.getReplicas());
+          FormationPlan plan = node.membership().init(admins, request.getShards(), request.getReplicas());
           return InitResponse.newBuilder()
               .setClusterId(plan.getCluster().getClusterId())
               .addAllNodeIds(plan.getCluster().getNodesList().stream().map(Node::getId).toList())
@@ -307,7 +307,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private ImportUsersResponse users(ImportUsersRequest request) {
     try {
       return ImportUsersResponse.newBuilder()
-          .addAllUsers(node.importUsers(TextFile.text(request.getFile().toByteArray())))
+          .addAllUsers(node.imports().importUsers(TextFile.text(request.getFile().toByteArray())))
           .build();
     } catch (CharacterCodingException e) {
       throw new AdminException(Kind.INVALID, "bad-users", String.valueOf(e.getMessage()));
@@ -392,7 +392,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     if (!isLeaving && !isJoining) {
       return false;
     }
-    Endpoint own = node.identity().getAdmin();
+    Endpoint own = node.status().identity().getAdmin();
     for (Node other : state.getNodesList()) {
       if (other.getId().equals(nodeRpc.self())
           || ClusterStatuses.endpoint(other.getAdmin()).equals(own)) {
@@ -457,11 +457,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                       begin,
                       (group, request) -> shardLeaders.load(cluster, group, request, LOAD_TIMEOUT),
                       () -> ClusterViewBuilder.of(cluster.state().get()),
-                      node.commandBytesMax(),
+                      node.imports().commandBytesMax(),
                       System::currentTimeMillis,
                       executor,
                       output)
-                  .withElementsUpTo(node.elementBytesMax())
+                  .withElementsUpTo(node.imports().elementBytesMax())
                   .withClusterState(
                       clusterStateImporter(cluster, begin), new LibraryImport(shardLeaders, begin))
                   .run(file);
@@ -496,7 +496,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                     },
                     new BackupRpcClient(nodeClient),
                     executor,
-                    node.identity().getVersion(),
+                    node.status().identity().getVersion(),
                     System::currentTimeMillis,
                     parts)
                 .run();
@@ -544,7 +544,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void stop(StopRequest request, StreamObserver<StopResponse> out) {
     RpcHandlers.respond(
-        THIS_NODE, out, () -> StopResponse.newBuilder().setPid(node.identity().getPid()).build());
-    node.stop();
+        THIS_NODE, out, () -> StopResponse.newBuilder().setPid(node.status().identity().getPid()).build());
+    node.membership().stop();
   }
 }

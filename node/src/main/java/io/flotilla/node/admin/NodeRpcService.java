@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consistency.ReplicaDigests;
 import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.LocalChecks;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.rpc.StreamingResponse;
@@ -84,7 +85,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
   }
 
   private String self() {
-    return node.identity().getNodeId();
+    return node.status().identity().getNodeId();
   }
 
   static GroupId group(String text) {
@@ -98,24 +99,24 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
 
   @Override
   public void greet(GreetRequest request, StreamObserver<Greeting> out) {
-    RpcHandlers.respond(self(), out, () -> node.greet(request));
+    RpcHandlers.respond(self(), out, () -> node.membership().greet(request));
   }
 
   @Override
   public void adopt(AdoptRequest request, StreamObserver<AdoptResponse> out) {
     RpcHandlers.respond(
-        self(), out, () -> AdoptResponse.newBuilder().setNode(node.adopt(request)).build());
+        self(), out, () -> AdoptResponse.newBuilder().setNode(node.membership().adopt(request)).build());
   }
 
   @Override
   public void propose(ProposeRequest request, StreamObserver<MetadataVerdict> out) {
     RpcHandlers.respond(
-        self(), out, () -> node.propose(request.getEntry(), RpcHandlers.timeout(MAX_TIMEOUT)));
+        self(), out, () -> node.replicas().propose(request.getEntry(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
   public void localStatus(LocalStatusRequest request, StreamObserver<LocalStatusResponse> out) {
-    RpcHandlers.respond(self(), out, node::status);
+    RpcHandlers.respond(self(), out, node.status()::status);
   }
 
   @Override
@@ -125,7 +126,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         () -> {
           LogPosition at =
-              node.check(
+              node.checks().check(
                   group(request.getGroupId()),
                   request.getCheckId(),
                   RpcHandlers.timeout(MAX_TIMEOUT));
@@ -140,12 +141,12 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          LocalNode.Digest digest =
-              node.digest(
+          LocalChecks.Digest digest =
+              node.checks().digest(
                   group(request.getGroupId()),
                   request.getCheckId(),
                   RpcHandlers.timeout(ReplicaDigests.MAX_TIMEOUT));
-          Identity identity = node.identity();
+          Identity identity = node.status().identity();
           return ReplicaDigestResponse.newBuilder()
               .setIndex(digest.index())
               .setDigest(digest.hex())
@@ -161,7 +162,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.verifySuspectedReplica(
+          node.verification().verifySuspectedReplica(
               group(request.getGroupId()), request.getCheckId(), request.getIndex());
           return DoubtResponse.getDefaultInstance();
         });
@@ -173,7 +174,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.transferLeadership(
+          node.replicas().transferLeadership(
               group(request.getGroupId()),
               new NodeId(request.getToNodeId()),
               RpcHandlers.timeout(MAX_TIMEOUT));
@@ -189,7 +190,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         () ->
             SnapshotResponse.newBuilder()
                 .setIndex(
-                    node.snapshot(
+                    node.replicas().snapshot(
                         group(request.getGroupId()), RpcHandlers.timeout(SNAPSHOT_MAX_TIMEOUT)))
                 .build());
   }
@@ -200,7 +201,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.openReplica(group(request.getGroupId()));
+          node.replicas().openReplica(group(request.getGroupId()));
           return OpenReplicaResponse.getDefaultInstance();
         });
   }
@@ -211,7 +212,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.closeReplica(group(request.getGroupId()));
+          node.replicas().closeReplica(group(request.getGroupId()));
           return CloseReplicaResponse.getDefaultInstance();
         });
   }
@@ -223,14 +224,14 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.changeMembers(request, RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT));
+          node.replicas().changeMembers(request, RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT));
           return ChangeMembersResponse.getDefaultInstance();
         });
   }
 
   @Override
   public void load(LoadRequest request, StreamObserver<LoadResponse> out) {
-    RpcHandlers.respond(self(), out, () -> node.load(request, RpcHandlers.timeout(MAX_TIMEOUT)));
+    RpcHandlers.respond(self(), out, () -> node.imports().load(request, RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
@@ -239,7 +240,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.scheduleBackupSnapshot(group(request.getGroupId()), request.getCutId());
+          node.backup().scheduleBackupSnapshot(group(request.getGroupId()), request.getCutId());
           return AppointCutResponse.getDefaultInstance();
         });
   }
@@ -254,7 +255,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
               Duration.ofMillis(Math.min(request.getMostMillis(), HOLD_MAX_MILLIS));
           return HoldWritesResponse.newBuilder()
               .setTerm(
-                  node.holdWrites(group(request.getGroupId()), request.getCutId(), maxDuration))
+                  node.backup().holdWrites(group(request.getGroupId()), request.getCutId(), maxDuration))
               .build();
         });
   }
@@ -266,7 +267,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         () -> {
           LogPosition at =
-              node.commitBackupSnapshot(
+              node.backup().commitBackupSnapshot(
                   group(request.getGroupId()),
                   request.getCutId(),
                   RpcHandlers.timeout(MAX_TIMEOUT));
@@ -281,7 +282,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         executor,
         messages ->
-            node.backupSnapshots()
+            node.backup().backupSnapshots()
                 .count(
                     group(request.getGroupId()),
                     request.getCutId(),
@@ -296,7 +297,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         executor,
         messages ->
-            node.backupSnapshots()
+            node.backup().backupSnapshots()
                 .export(
                     group(request.getGroupId()),
                     request.getCutId(),
@@ -310,7 +311,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.backupSnapshots().keepAlive(group(request.getGroupId()), request.getCutId());
+          node.backup().backupSnapshots().keepAlive(group(request.getGroupId()), request.getCutId());
           return KeepCutResponse.getDefaultInstance();
         });
   }
@@ -321,7 +322,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.backupSnapshots().release(group(request.getGroupId()), request.getCutId());
+          node.backup().backupSnapshots().release(group(request.getGroupId()), request.getCutId());
           return DropCutResponse.getDefaultInstance();
         });
   }
@@ -332,7 +333,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () ->
-            node.commitMoveStep(
+            node.migration().commitMoveStep(
                 group(request.getGroupId()), request.getStep(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
@@ -342,12 +343,12 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () ->
-            node.weigh(SlotRanges.slots(request.getSlotsList()), RpcHandlers.timeout(MAX_TIMEOUT)));
+            node.migration().weigh(SlotRanges.slots(request.getSlotsList()), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
   public void survey(SurveyRequest request, StreamObserver<SurveyResponse> out) {
     RpcHandlers.respond(
-        self(), out, () -> node.survey(request.getLoad(), RpcHandlers.timeout(MAX_TIMEOUT)));
+        self(), out, () -> node.migration().survey(request.getLoad(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 }

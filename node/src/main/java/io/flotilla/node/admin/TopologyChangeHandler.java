@@ -10,7 +10,7 @@ import io.flotilla.node.placement.TopologyPlanner;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.rpc.GrpcNodeClient;
-import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.LocalSettings;
 import io.flotilla.node.rpc.RpcErrors;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.ReshapeRequest;
@@ -33,13 +33,13 @@ import java.util.stream.Stream;
 final class TopologyChangeHandler {
   private static final Duration GREETING_TIMEOUT = Duration.ofSeconds(5);
 
-  private final LocalNode node;
+  private final LocalSettings node;
   private final GrpcNodeClient nodeClient;
   private final PlacementRpc placement;
   private final SlotOperations operations;
 
   TopologyChangeHandler(
-      LocalNode node,
+      LocalSettings node,
       GrpcNodeClient nodeClient,
       PlacementRpc placement,
       SlotOperations operations) {

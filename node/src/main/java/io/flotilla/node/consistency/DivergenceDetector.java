@@ -8,7 +8,8 @@ import io.flotilla.node.consistency.DigestComparison.VersionedDigest;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
-import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.LocalChecks;
+import io.flotilla.node.rpc.LocalStatus;
 import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.node.rpc.RpcErrors;
 import io.flotilla.proto.metadata.MetadataState;
@@ -92,7 +93,8 @@ public final class DivergenceDetector {
     void stop(GroupId group, Set<NodeId> correctReplicas, String reason);
   }
 
-  private final LocalNode node;
+  private final LocalStatus node;
+  private final LocalChecks checks;
   private final Host host;
   private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
@@ -103,8 +105,9 @@ public final class DivergenceDetector {
   private volatile @Nullable ClusterContext joined;
 
   public DivergenceDetector(
-      LocalNode node, Host host, GrpcNodeClient nodeClient, ExecutorService executor) {
+      LocalStatus node, LocalChecks checks, Host host, GrpcNodeClient nodeClient, ExecutorService executor) {
     this.node = node;
+    this.checks = checks;
     this.host = host;
     this.nodeClient = nodeClient;
     this.executor = executor;
@@ -182,7 +185,7 @@ public final class DivergenceDetector {
     long checkId = random.nextLong(1, Long.MAX_VALUE);
     LogPosition at;
     try {
-      at = node.check(group, checkId, COMMIT_TIMEOUT);
+      at = checks.check(group, checkId, COMMIT_TIMEOUT);
     } catch (AdminException e) {
       log.debug(
           "CHECK was not committed: shard={} group={} cause={}", shard, group, e.getMessage());
@@ -272,11 +275,11 @@ public final class DivergenceDetector {
     others.remove(self);
     List<ReplicaDigests.Response> responses =
         digests.query(nodes(others), group, checkId, index, SUSPECT_TIMEOUT);
-    LocalNode.Digest own;
+    LocalChecks.Digest own;
     try {
       // Read after the others' digests: if the state was replaced in the meantime, there is no
       // digest.
-      own = node.digest(group, checkId, OWN_TIMEOUT);
+      own = checks.digest(group, checkId, OWN_TIMEOUT);
     } catch (AdminException e) {
       log.warn(
           "suspected replica has no digest: group={} index={} cause={}",

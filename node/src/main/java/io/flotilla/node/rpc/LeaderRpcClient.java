@@ -36,13 +36,15 @@ public final class LeaderRpcClient implements ClusterAccess {
   private static final String UNFORMED =
       "the node does not belong to a cluster yet; see 'flotilla node add'";
 
-  private final LocalNode node;
+  private final LocalStatus node;
+  private final LocalImport imports;
   private final GrpcNodeClient nodeClient;
   private final Supplier<@Nullable ClusterContext> joined;
 
   public LeaderRpcClient(
-      LocalNode node, GrpcNodeClient nodeClient, Supplier<@Nullable ClusterContext> joined) {
+      LocalStatus node, LocalImport imports, GrpcNodeClient nodeClient, Supplier<@Nullable ClusterContext> joined) {
     this.node = node;
+    this.imports = imports;
     this.nodeClient = nodeClient;
     this.joined = joined;
   }
@@ -109,10 +111,10 @@ public final class LeaderRpcClient implements ClusterAccess {
 
   @Override
   public LoadOutcome run(GroupId shard, byte[][] command) {
-    if (Arrays.stream(command).anyMatch(argument -> argument.length > node.commandBytesMax())) {
+    if (Arrays.stream(command).anyMatch(argument -> argument.length > imports.commandBytesMax())) {
       throw new CommandException(
           "ERR the command is too large: a script may have "
-              + (node.commandBytesMax() >> 20)
+              + (imports.commandBytesMax() >> 20)
               + " MiB");
     }
     LoadRequest request =
@@ -134,7 +136,7 @@ public final class LeaderRpcClient implements ClusterAccess {
     }
     try {
       if (leader.node().hex().equals(node.identity().getNodeId())) {
-        return node.load(request, timeout);
+        return imports.load(request, timeout);
       }
       Node leaderNode = DisplayNames.node(cluster.state().get(), leader.node().hex());
       return nodeClient.load(NodeRpcClient.admin(leaderNode), request, timeout);

@@ -2,11 +2,13 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
+import io.flotilla.node.acl.NodeUsers;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.NodeCommands;
+import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.UnsupportedCommands;
 import io.flotilla.node.config.ConfigException;
@@ -14,8 +16,11 @@ import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.migration.SlotOperations;
@@ -32,7 +37,7 @@ import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
-import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.LocalSettings;
 import io.flotilla.node.scripts.ScriptCommands;
 import io.flotilla.node.session.Admission;
 import io.flotilla.node.session.NodeFeature;
@@ -40,6 +45,7 @@ import io.flotilla.node.session.ScriptCallReporter;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.shard.LocalShards;
+import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.identity.Membership;
@@ -47,12 +53,12 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.commands.CommandGroups;
-import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +66,7 @@ import org.jspecify.annotations.Nullable;
  * Server for Redis clients: the listener, its sessions, and the event loops they share with peer
  * connections.
  */
-final class ClientServer implements AutoCloseable {
+final class ClientServer {
   /** Redis's tcp-keepalive. */
   private static final int KEEP_ALIVE_SECONDS = 300;
 
@@ -71,79 +77,66 @@ final class ClientServer implements AutoCloseable {
   private final CommandTable table;
   private final ConfigParameters parameters;
   private final SessionContext sessionContext;
-  private final RespServer server;
   private final PubSubBroker broker;
   private final MessageSender messages;
   private final TrackingTable tracked;
+  private final NodeConfig config;
+  private final ClusterViews views;
+  private final AclEnforcer access;
+  private final RequestLimits limits;
+  private final boolean hasPasswordFile;
+  private volatile @Nullable RespServer server;
 
-  private ClientServer(
-      ClusterUsers users,
-      CommandTable table,
-      ConfigParameters parameters,
-      SessionContext sessionContext,
-      RespServer server,
-      PubSubBroker broker,
-      MessageSender messages,
-      TrackingTable tracked) {
-    this.users = users;
-    this.table = table;
-    this.parameters = parameters;
-    this.sessionContext = sessionContext;
-    this.server = server;
-    this.broker = broker;
-    this.messages = messages;
-    this.tracked = tracked;
-  }
-
-  /**
-   * Starts listening. Until the node knows its cluster, commands wait as they would for a leader,
-   * then fail with CLUSTERDOWN.
-   */
-  static ClientServer open(
+  /** Creates the commands and the state that sessions share. Does not listen yet. */
+  ClientServer(
       NodeConfig config,
-      RunningNode node,
+      NodeState node,
+      NodeInfo nodeInfo,
+      NodeUsers nodeUsers,
+      NodeMemory memory,
+      DiskGuard disk,
       ClusterViews views,
       LeaderHints hints,
       ClusterAccess clusterAccess,
       MigrationRpc migrationRpc)
-      throws IOException, ConfigException {
+      throws ConfigException {
+    this.config = config;
+    this.views = views;
     HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
     String password = config.secret(ConfigKeys.CLIENT_PASSWORD_FILE);
+    hasPasswordFile = password != null;
 
-    CommandTable table = NodeCommands.table(CommandGroups.ALL);
-    ConfigParameters parameters =
+    table = NodeCommands.table(CommandGroups.ALL);
+    parameters =
         new ConfigParameters(
             listen.host(),
             listen.port(),
             config.of(ConfigKeys.NODE_DIRECTORY).toString(),
             SettingsMapping.valueBytesMax(config));
     RequestMemoryLimit requestMemory = RequestMemoryLimit.forHeap(Runtime.getRuntime().maxMemory());
-    RequestLimits limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
-    PubSubBroker broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
-    MessageSender messages = new MessageSender();
-    TrackingTable tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
+    limits = SettingsMapping.requestLimits(config, requestMemory.maxBytes());
+    broker = new PubSubBroker(bytes(config, ConfigKeys.CLIENT_SUBSCRIPTION_MEBIBYTES));
+    messages = new MessageSender();
+    tracked = new TrackingTable(bytes(config, ConfigKeys.CLIENT_TRACKING_MEBIBYTES));
     parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
-    ClusterUsers users =
+    users =
         new ClusterUsers(
             clusterAccess,
             NodeCommands.names(table),
-            () -> node.clientServer().sessionContext().settings().password(),
+            () -> sessionContext().settings().password(),
             ClusterUsers.TIMEOUT);
-    AclEnforcer access = new AclEnforcer(node.users(), users, ClientList::line);
-    SessionContext sessionContext =
+    access = new AclEnforcer(nodeUsers, users, ClientList::line);
+    sessionContext =
         new SessionContext(
             NodeCommands.registry(
                 table,
-                new RunningNodeInfo(node),
+                nodeInfo,
                 parameters,
                 features(config, access, clusterAccess, migrationRpc, broker, messages, tracked)),
-            new Router(views, hints, new NodeId(node.self().getId())),
+            new Router(views, hints, nodeInfo.self()),
             hints,
-            group -> {
-              ClusterMember member = node.member();
-              return member == null ? null : member.shards().shard(group);
-            },
-            new ResourceAdmission(node),
+            node::replicaOf,
+            new ResourceAdmission(memory, disk, requestMemory),
             new UnsupportedCommands(),
             requestMemory,
             SessionSettings.DEFAULTS
@@ -155,24 +148,34 @@ final class ClientServer implements AutoCloseable {
             System::nanoTime,
             System::currentTimeMillis);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
+  }
+
+  /**
+   * Starts listening. Until the node knows its cluster, commands wait as they would for a leader,
+   * then fail with CLUSTERDOWN.
+   *
+   * @return the listener, which the caller must close
+   */
+  RespServer listen(NodeTls tls, DataDirectory directory) throws IOException {
+    HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
     int loops = config.of(ConfigKeys.CLIENT_EVENT_LOOPS);
-    RespServer server =
+    RespServer started =
         RespServer.start(
             new RespServer.Options(
                 listen.bindAddress(),
                 loops == 0 ? Math.max(1, Runtime.getRuntime().availableProcessors() / 2) : loops,
                 limits,
-                requestMemory,
+                sessionContext.requestMemory(),
                 sessionContext.replyMemory(),
-                password == null,
+                !hasPasswordFile,
                 KEEP_ALIVE_SECONDS,
-                node.tls().clients()),
+                tls.clients()),
             new ProtectedMode(
                 sessionContext,
-                () -> !access.isOpen(sessionContext) || node.tls().requiresClientCertificates(),
-                () -> isProtected(config, node, views.get())));
-    return new ClientServer(
-        users, table, parameters, sessionContext, server, broker, messages, tracked);
+                () -> !access.isOpen(sessionContext) || tls.requiresClientCertificates(),
+                () -> isProtected(config, directory, views.get())));
+    server = started;
+    return started;
   }
 
   /** Creates the features that have their own packages, passing each its dependencies. */
@@ -220,7 +223,7 @@ final class ClientServer implements AutoCloseable {
   }
 
   /** Whether this node rejects remote clients while it has no password. */
-  private static boolean isProtected(NodeConfig config, RunningNode node, ClusterView view) {
+  private static boolean isProtected(NodeConfig config, DataDirectory directory, ClusterView view) {
     if (!config.of(ConfigKeys.CLIENT_PROTECTED_MODE)) {
       return false;
     }
@@ -229,22 +232,23 @@ final class ClientServer implements AutoCloseable {
       return set.equals("yes");
     }
     // The cluster is not bootstrapped, or not known yet.
-    Membership membership = node.membership();
+    Membership membership = directory.membership();
     return membership == null
         || membership.getPlan().getSettingsList().stream()
             .anyMatch(s -> s.getName().equals(ProtectedMode.SETTING));
   }
 
   /** Rejects commands that may grow the dataset while the heap or the disk is nearly full. */
-  private record ResourceAdmission(RunningNode node) implements Admission {
+  private record ResourceAdmission(
+      NodeMemory memory, DiskGuard disk, RequestMemoryLimit requestMemory) implements Admission {
     @Override
     public @Nullable Reply rejection(Command command) {
       // A script that gets OOM here is still appended to the log, so the full disk takes precedence
       // for scripts.
-      if (node.isShortOfMemory() && !(command.runsScript() && node.disk().isFull())) {
+      if (memory.isFull() && !(command.runsScript() && disk.isFull())) {
         return Meter.OUT_OF_MEMORY;
       }
-      return node.disk().isFull() ? DISK_FULL : null;
+      return disk.isFull() ? DISK_FULL : null;
     }
 
     /**
@@ -253,8 +257,8 @@ final class ClientServer implements AutoCloseable {
      */
     @Override
     public @Nullable Reply largeRequestRejection() {
-      return 2 * node.clientServer().sessionContext().requestMemory().heldBytes()
-              > node.memory().freeHeapBytes()
+      return 2 * requestMemory.heldBytes()
+              > memory.freeHeapBytes()
           ? Meter.OUT_OF_MEMORY
           : null;
     }
@@ -278,22 +282,22 @@ final class ClientServer implements AutoCloseable {
    * loop.
    */
   EventLoops loops() {
-    return server.loops();
+    return Objects.requireNonNull(server, "the client port is not open").loops();
   }
 
   int connections() {
     return sessionContext.clients().count();
   }
 
-  List<LocalNode.ClusterSetting> clusterSettings() {
-    List<LocalNode.ClusterSetting> settings = new ArrayList<>();
+  List<LocalSettings.ClusterSetting> clusterSettings() {
+    List<LocalSettings.ClusterSetting> settings = new ArrayList<>();
     parameters
         .shared(sessionContext.router().table().view().featureLevel())
         .forEach((name, initial) -> settings.add(new SharedSetting(name, initial)));
     return settings;
   }
 
-  private final class SharedSetting implements LocalNode.ClusterSetting {
+  private final class SharedSetting implements LocalSettings.ClusterSetting {
     private final String name;
     private final String initial;
 
@@ -343,10 +347,5 @@ final class ClientServer implements AutoCloseable {
         return;
       }
     }
-  }
-
-  @Override
-  public void close() {
-    server.close();
   }
 }

@@ -93,6 +93,21 @@ record ClusterMember(
         : replicaStatuses.stream().filter(s -> !s.group().equals(metadataId)).toList();
   }
 
+  /** Returns each shard's preferred leader in the view, if that replica has caught up. */
+  Map<GroupId, NodeId> preferredLeaders(ClusterView view) {
+    Map<GroupId, NodeId> preferred = new HashMap<>();
+    String moving = step().getMoveReplica().getShard();
+    for (ClusterView.Shard shard : view.shards()) {
+      NodeId node = shard.preferredLeader();
+      if (node != null
+          && !shard.id().hex().equals(moving)
+          && shards.progress().hasCaughtUp(node, shard.group())) {
+        preferred.put(shard.group(), node);
+      }
+    }
+    return preferred;
+  }
+
   /** Returns the current step of the running topology change. */
   Step step() {
     return TopologySteps.current(metadata.state());

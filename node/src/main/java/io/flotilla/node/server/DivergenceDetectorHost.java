@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.shard.ShardReplica;
@@ -23,18 +24,27 @@ import org.slf4j.LoggerFactory;
 final class DivergenceDetectorHost implements DivergenceDetector.Host {
   private static final Logger log = LoggerFactory.getLogger(DivergenceDetectorHost.class);
 
-  private final RunningNode running;
+  private final NodeId self;
+  private final NodeState state;
+  private final ClusterViews views;
+  private final PeerLinks peers;
+  private final NodeShutdown shutdown;
 
-  DivergenceDetectorHost(RunningNode running) {
-    this.running = running;
+  DivergenceDetectorHost(
+      NodeId self, NodeState state, ClusterViews views, PeerLinks peers, NodeShutdown shutdown) {
+    this.self = self;
+    this.state = state;
+    this.views = views;
+    this.peers = peers;
+    this.shutdown = shutdown;
   }
 
   @Override
   public SortedMap<Integer, GroupId> checkable() {
     SortedMap<Integer, GroupId> led = new TreeMap<>();
-    ClusterMember member = running.member();
+    ClusterMember member = state.member();
     if (member != null) {
-      for (ClusterView.Shard shard : running.views().get().shards()) {
+      for (ClusterView.Shard shard : views.get().shards()) {
         ShardReplica replica = member.shards().shard(shard.group());
         if (replica != null && replica.isLeading() && !replica.isChecking()) {
           led.put(shard.number(), shard.group());
@@ -46,7 +56,7 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
 
   @Override
   public @Nullable Voters voters(GroupId group) {
-    ClusterMember member = running.member();
+    ClusterMember member = state.member();
     ShardLog raft = member == null ? null : member.raft().log(group);
     return raft == null ? null : raft.voters();
   }
@@ -57,7 +67,7 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
    */
   @Override
   public @Nullable String stopBlocker() {
-    ClusterMember member = running.member();
+    ClusterMember member = state.member();
     if (member == null) {
       return "this node does not belong to a cluster";
     }
@@ -72,21 +82,20 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
   }
 
   private boolean hasQuorumWithoutSelf(Set<NodeId> voters) {
-    NodeId self = running.directory().nodeId();
     long liveVoters =
-        voters.stream().filter(v -> !v.equals(self) && running.peers().isAlive(v)).count();
+        voters.stream().filter(v -> !v.equals(self) && peers.isAlive(v)).count();
     return !voters.contains(self) || 2 * liveVoters > voters.size();
   }
 
   @Override
   public void stop(GroupId group, Set<NodeId> correctReplicas, String reason) {
     stepDown(group, correctReplicas);
-    running.shutdown().stopDiverged(reason);
+    shutdown.stopDiverged(reason);
   }
 
   /** Transfers the group's leadership to one of the replicas whose state is correct. */
   private void stepDown(GroupId group, Set<NodeId> correctReplicas) {
-    ClusterMember member = running.member();
+    ClusterMember member = state.member();
     for (NodeId to : correctReplicas) {
       ShardLog raft = member == null ? null : member.raft().log(group);
       if (member == null || raft == null || !raft.isLeader()) {

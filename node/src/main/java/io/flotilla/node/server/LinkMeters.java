@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerCounters;
@@ -12,31 +13,31 @@ import java.util.function.ToDoubleFunction;
 final class LinkMeters {
   private LinkMeters() {}
 
-  static void register(NodeMetrics metrics, RunningNode node) {
+  static void register(NodeMetrics metrics, ClusterViews views, PeerLinks peers) {
     metrics.gauges(
         "flotilla_link_up",
         "1 if the link to the peer is up.",
         "peer",
-        () -> byPeer(node, link -> link.state() == LinkStatus.State.UP ? 1 : 0));
+        () -> byPeer(views, peers, link -> link.state() == LinkStatus.State.UP ? 1 : 0));
     metrics.gauges(
         "flotilla_link_round_trip_seconds",
         "Round-trip time of the last ping to the peer; 0 before the first ping.",
         "peer",
-        () -> byPeer(node, link -> Math.max(0, link.roundTripNanos()) / 1e9));
+        () -> byPeer(views, peers, link -> Math.max(0, link.roundTripNanos()) / 1e9));
     metrics.counter(
         "flotilla.links.lost",
         "Peer connections lost.",
-        () -> node.peers().count(PeerCounters::disconnects));
+        () -> peers.count(PeerCounters::disconnects));
     metrics.counter(
         "flotilla.links.refused",
         "Peer handshakes rejected by either side.",
-        () -> node.peers().count(PeerCounters::rejections));
+        () -> peers.count(PeerCounters::rejections));
   }
 
-  private static Map<String, Double> byPeer(RunningNode node, ToDoubleFunction<LinkStatus> getter) {
+  private static Map<String, Double> byPeer(ClusterViews views, PeerLinks peers, ToDoubleFunction<LinkStatus> getter) {
     Map<String, Double> values = new TreeMap<>();
-    for (ClusterView.Node peer : node.views().get().nodes().values()) {
-      LinkStatus link = node.peers().link(peer.id());
+    for (ClusterView.Node peer : views.get().nodes().values()) {
+      LinkStatus link = peers.link(peer.id());
       if (link != null) {
         values.merge(
             peer.name(),

@@ -3,7 +3,12 @@ package io.flotilla.node.server;
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
+import io.flotilla.node.consistency.DivergenceDetector;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.MaxmemoryLimit;
+import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.metrics.LatencyEvents;
@@ -13,6 +18,9 @@ import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.shard.ProposalCounters;
+import io.flotilla.node.tls.ClusterSecret;
+import io.flotilla.node.tls.NodeTls;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.command.Command;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -29,7 +37,37 @@ final class NodeMeters implements AutoCloseable {
   /** Maximum time a scrape waits for the shard loops; it reports older values for a busy loop. */
   private static final int SCRAPE_TIMEOUT_MILLIS = 200;
 
-  private final RunningNode node;
+  /** The components that the metrics are read from. */
+  record Sources(
+      Node self,
+      NodeState state,
+      NodeReadiness readiness,
+      ClusterViews views,
+      PeerLinks peers,
+      NodeTls tls,
+      ClusterSecret secret,
+      DiskGuard disk,
+      NodeMemory memory,
+      DivergenceDetector detector,
+      ClientServer clientServer) {
+    long uptimeSeconds() {
+      return state.uptimeSeconds();
+    }
+
+    String notReadyReason() {
+      return readiness.notReadyReason();
+    }
+
+    MaxmemoryLimit dataLimit() {
+      return memory.dataLimit();
+    }
+
+    boolean isShortOfMemory() {
+      return memory.isFull();
+    }
+  }
+
+  private final Sources node;
   private final NodeInfo nodeInfo;
   private final NodeMetrics metrics = new NodeMetrics();
   private final Set<Integer> registered = new HashSet<>();
@@ -37,12 +75,12 @@ final class NodeMeters implements AutoCloseable {
   /** Replica statistics as of the current scrape. */
   private volatile List<NodeInfo.Replica> replicas = List.of();
 
-  NodeMeters(RunningNode node) {
+  NodeMeters(Sources node, NodeInfo nodeInfo) {
     this.node = node;
-    this.nodeInfo = new RunningNodeInfo(node);
+    this.nodeInfo = nodeInfo;
   }
 
-  /** Registers the client metrics. Call once, after the client server has started. */
+  /** Registers the client metrics. Call once. */
   void clients(ClientServer clientServer) {
     metrics.counter(
         "flotilla.logins.failed",
@@ -209,7 +247,7 @@ final class NodeMeters implements AutoCloseable {
         r.snapshotsInstalled::sum);
     GroupId metadata = ReplicaRegistry.groupId(member.membership().getMetadataGroupId());
     new GroupMeters(metrics, member.raft(), metadata, "flotilla.metadata").register();
-    LinkMeters.register(metrics, node);
+    LinkMeters.register(metrics, node.views(), node.peers());
 
     LatencyEvents events = node.clientServer().sessionContext().latency();
     events.watch(LatencyEvent.EXPIRE_CYCLE, p.sweeps());
@@ -300,7 +338,7 @@ final class NodeMeters implements AutoCloseable {
         "Build information of the running version.",
         () -> 1,
         "version",
-        RunningNode.VERSION,
+        NodeState.VERSION,
         "commit",
         System.getProperty("flotilla.commit", ""),
         "java",

@@ -35,8 +35,13 @@ final class ResourceStack {
 
   <T extends AutoCloseable> T onPort(ConfigKey<HostPort> key, Callable<T> listen)
       throws StartupException {
+    return push(forPort(key, listen));
+  }
+
+  /** Runs a step of opening a port, and reports any failure as a failure to listen on that port. */
+  <T> T forPort(ConfigKey<HostPort> key, Callable<T> step) throws StartupException {
     try {
-      return push(listen.call());
+      return step.call();
     } catch (Exception e) {
       throw new StartupException(
           NodeExitCode.PORT_UNAVAILABLE,

@@ -20,14 +20,11 @@ import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.metadata.ClusterJoin;
-import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metadata.MetadataClient;
 import io.flotilla.node.metadata.MetadataGroup;
-import io.flotilla.node.metadata.MetadataLeaderTasks;
-import io.flotilla.node.metadata.ShardMetadataSync;
 import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.metrics.GcPauseMonitor;
 import io.flotilla.node.metrics.HttpEndpoint;
@@ -53,14 +50,10 @@ import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.server.PeerLinks.Dialer;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ProposalSettings;
-import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.Clocks;
-import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
-import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.identity.Membership;
-import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
@@ -68,16 +61,12 @@ import java.net.BindException;
 import java.net.SocketException;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ScheduledFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -86,28 +75,19 @@ import org.slf4j.LoggerFactory;
  * Wires one node together: creates, starts and stops its components in order.
  *
  * <pre>
- *   settings ─ directory (lock, identity) ─ admin port ─ HTTP port ─ client port ─ cluster join
- *            ─ Raft host (preflight, replicas) ─ metadata ─ periodic tasks ─ ready
+ *   build:  settings ─ directory (lock, identity) ─ components
+ *   listen: admin port ─ HTTP port ─ client port
+ *   join:   cluster join ─ Raft host (preflight, replicas) ─ metadata ─ periodic tasks ─ ready
  * </pre>
+ *
+ * <p>The ports open before the join, so that they respond while the node waits for a cluster or
+ * loads its data. No component refers to this class; each receives the components that it uses.
  *
  * <p>Shutdown runs in reverse: the node transfers its leaderships, flushes client replies, then
  * closes everything.
  */
 public final class RunningNode implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RunningNode.class);
-
-  static final String VERSION =
-      Objects.requireNonNullElse(
-          RunningNode.class.getPackage().getImplementationVersion(), "0.1.0-dev");
-
-  /**
-   * Interval of the shard and metadata tick, which costs a few volatile reads when nothing has
-   * changed.
-   */
-  private static final Duration TICK = Duration.ofMillis(50);
-
-  /** Interval between checks of the disk, the registration and the data directory. */
-  private static final Duration HOUSEKEEPING_PERIOD = Duration.ofSeconds(1);
 
   /**
    * How long a replica may lag after startup before its slots are served from its state anyway. The
@@ -127,32 +107,27 @@ public final class RunningNode implements AutoCloseable {
   private final LeaderHints hints = new LeaderHints();
   private final DigestResults checks = new DigestResults();
   private final long incarnation = new SecureRandom().nextLong() & Long.MAX_VALUE;
-  private final long startedNanos = System.nanoTime();
-  private final long startedMillis = System.currentTimeMillis();
+  private final NodeState state = new NodeState();
   private final DataDirectory directory;
   private final Node self;
   private final GrpcNodeClient nodeClient;
   private final ClusterJoin clusterJoin;
-  private final RunningLocalNode localNode;
+  private final LocalNode localNode;
   private final AdminService admin;
+  private final AdminServer adminServer;
   private final SlotMovers movers;
   private final DivergenceDetector detector;
   private final ResourceStack resources;
   private final NodeShutdown shutdown;
   private final PeerLinks peers;
-  private final NodeRegistration registration;
+  private final PeriodicTasks periodicTasks;
   private final NodeTls tls;
   private final ClusterSecret secret;
   private final NodeUsers users;
-  private final DiskGuard disk;
-  private final ReplicaReadiness readiness;
-  private final LocalBackupSnapshots backupSnapshots = new LocalBackupSnapshots();
+  private final NodeReadiness readiness;
   private final NodeMemory memory;
   private final NodeMeters meters;
   private final ClientServer clientServer;
-  private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
-  private volatile @Nullable ClusterMember member;
-  private volatile boolean draining;
   private volatile boolean closing;
 
   /** Starts a node and returns once it serves clients; throws if startup fails. */
@@ -169,6 +144,7 @@ public final class RunningNode implements AutoCloseable {
       throws StartupException, InterruptedException {
     RunningNode node = new RunningNode(config, halt, dialer);
     try {
+      node.openPorts();
       node.join();
       return node;
     } catch (IOException e) {
@@ -192,12 +168,11 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
+  /** Builds the components. Opens no port, so no request can reach a partly built node. */
   private RunningNode(NodeConfig config, Halt halt, Dialer dialer) throws StartupException {
     this.config = config;
     this.halt = halt;
     resources = new ResourceStack(config);
-    readiness =
-        new ReplicaReadiness(Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS)));
     try {
       // These ports are bound only after the node joins a cluster; check them now to fail before
       // anything starts.
@@ -211,7 +186,7 @@ public final class RunningNode implements AutoCloseable {
               DataDirectory.open(
                   config.of(ConfigKeys.NODE_DIRECTORY), config.of(ConfigKeys.NODE_NAME)));
       self = SettingsMapping.self(config, directory.nodeId());
-      disk =
+      DiskGuard disk =
           new DiskGuard(
               directory.path(),
               config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT),
@@ -224,8 +199,8 @@ public final class RunningNode implements AutoCloseable {
               config.of(ConfigKeys.MEMORY_REFUSE_WRITES_PERCENT),
               SettingsMapping.replicaReserveBytes(config),
               views,
-              this::sizeOf,
-              this::leads,
+              state::sizeOf,
+              state::leads,
               System::nanoTime);
       resources.push(new LiveHeap(memory::collected));
       ExecutorService calls = Executors.newVirtualThreadPerTaskExecutor();
@@ -233,9 +208,9 @@ public final class RunningNode implements AutoCloseable {
       ScheduledExecutorService access =
           Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
       resources.<AutoCloseable>push(access::shutdownNow);
-      every(access, HOUSEKEEPING_PERIOD, "reading certificates", tls::reloadIfChanged);
+      PeriodicTasks.startCertificateReload(tls, access);
       users = new NodeUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
-      resources.push(backupSnapshots);
+      LocalBackupSnapshots backupSnapshots = resources.push(new LocalBackupSnapshots());
       nodeClient = resources.push(new GrpcNodeClient(token, calls, tls.admin()));
       clusterJoin =
           resources.push(
@@ -244,17 +219,53 @@ public final class RunningNode implements AutoCloseable {
                   self,
                   SettingsMapping.bootstrapConfig(config),
                   nodeClient,
-                  this::isKnown));
-      registration = new NodeRegistration(self);
+                  nodeId -> isKnown(views, nodeId)));
       shutdown = new NodeShutdown(self, directory);
       peers = new PeerLinks(config, directory, views, shutdown, dialer, self, nodeClient);
-      localNode = new RunningLocalNode(config, self, clusterJoin, this);
+      readiness =
+          new NodeReadiness(
+              state,
+              new ReplicaReadiness(
+                  Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS))),
+              views,
+              directory,
+              clusterJoin);
 
+      // The client server and the slot movers send requests through the admin service, whose local
+      // operations use them in turn. Both references are set below, before any port opens.
+      AtomicReference<ClientServer> clientsRef = new AtomicReference<>();
+      AtomicReference<SlotMovers> moversRef = new AtomicReference<>();
+      Supplier<ClientServer> clients = () -> Objects.requireNonNull(clientsRef.get());
+      MemberAccess member = new MemberAccess(self, state, clusterJoin);
+      RunningStatus status =
+          new RunningStatus(config, self, state, member, directory, users, memory, disk, clients);
+      RunningChecks localChecks = new RunningChecks(member, checks);
       detector =
-          new DivergenceDetector(localNode, new DivergenceDetectorHost(this), nodeClient, calls);
+          new DivergenceDetector(
+              status,
+              localChecks,
+              new DivergenceDetectorHost(directory.nodeId(), state, views, peers, shutdown),
+              nodeClient,
+              calls);
+      localNode =
+          new LocalNode(
+              status,
+              new RunningMembership(self, state, member, directory, clusterJoin, peers, shutdown),
+              new RunningReplicas(member),
+              localChecks,
+              localChecks.verification(detector),
+              new RunningImport(config, self, member, views, memory, disk, clients),
+              new RunningBackup(
+                  member, backupSnapshots, () -> Objects.requireNonNull(moversRef.get())),
+              new RunningMigration(self, state, member, memory, disk, clients),
+              new RunningSettings(config, clients));
       admin = new AdminService(localNode, nodeClient, calls, detector::counts);
       movers = new SlotMovers(admin.migrationRpc(), calls);
-      AdminServer server =
+      moversRef.set(movers);
+      clientServer = newClientServer(disk);
+      clientsRef.set(clientServer);
+
+      adminServer =
           new AdminServer(
               config.of(ConfigKeys.LISTEN_ADMIN).bindAddress(),
               secret,
@@ -262,30 +273,37 @@ public final class RunningNode implements AutoCloseable {
               admin,
               calls,
               tls.admin());
-      resources.onPort(
-          ConfigKeys.LISTEN_ADMIN,
-          () -> {
-            server.start();
-            return server;
-          });
-      meters = resources.push(new NodeMeters(this));
-      resources.onPort(
-          ConfigKeys.LISTEN_HTTP,
-          () ->
-              new HttpEndpoint(
-                  config.of(ConfigKeys.LISTEN_HTTP).bindAddress(),
-                  meters::scrape,
-                  this::notReadyReason,
-                  tls.http()));
-      clientServer =
-          resources.onPort(
-              ConfigKeys.LISTEN_CLIENT,
-              () ->
-                  ClientServer.open(
-                      config, this, views, hints, admin.clusterAccess(), admin.migrationRpc()));
+      NodeMeters.Sources sources =
+          new NodeMeters.Sources(
+              self,
+              state,
+              readiness,
+              views,
+              peers,
+              tls,
+              secret,
+              disk,
+              memory,
+              detector,
+              clientServer);
+      meters = resources.push(new NodeMeters(sources, newNodeInfo()));
       meters.node();
       meters.clients(clientServer);
-      resources.push(new GcPauseMonitor(clientServer.sessionContext().latency()));
+      periodicTasks =
+          new PeriodicTasks(
+              self,
+              state,
+              readiness,
+              directory,
+              hints,
+              peers,
+              new NodeRegistration(self),
+              shutdown,
+              disk,
+              users,
+              backupSnapshots,
+              movers,
+              clientServer.sessionContext());
     } catch (IOException e) {
       resources.close();
       throw toStartupException(e);
@@ -298,38 +316,44 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private @Nullable ShardReplica replicaOf(GroupId shard) {
-    ClusterMember joined = member();
-    return joined == null ? null : joined.shards().shard(shard);
+  private ClientServer newClientServer(DiskGuard disk) throws StartupException {
+    return resources.forPort(
+        ConfigKeys.LISTEN_CLIENT,
+        () ->
+            new ClientServer(
+                config,
+                state,
+                newNodeInfo(),
+                users,
+                memory,
+                disk,
+                views,
+                hints,
+                admin.clusterAccess(),
+                admin.migrationRpc()));
   }
 
-  private @Nullable ShardSize sizeOf(GroupId shard) {
-    ShardReplica replica = replicaOf(shard);
-    return replica == null ? null : replica.size();
+  private RunningNodeInfo newNodeInfo() {
+    return new RunningNodeInfo(config, directory.nodeId(), state, views, peers, memory, shutdown);
   }
 
-  private boolean leads(GroupId shard) {
-    ShardReplica replica = replicaOf(shard);
-    return replica != null && replica.isLeading();
-  }
-
-  /** Returns each shard's preferred leader in the latest view, if that replica has caught up. */
-  private Map<GroupId, NodeId> preferredLeaders() {
-    Map<GroupId, NodeId> preferred = new HashMap<>();
-    ClusterMember joined = member;
-    if (joined == null) {
-      return preferred;
-    }
-    String moving = joined.step().getMoveReplica().getShard();
-    for (ClusterView.Shard shard : views.get().shards()) {
-      NodeId node = shard.preferredLeader();
-      if (node != null
-          && !shard.id().hex().equals(moving)
-          && joined.shards().progress().hasCaughtUp(node, shard.group())) {
-        preferred.put(shard.group(), node);
-      }
-    }
-    return preferred;
+  private void openPorts() throws StartupException {
+    resources.onPort(
+        ConfigKeys.LISTEN_ADMIN,
+        () -> {
+          adminServer.start();
+          return adminServer;
+        });
+    resources.onPort(
+        ConfigKeys.LISTEN_HTTP,
+        () ->
+            new HttpEndpoint(
+                config.of(ConfigKeys.LISTEN_HTTP).bindAddress(),
+                meters::scrape,
+                readiness::notReadyReason,
+                tls.http()));
+    resources.onPort(ConfigKeys.LISTEN_CLIENT, () -> clientServer.listen(tls, directory));
+    resources.push(new GcPauseMonitor(clientServer.sessionContext().latency()));
   }
 
   private static StartupException toStartupException(IOException e) {
@@ -345,12 +369,7 @@ public final class RunningNode implements AutoCloseable {
     return new StartupException(code, String.valueOf(e.getMessage()), e);
   }
 
-  /** Returns the node's persisted cluster membership, or null if it has none yet. */
-  @Nullable Membership membership() {
-    return directory.membership();
-  }
-
-  private boolean isKnown(String nodeId) {
+  private static boolean isKnown(ClusterViews views, String nodeId) {
     return nodeId.matches("[0-9a-f]{40}") && views.get().node(new NodeId(nodeId)) != null;
   }
 
@@ -390,32 +409,32 @@ public final class RunningNode implements AutoCloseable {
     views.subscribe(
         view -> users.follow(metadata.state(), clientServer.sessionContext().clients()));
     users.follow(metadata.state(), clientServer.sessionContext().clients());
-    member = newMember;
+    state.markJoined(newMember);
     meters.groups(newMember);
     views.subscribe(view -> meters.shards(newMember, view));
     meters.shards(newMember, views.get());
     resources.push(
-        new LeaderBalancer(raft, SettingsMapping.raftSettings(config), this::preferredLeaders));
+        new LeaderBalancer(raft, SettingsMapping.raftSettings(config), () -> newMember.preferredLeaders(views.get())));
     shards.start();
-    startPeriodicTasks(newMember, scheduler);
+    periodicTasks.start(newMember, scheduler);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     admin.joined(cluster);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
-          new PlacementTasks(admin, new RunningGroups(newMember, self, localNode, peers::isAlive)));
+          new PlacementTasks(admin, new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive)));
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
         cluster, Duration.ofMinutes(config.of(ConfigKeys.CHECK_EVERY_MINUTES)), scheduler);
-    every(scheduler, TICK, "checking the memory", memory::tick);
+    PeriodicTasks.startMemoryChecks(memory, scheduler);
     awaitReady(newMember);
-    phase = draining ? NodePhase.NODE_PHASE_DRAINED : NodePhase.NODE_PHASE_SERVING;
+    state.markStarted();
     log.info(
         "node {} ({}) serves clients on {}, startup took {} ms",
         self.getName(),
         self.getId(),
         config.of(ConfigKeys.LISTEN_CLIENT),
-        System.currentTimeMillis() - startedMillis);
+        System.currentTimeMillis() - state.startedMillis());
   }
 
   /** Creates the shards, without replicas yet, and the links they use to query their peers. */
@@ -493,34 +512,6 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private void startPeriodicTasks(ClusterMember newMember, ScheduledExecutorService scheduler) {
-    MetadataGroup metadata = newMember.metadata();
-    Membership membership = newMember.membership();
-    MetadataLeaderTasks leaderTasks =
-        new MetadataLeaderTasks(
-            metadata, hints, peers::isAlive, membership.hasPlan() ? membership.getPlan() : null);
-    ShardMetadataSync metadataSync = new ShardMetadataSync(metadata);
-    every(
-        scheduler,
-        TICK,
-        "syncing metadata to shards",
-        () -> {
-          if (metadata.state().getClusterId().isEmpty()) {
-            leaderTasks.tick(
-                System.nanoTime()); // Everything is waiting for the cluster to be bootstrapped.
-          }
-          metadataSync.tick(newMember.shards().shards(), System.nanoTime());
-          movers.wake(newMember.shards());
-        });
-    every(
-        scheduler,
-        MetadataLeaderTasks.PERIOD,
-        "running metadata leader tasks",
-        () -> leaderTasks.tick(System.nanoTime()));
-    every(scheduler, HOUSEKEEPING_PERIOD, "housekeeping", () -> runHousekeeping(newMember));
-    every(scheduler, HOUSEKEEPING_PERIOD, "counting commands", clientServer.sessionContext()::tick);
-  }
-
   private PeerMesh mesh(
       ConfigKey<HostPort> listen, Membership membership, int frameBytesMax, int entryBytesMax)
       throws StartupException {
@@ -537,27 +528,6 @@ public final class RunningNode implements AutoCloseable {
                 entryBytesMax,
                 tls.peers(),
                 secret));
-  }
-
-  private static void every(
-      ScheduledExecutorService executor, Duration period, String description, Callable<?> task) {
-    ScheduledFuture<?> unused =
-        executor.scheduleWithFixedDelay(
-            () -> {
-              try {
-                Object ignored = task.call();
-              } catch (Exception e) {
-                log.error("periodic task failed, will run again: {}", description, e);
-              }
-            },
-            0,
-            period.toMillis(),
-            TimeUnit.MILLISECONDS);
-  }
-
-  private static void every(
-      ScheduledExecutorService executor, Duration period, String description, Runnable task) {
-    every(executor, period, description, Executors.callable(task));
   }
 
   /**
@@ -580,64 +550,19 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private @Nullable Object runHousekeeping(ClusterMember m) throws IOException {
-    String unused =
-        readiness.update(
-            m.replicaStatuses(views.get()),
-            System.nanoTime()); // records when a replica stopped being ready
-    m.groups().markCounted();
-    MetadataState state = m.metadata().state();
-    peers.persistAddresses(state);
-    directory.saveFeatureLevel(state.getFeatureLevel());
-    if (!state.getClusterId().isEmpty()) {
-      registration.register(m.client(), state, draining || disk.isCritical());
-      if (state.getRetiredNodesList().contains(self.getId())) {
-        shutdown.retire();
-      }
-    }
-    peers.probePeers(m.metadata().log().leader() == null || m.isLeaving());
-    disk.poll();
-    users.follow(state, clientServer.sessionContext().clients());
-    backupSnapshots.releaseIdle();
-    if (draining || disk.isCritical()) {
-      m.transferLeaderships(peers::isAlive);
-    }
-    return null;
-  }
-
-  int drain(boolean undrain) {
-    ClusterMember m = member;
-    draining = !undrain;
-    if (phase == NodePhase.NODE_PHASE_SERVING || phase == NodePhase.NODE_PHASE_DRAINED) {
-      phase = undrain ? NodePhase.NODE_PHASE_SERVING : NodePhase.NODE_PHASE_DRAINED;
-    }
-    log.info(
-        "node {} {}",
-        self.getName(),
-        undrain ? "accepts leaderships again" : "is transferring its leaderships");
-    return undrain || m == null ? 0 : m.transferLeaderships(peers::isAlive);
-  }
-
-  // Accessors
-
-  NodeConfig config() {
-    return config;
-  }
-
-  DataDirectory directory() {
-    return directory;
-  }
+  // Accessors for tests
 
   Node self() {
     return self;
   }
 
-  @Nullable ClusterMember member() {
-    return member;
+  /** Returns the node's persisted cluster membership, or null if it has none yet. */
+  @Nullable Membership membership() {
+    return directory.membership();
   }
 
-  NodePhase phase() {
-    return phase;
+  @Nullable ClusterMember member() {
+    return state.member();
   }
 
   DigestResults checks() {
@@ -648,24 +573,8 @@ public final class RunningNode implements AutoCloseable {
     return detector;
   }
 
-  SlotMovers movers() {
-    return movers;
-  }
-
-  LocalBackupSnapshots backupSnapshots() {
-    return backupSnapshots;
-  }
-
   PeerLinks peers() {
     return peers;
-  }
-
-  NodeShutdown shutdown() {
-    return shutdown;
-  }
-
-  NodeUsers users() {
-    return users;
   }
 
   ClusterSecret secret() {
@@ -676,66 +585,20 @@ public final class RunningNode implements AutoCloseable {
     return tls;
   }
 
-  DiskGuard disk() {
-    return disk;
-  }
-
-  NodeMemory memory() {
-    return memory;
+  ClusterViews views() {
+    return views;
   }
 
   MaxmemoryLimit dataLimit() {
     return memory.dataLimit();
   }
 
-  /** Whether commands that may add data are rejected. */
-  boolean isShortOfMemory() {
-    return memory.isFull();
-  }
-
-  ClusterViews views() {
-    return views;
-  }
-
-  LeaderHints hints() {
-    return hints;
-  }
-
-  ClientServer clientServer() {
-    return clientServer;
-  }
-
-  long startedMillis() {
-    return startedMillis;
-  }
-
-  long uptimeSeconds() {
-    return TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startedNanos);
-  }
-
-  int clientConnections() {
-    return clientServer.connections();
-  }
-
-  List<LocalNode.ClusterSetting> clusterSettings() {
-    return clientServer.clusterSettings();
-  }
-
-  /**
-   * Returns the reason why the node is not ready, or an empty string if it is ready.
-   *
-   * <p>A drained node still replies, with redirects, but reports itself as not ready so that
-   * clients are routed elsewhere before they connect.
-   */
   String notReadyReason() {
-    ClusterMember m = member;
-    return switch (phase) {
-      case NODE_PHASE_SERVING ->
-          m == null ? "" : readiness.update(m.replicaStatuses(views.get()), System.nanoTime());
-      case NODE_PHASE_DRAINED -> "is drained: it has transferred its leaderships";
-      case NODE_PHASE_STOPPING -> "stops";
-      default -> directory.membership() == null ? clusterJoin.state() : "is loading its data";
-    };
+    return readiness.notReadyReason();
+  }
+
+  int drain(boolean undrain) {
+    return localNode.membership().drain(undrain);
   }
 
   // Stopping
@@ -759,9 +622,9 @@ public final class RunningNode implements AutoCloseable {
       }
       closing = true;
     }
-    phase = NodePhase.NODE_PHASE_STOPPING;
+    state.markStopping();
     shutdown.markClosing();
-    ClusterMember m = member;
+    ClusterMember m = state.member();
     if (m != null) {
       int transferred = m.transferLeaderships(peers::isAlive);
       log.info("node {}: transferred {} leaderships", self.getName(), transferred);

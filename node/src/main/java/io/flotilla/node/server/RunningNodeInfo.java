@@ -2,9 +2,12 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.SettingsFailure;
+import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
@@ -50,7 +53,13 @@ final class RunningNodeInfo implements NodeInfo {
   private static final Executor POLL_EXECUTOR =
       CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS);
 
-  private final RunningNode node;
+  private final NodeConfig config;
+  private final NodeId self;
+  private final NodeState state;
+  private final ClusterViews views;
+  private final PeerLinks peers;
+  private final NodeMemory memory;
+  private final NodeShutdown shutdown;
   private final AtomicLong peakBytes = new AtomicLong();
   private final StorageUsage storageUsage = new StorageUsage();
 
@@ -89,39 +98,52 @@ final class RunningNodeInfo implements NodeInfo {
   private static final Counts ZERO_COUNTS =
       new Counts(ScriptCounts.NONE, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
-  RunningNodeInfo(RunningNode node) {
-    this.node = node;
+  RunningNodeInfo(
+      NodeConfig config,
+      NodeId self,
+      NodeState state,
+      ClusterViews views,
+      PeerLinks peers,
+      NodeMemory memory,
+      NodeShutdown shutdown) {
+    this.config = config;
+    this.self = self;
+    this.state = state;
+    this.views = views;
+    this.peers = peers;
+    this.memory = memory;
+    this.shutdown = shutdown;
   }
 
   @Override
   public NodeId self() {
-    return new NodeId(node.self().getId());
+    return self;
   }
 
   @Override
   public String version() {
-    return RunningNode.VERSION;
+    return NodeState.VERSION;
   }
 
   @Override
   public long startedMillis() {
-    return node.startedMillis();
+    return state.startedMillis();
   }
 
   @Override
   public String configFile() {
-    return node.config().source();
+    return config.source();
   }
 
   @Override
   public boolean isLoading() {
-    return node.phase() == NodePhase.NODE_PHASE_LOADING;
+    return state.phase() == NodePhase.NODE_PHASE_LOADING;
   }
 
   @Override
   public Health health(NodeId other) {
-    ClusterMember member = node.member();
-    if (!node.peers().isAlive(other)) {
+    ClusterMember member = state.member();
+    if (!peers.isAlive(other)) {
       return Health.FAIL;
     }
     if (member == null) {
@@ -131,27 +153,27 @@ final class RunningNodeInfo implements NodeInfo {
     boolean serves =
         other.equals(self())
             ? shards.shards().stream().allMatch(ShardReplica::hasCaughtUp)
-            : node.views().get().shardsOn(other).stream()
+            : views.get().shardsOn(other).stream()
                 .allMatch(shard -> shards.progress().hasCaughtUp(other, shard.group()));
     return serves ? Health.ONLINE : Health.LOADING;
   }
 
   @Override
   public long offset(NodeId other) {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     if (member == null || other.equals(self())) {
       return replicas().stream().mapToLong(replica -> Math.max(0, replica.appliedIndex())).sum();
     }
-    return node.views().get().shardsOn(other).stream()
+    return views.get().shardsOn(other).stream()
         .mapToLong(shard -> Math.max(0, member.shards().progress().applied(other, shard.group())))
         .sum();
   }
 
   @Override
   public List<Follower> followers() {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     List<Follower> followers = new ArrayList<>();
-    for (ClusterView.Shard shard : node.views().get().shards()) {
+    for (ClusterView.Shard shard : views.get().shards()) {
       GroupStatus status = member == null ? null : member.raft().status(shard.group());
       if (status != null) {
         for (GroupStatus.Follower each : status.followers()) {
@@ -165,22 +187,22 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public long lastContactMillis(NodeId other) {
-    return node.peers().lastContactMillis(other);
+    return peers.lastContactMillis(other);
   }
 
   @Override
   public List<Link> links() {
-    return node.peers().up();
+    return peers.up();
   }
 
   @Override
   public List<Replica> replicas() {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     List<Replica> replicas = new ArrayList<>();
     if (member == null) {
       return replicas;
     }
-    for (ClusterView.Shard shard : node.views().get().shards()) {
+    for (ClusterView.Shard shard : views.get().shards()) {
       ShardReplica replica = member.shards().shard(shard.group());
       ShardLog log = member.raft().log(shard.group());
       if (replica == null || log == null) {
@@ -215,7 +237,7 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public CompletableFuture<?> refresh() {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     CompletableFuture<?> counted = forEachReplica(this::refresh);
     return member == null
         ? counted
@@ -236,12 +258,12 @@ final class RunningNodeInfo implements NodeInfo {
   /** Applies {@code each} to every replica of this node and completes when all results have. */
   private CompletableFuture<?> forEachReplica(
       BiFunction<ClusterView.Shard, ShardReplica, CompletableFuture<?>> each) {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     if (member == null) {
       return CompletableFuture.completedFuture(null);
     }
     List<CompletableFuture<?>> all = new ArrayList<>();
-    for (ClusterView.Shard shard : node.views().get().shards()) {
+    for (ClusterView.Shard shard : views.get().shards()) {
       ShardReplica replica = member.shards().shard(shard.group());
       if (replica != null) {
         all.add(each.apply(shard, replica));
@@ -252,16 +274,16 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public Memory memory() {
-    long used = node.dataLimit().usedBytes();
+    long used = memory.dataLimit().usedBytes();
     long peak = peakBytes.accumulateAndGet(used, Math::max);
     return new Memory(
         used,
         peak,
         residentBytes(),
-        node.dataLimit().maxBytes(),
-        node.memory().liveBytes(),
-        node.memory().rejectThresholdBytes(),
-        node.isShortOfMemory());
+        memory.dataLimit().maxBytes(),
+        memory.liveBytes(),
+        memory.rejectThresholdBytes(),
+        memory.isFull());
   }
 
   /** Returns the resident set size on Linux, and the JVM's total heap size elsewhere. */
@@ -285,13 +307,13 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public Storage storage() {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     return member == null ? Storage.NONE : storageUsage.storage(member.raft().counters());
   }
 
   @Override
   public void pauseSweeps(boolean held) {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     if (member != null) {
       member.shards().setSweepsPaused(held);
     }
@@ -300,7 +322,7 @@ final class RunningNodeInfo implements NodeInfo {
   @Override
   public void changeSettings(
       Map<String, String> changes, Consumer<@Nullable SettingsFailure> done) {
-    ClusterMember member = node.member();
+    ClusterMember member = state.member();
     if (member == null) {
       done.accept(new SettingsFailure("the node does not belong to a cluster yet", false));
       return;
@@ -366,7 +388,7 @@ final class RunningNodeInfo implements NodeInfo {
   }
 
   private CompletableFuture<Boolean> isApplied(ClusterMember member, long version) {
-    ClusterView view = node.views().get();
+    ClusterView view = views.get();
     CompletableFuture<Boolean> all = CompletableFuture.completedFuture(view.version() >= version);
     long settings = view.settings().version();
     for (ClusterView.Shard shard : view.shards()) {
@@ -392,6 +414,6 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public void shutDown(String client, boolean drain) {
-    node.requestStop("requested by client " + client + (drain ? "" : ", without draining"));
+    shutdown.requestStop("requested by client " + client + (drain ? "" : ", without draining"));
   }
 }

@@ -9,7 +9,16 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.rpc.LocalBackup;
+import io.flotilla.node.rpc.LocalChecks;
+import io.flotilla.node.rpc.LocalImport;
+import io.flotilla.node.rpc.LocalMembership;
+import io.flotilla.node.rpc.LocalMigration;
 import io.flotilla.node.rpc.LocalNode;
+import io.flotilla.node.rpc.LocalReplicas;
+import io.flotilla.node.rpc.LocalSettings;
+import io.flotilla.node.rpc.LocalStatus;
+import io.flotilla.node.rpc.LocalVerification;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Identity;
@@ -202,7 +211,7 @@ final class ModelCluster implements AutoCloseable {
   }
 
   /** The one setting that the model's nodes know. */
-  private record LengthSetting() implements LocalNode.ClusterSetting {
+  private record LengthSetting() implements LocalSettings.ClusterSetting {
     @Override
     public String name() {
       return "length";
@@ -228,7 +237,16 @@ final class ModelCluster implements AutoCloseable {
   }
 
   /** A running node. */
-  final class Process implements LocalNode {
+  final class Process
+      implements LocalStatus,
+          LocalMembership,
+          LocalReplicas,
+          LocalChecks,
+          LocalVerification,
+          LocalImport,
+          LocalBackup,
+          LocalMigration,
+          LocalSettings {
     private volatile boolean drained;
     final ConsistencyCheckStats verified = new ConsistencyCheckStats();
     final Node node;
@@ -273,12 +291,13 @@ final class ModelCluster implements AutoCloseable {
               .setHttp(endpoint)
               .setFeatureLevel(1)
               .build();
-      this.service = new AdminService(this, nodeClient, executor, group -> verified);
+      LocalNode local = new LocalNode(this, this, this, this, this, this, this, this, this);
+      this.service = new AdminService(local, nodeClient, executor, group -> verified);
       this.server =
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
               ClusterSecret.NONE,
-              this,
+              local,
               service,
               executor,
               PortTls.PLAIN);

@@ -1,0 +1,169 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.acl.NodeUsers;
+import io.flotilla.node.backup.LocalBackupSnapshots;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metadata.MetadataGroup;
+import io.flotilla.node.metadata.MetadataLeaderTasks;
+import io.flotilla.node.metadata.ShardMetadataSync;
+import io.flotilla.node.migration.SlotMovers;
+import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.tls.NodeTls;
+import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The node's recurring background work. A task that fails is logged and runs again; the tasks end
+ * when their executor is shut down.
+ */
+final class PeriodicTasks {
+  private static final Logger log = LoggerFactory.getLogger(PeriodicTasks.class);
+
+  /**
+   * Interval of the shard and metadata tick, which costs a few volatile reads when nothing has
+   * changed.
+   */
+  private static final Duration TICK = Duration.ofMillis(50);
+
+  /** Interval between checks of the disk, the registration and the data directory. */
+  private static final Duration HOUSEKEEPING_PERIOD = Duration.ofSeconds(1);
+
+  private final Node self;
+  private final NodeState node;
+  private final NodeReadiness readiness;
+  private final DataDirectory directory;
+  private final LeaderHints hints;
+  private final PeerLinks peers;
+  private final NodeRegistration registration;
+  private final NodeShutdown shutdown;
+  private final DiskGuard disk;
+  private final NodeUsers users;
+  private final LocalBackupSnapshots backupSnapshots;
+  private final SlotMovers movers;
+  private final SessionContext sessions;
+
+  PeriodicTasks(
+      Node self,
+      NodeState node,
+      NodeReadiness readiness,
+      DataDirectory directory,
+      LeaderHints hints,
+      PeerLinks peers,
+      NodeRegistration registration,
+      NodeShutdown shutdown,
+      DiskGuard disk,
+      NodeUsers users,
+      LocalBackupSnapshots backupSnapshots,
+      SlotMovers movers,
+      SessionContext sessions) {
+    this.self = self;
+    this.node = node;
+    this.readiness = readiness;
+    this.directory = directory;
+    this.hints = hints;
+    this.peers = peers;
+    this.registration = registration;
+    this.shutdown = shutdown;
+    this.disk = disk;
+    this.users = users;
+    this.backupSnapshots = backupSnapshots;
+    this.movers = movers;
+    this.sessions = sessions;
+  }
+
+  /** Starts reloading changed TLS certificates. Runs from before the ports open. */
+  static void startCertificateReload(NodeTls tls, ScheduledExecutorService executor) {
+    every(executor, HOUSEKEEPING_PERIOD, "reading certificates", tls::reloadIfChanged);
+  }
+
+  /** Starts checking the memory. Call once, after the node has joined a cluster. */
+  static void startMemoryChecks(NodeMemory memory, ScheduledExecutorService scheduler) {
+    every(scheduler, TICK, "checking the memory", memory::tick);
+  }
+
+  /** Starts the tasks of a cluster member. Call once. */
+  void start(ClusterMember member, ScheduledExecutorService scheduler) {
+    MetadataGroup metadata = member.metadata();
+    Membership membership = member.membership();
+    MetadataLeaderTasks leaderTasks =
+        new MetadataLeaderTasks(
+            metadata, hints, peers::isAlive, membership.hasPlan() ? membership.getPlan() : null);
+    ShardMetadataSync metadataSync = new ShardMetadataSync(metadata);
+    every(
+        scheduler,
+        TICK,
+        "syncing metadata to shards",
+        () -> {
+          if (metadata.state().getClusterId().isEmpty()) {
+            leaderTasks.tick(
+                System.nanoTime()); // Everything is waiting for the cluster to be bootstrapped.
+          }
+          metadataSync.tick(member.shards().shards(), System.nanoTime());
+          movers.wake(member.shards());
+        });
+    every(
+        scheduler,
+        MetadataLeaderTasks.PERIOD,
+        "running metadata leader tasks",
+        () -> leaderTasks.tick(System.nanoTime()));
+    every(scheduler, HOUSEKEEPING_PERIOD, "housekeeping", () -> runHousekeeping(member));
+    every(scheduler, HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
+  }
+
+  private @Nullable Object runHousekeeping(ClusterMember m) throws IOException {
+    readiness.update(m);
+    m.groups().markCounted();
+    MetadataState state = m.metadata().state();
+    peers.persistAddresses(state);
+    directory.saveFeatureLevel(state.getFeatureLevel());
+    if (!state.getClusterId().isEmpty()) {
+      registration.register(m.client(), state, node.isDraining() || disk.isCritical());
+      if (state.getRetiredNodesList().contains(self.getId())) {
+        shutdown.retire();
+      }
+    }
+    peers.probePeers(m.metadata().log().leader() == null || m.isLeaving());
+    disk.poll();
+    users.follow(state, sessions.clients());
+    backupSnapshots.releaseIdle();
+    if (node.isDraining() || disk.isCritical()) {
+      m.transferLeaderships(peers::isAlive);
+    }
+    return null;
+  }
+
+  private static void every(
+      ScheduledExecutorService executor, Duration period, String description, Callable<?> task) {
+    ScheduledFuture<?> unused =
+        executor.scheduleWithFixedDelay(
+            () -> {
+              try {
+                Object ignored = task.call();
+              } catch (Exception e) {
+                log.error("periodic task failed, will run again: {}", description, e);
+              }
+            },
+            0,
+            period.toMillis(),
+            TimeUnit.MILLISECONDS);
+  }
+
+  private static void every(
+      ScheduledExecutorService executor, Duration period, String description, Runnable task) {
+    every(executor, period, description, Executors.callable(task));
+  }
+}
