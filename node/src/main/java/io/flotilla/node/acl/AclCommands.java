@@ -82,7 +82,7 @@ final class AclCommands {
     return CommandSpec.node("ACL " + syntax)
         .since("6.0.0")
         .summary(summary)
-        .complexity("O(N) with N being the size of request and reply")
+        .complexity("O(N) where N is the size of the request and the reply")
         .flags(CommandFlag.NOSCRIPT, CommandFlag.LOADING, CommandFlag.STALE);
   }
 

@@ -65,7 +65,7 @@ final class ConfigCommands {
     return CommandSpec.node(syntax)
         .since("2.0.0")
         .summary(summary)
-        .complexity("O(N) when N is the number of configuration parameters provided")
+        .complexity("O(N) where N is the number of configuration parameters provided")
         .flags(ADMIN, NOSCRIPT, LOADING, STALE);
   }
 

@@ -111,7 +111,10 @@ public final class CommandSpec {
     return this;
   }
 
-  /** Sets the time complexity, as text. */
+  /**
+   * Sets the time complexity, as text for COMMAND DOCS. The exact text {@code O(1)} also marks the
+   * command as quick, like {@link CommandFlag#FAST}.
+   */
   public CommandSpec complexity(String description) {
     complexity = description;
     return this;

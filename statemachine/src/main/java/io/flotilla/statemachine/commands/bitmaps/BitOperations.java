@@ -27,7 +27,7 @@ final class BitOperations {
         write("BITOP <AND | OR | XOR | NOT> destkey key [key ...]", BitOperations::bitop)
             .summary("Stores the AND, OR, XOR or NOT of strings, and returns its length.")
             .since("2.6.0")
-            .complexity("O(N) for the bytes of all strings")
+            .complexity("O(N) for N bytes in all strings")
             .flags(DENYOOM)
             .keys(KeySpec.at(2, OW, UPDATE), KeySpec.range(3, -1, 1, RO, ACCESS)));
   }

@@ -29,7 +29,7 @@ final class SingleBits {
         write("SETBIT key offset value", SingleBits::setbit)
             .summary("Writes one bit, zero-padding the string if needed, and returns the old bit.")
             .since("2.2.0")
-            .complexity("O(1), and the zeros before it")
+            .complexity("O(1), plus the cost of any zero padding")
             .flags(DENYOOM)
             .keyFlags(RW, ACCESS, UPDATE),
         read("GETBIT key offset", SingleBits::getbit)

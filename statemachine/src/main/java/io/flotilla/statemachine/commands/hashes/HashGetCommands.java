@@ -26,7 +26,7 @@ final class HashGetCommands {
         read("HMGET key field [field ...]", HashGetCommands::hmget)
             .summary("Reads several fields of a hash.")
             .since("2.0.0")
-            .complexity("O(N) for N fields asked for")
+            .complexity("O(N) for N requested fields")
             .flags(FAST),
         read("HEXISTS key field", HashGetCommands::hexists)
             .summary("Checks whether a hash contains a field.")

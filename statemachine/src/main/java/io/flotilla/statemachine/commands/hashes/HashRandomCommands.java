@@ -23,7 +23,7 @@ final class HashRandomCommands {
         read("HRANDFIELD key [count [WITHVALUES]]", HashRandomCommands::hrandfield)
             .summary("Samples fields of a hash at random.")
             .since("6.2.0")
-            .complexity("O(N) for N fields answered")
+            .complexity("O(N) for N fields returned")
             .tips("nondeterministic_output"));
   }
 

@@ -29,7 +29,7 @@ final class HashScanCommands {
         read("HSCAN key cursor [MATCH pattern] [COUNT count]", HashScanCommands::hscan)
             .summary("Pages through a hash with a cursor.")
             .since("2.8.0")
-            .complexity("O(1) for each call, O(N) for a whole round over N fields")
+            .complexity("O(1) per call, O(N) for a full iteration over N fields")
             .tips("nondeterministic_output"));
   }
 

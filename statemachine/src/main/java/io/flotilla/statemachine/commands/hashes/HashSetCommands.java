@@ -26,13 +26,13 @@ final class HashSetCommands {
         write("HSET key field value [field value ...]", HashSetCommands::hset)
             .summary("Writes hash fields, creating the hash if needed.")
             .since("2.0.0")
-            .complexity("O(N) for N pairs of field and value")
+            .complexity("O(N) for N field-value pairs")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, UPDATE),
         write("HMSET key field value [field value ...]", HashSetCommands::hmset)
             .summary("Writes hash fields, like HSET.")
             .since("2.0.0")
-            .complexity("O(N) for N pairs of field and value")
+            .complexity("O(N) for N field-value pairs")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, UPDATE),
         write("HSETNX key field value", HashSetCommands::hsetnx)

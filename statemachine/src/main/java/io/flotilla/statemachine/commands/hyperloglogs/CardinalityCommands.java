@@ -41,12 +41,12 @@ final class CardinalityCommands {
         read("PFCOUNT key [key ...]", CardinalityCommands::pfcount)
             .summary("Estimates how many distinct elements were added to any of the HyperLogLogs.")
             .since("2.8.9")
-            .complexity("O(N) for N keys, of 16384 registers each")
+            .complexity("O(N) for N keys with 16384 registers each")
             .keyFlags(RW, ACCESS),
         write("PFMERGE destkey [sourcekey [sourcekey ...]]", CardinalityCommands::pfmerge)
             .summary("Merges HyperLogLogs into one, as if all elements had been added to it.")
             .since("2.8.9")
-            .complexity("O(N) for N keys, of 16384 registers each")
+            .complexity("O(N) for N keys with 16384 registers each")
             .flags(DENYOOM)
             .keys(KeySpec.at(1, RW, ACCESS, INSERT), KeySpec.range(2, -1, 1, RO, ACCESS))
             .keyFinder((argv, keyIndexes) -> {

@@ -38,7 +38,7 @@ final class HyperLogLogDebugCommands {
         write("PFDEBUG subcommand key", HyperLogLogDebugCommands::pfdebug)
             .summary("Shows a HyperLogLog's registers, runs or encoding, or converts it to dense.")
             .since("2.8.9")
-            .complexity("O(N) for its 16384 registers")
+            .complexity("O(N) for N = 16384 registers")
             .flags(ADMIN, DENYOOM)
             .keys(KeySpec.at(2, RW, ACCESS)),
         read("PFSELFTEST", HyperLogLogDebugCommands::pfselftest)

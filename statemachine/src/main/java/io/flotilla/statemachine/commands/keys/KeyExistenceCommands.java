@@ -25,14 +25,14 @@ final class KeyExistenceCommands {
         write("DEL key [key ...]", KeyExistenceCommands::del)
             .summary("Removes keys and returns how many existed.")
             .complexity(
-                "O(N) for N keys; the values are freed behind the reply, whatever their size")
+                "O(N) for N keys; values of any size are freed in the background")
             .keyFlags(RM, DELETE)
             .tips("request_policy:multi_shard", "response_policy:agg_sum"),
         write("UNLINK key [key ...]", KeyExistenceCommands::del)
             .summary("Removes keys and returns how many existed; in Flotilla, identical to DEL.")
             .since("4.0.0")
             .complexity(
-                "O(N) for N keys; the values are freed behind the reply, whatever their size")
+                "O(N) for N keys; values of any size are freed in the background")
             .flags(FAST)
             .keyFlags(RM, DELETE)
             .tips("request_policy:multi_shard", "response_policy:agg_sum"),

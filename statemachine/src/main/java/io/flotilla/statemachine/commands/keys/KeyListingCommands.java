@@ -30,7 +30,7 @@ final class KeyListingCommands {
     return List.of(
         read("KEYS pattern", KeyListingCommands::keys)
             .summary("Lists the keys that match a glob pattern.")
-            .complexity("O(N) for N keys of the shard")
+            .complexity("O(N) for N keys in the shard")
             .categories(DANGEROUS)
             .tips("request_policy:all_shards", "nondeterministic_output_order"),
         read("RANDOMKEY", KeyListingCommands::randomkey)

@@ -56,7 +56,7 @@ public final class ScanCommand {
     return read(SYNTAX, function)
         .summary("Returns a page of keys and the cursor for the next page.")
         .since("2.8.0")
-        .complexity("O(1) for a call, O(N) for all N keys")
+        .complexity("O(1) per call, O(N) for a full iteration over N keys")
         .tips("nondeterministic_output", "request_policy:special", "response_policy:special");
   }
 

@@ -40,7 +40,7 @@ final class ListElementCommands {
                 ListElementCommands::lpos)
             .summary("Finds the indexes at which a value occurs in a list.")
             .since("6.0.6")
-            .complexity("O(N) for N elements to pass"),
+            .complexity("O(N) for N elements traversed"),
         write("LINSERT key <BEFORE | AFTER> pivot element", ListElementCommands::linsert)
             .summary("Inserts an element next to a pivot element.")
             .since("2.2.0")

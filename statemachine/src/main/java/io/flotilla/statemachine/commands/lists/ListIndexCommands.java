@@ -36,13 +36,13 @@ final class ListIndexCommands {
             .keyFlags(RO),
         read("LINDEX key index", ListIndexCommands::lindex)
             .summary("Reads the list element at an index.")
-            .complexity("O(N) for N elements to pass, O(1) for the first and the last"),
+            .complexity("O(N) for N elements traversed, O(1) for the first or last element"),
         read("LRANGE key start stop", ListIndexCommands::lrange)
             .summary("Reads the list elements between two indexes.")
-            .complexity("O(S+N) for S elements to pass and N answered"),
+            .complexity("O(S+N) for S elements traversed and N returned"),
         write("LSET key index element", ListIndexCommands::lset)
             .summary("Replaces the element at an index of a list.")
-            .complexity("O(N) for N elements to pass, O(1) for the first and the last")
+            .complexity("O(N) for N elements traversed, O(1) for the first or last element")
             .flags(DENYOOM),
         write("LTRIM key start stop", ListIndexCommands::ltrim)
             .summary("Trims a list to the elements between two indexes.")

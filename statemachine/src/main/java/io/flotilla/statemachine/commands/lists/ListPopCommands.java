@@ -31,12 +31,12 @@ final class ListPopCommands {
     return List.of(
         write("LPOP key [count]", (context, arguments) -> pop(context, arguments, ListEnd.LEFT))
             .summary("Pops elements from the head of a list; an empty list is deleted.")
-            .complexity("O(N) for N elements taken")
+            .complexity("O(N) for N elements popped")
             .flags(FAST)
             .keyFlags(RW, ACCESS, DELETE),
         write("RPOP key [count]", (context, arguments) -> pop(context, arguments, ListEnd.RIGHT))
             .summary("Pops elements from the tail of a list; an empty list is deleted.")
-            .complexity("O(N) for N elements taken")
+            .complexity("O(N) for N elements popped")
             .flags(FAST)
             .keyFlags(RW, ACCESS, DELETE),
         write(
@@ -63,13 +63,13 @@ final class ListPopCommands {
             .level(2)
             .summary("Like LMPOP, but blocks while all the lists are empty.")
             .since("7.0.0")
-            .complexity("O(N+M) for N keys and M elements taken")
+            .complexity("O(N+M) for N keys and M elements popped")
             .flags(BLOCKING)
             .keyFlags(RW, ACCESS, DELETE),
         write("LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", ListPopCommands::lmpop)
             .summary("Pops elements from the first non-empty list.")
             .since("7.0.0")
-            .complexity("O(N+M) for N keys and M elements taken")
+            .complexity("O(N+M) for N keys and M elements popped")
             .keyFlags(RW, ACCESS, DELETE));
   }
 

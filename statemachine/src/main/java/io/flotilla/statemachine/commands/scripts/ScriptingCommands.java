@@ -50,7 +50,7 @@ public final class ScriptingCommands {
                       .summary("Subcommands that manage the script cache.")
                       .complexity("Depends on the subcommand"))));
 
-  private static final String COMPLEXITY = "As much as the script does";
+  private static final String COMPLEXITY = "Depends on the script or function";
 
   private ScriptingCommands() {}
 
@@ -125,7 +125,7 @@ public final class ScriptingCommands {
         CommandSpec.write("SCRIPT LOAD script", ScriptingCommands::load)
             .summary("Caches a script so that it can be run by digest.")
             .since("2.6.0")
-            .complexity("O(N) with N being the length in bytes of the script")
+            .complexity("O(N) where N is the length in bytes of the script")
             .level(2)
             .withoutFlags(WRITE)
             .flags(NOSCRIPT, STALE)
@@ -133,14 +133,14 @@ public final class ScriptingCommands {
         CommandSpec.read("SCRIPT EXISTS sha1 [sha1 ...]", ScriptingCommands::exists)
             .summary("Checks for each digest whether its script is cached.")
             .since("2.6.0")
-            .complexity("O(N) with N being the number of digests")
+            .complexity("O(N) where N is the number of digests")
             .withoutFlags(READONLY)
             .flags(NOSCRIPT)
             .tips("request_policy:all_shards", "response_policy:agg_logical_and"),
         CommandSpec.write("SCRIPT FLUSH [ASYNC | SYNC]", ScriptingCommands::flush)
             .summary("Empties the script cache.")
             .since("2.6.0")
-            .complexity("O(N) with N being the number of scripts")
+            .complexity("O(N) where N is the number of scripts")
             .withoutFlags(WRITE)
             .flags(NOSCRIPT)
             .tips("request_policy:all_nodes", "response_policy:all_succeeded"),

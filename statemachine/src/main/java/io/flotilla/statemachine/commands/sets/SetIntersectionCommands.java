@@ -39,15 +39,15 @@ final class SetIntersectionCommands {
     return List.of(
         read("SINTER key [key ...]", SetIntersectionCommands::sinter)
             .summary("Lists the members common to all the given sets.")
-            .complexity("O(N*M) for M sets, the smallest of N members")
+            .complexity("O(N*M) for M sets, where the smallest has N members")
             .tips("nondeterministic_output_order"),
         read("SINTERCARD numkeys key [key ...] [LIMIT limit]", SetIntersectionCommands::sintercard)
             .summary("Counts the members common to all the given sets.")
             .since("7.0.0")
-            .complexity("O(N*M) for M sets, the smallest of N members"),
+            .complexity("O(N*M) for M sets, where the smallest has N members"),
         write("SINTERSTORE destination key [key ...]", SetIntersectionCommands::sinterstore)
             .summary("Stores the members common to all the given sets.")
-            .complexity("O(N*M) for M sets, the smallest of N members")
+            .complexity("O(N*M) for M sets, where the smallest has N members")
             .flags(DENYOOM)
             .keys(KeySpec.at(1, RW, UPDATE), KeySpec.range(2, -1, 1, RO, ACCESS)));
   }

@@ -59,7 +59,7 @@ final class SetMemberCommands {
         read("SMISMEMBER key member [member ...]", SetMemberCommands::smismember)
             .summary("Checks which of the given members a set contains.")
             .since("6.2.0")
-            .complexity("O(N) for N members asked for")
+            .complexity("O(N) for N requested members")
             .flags(FAST),
         read("SMEMBERS key", SetMemberCommands::smembers)
             .summary("Lists every member of a set.")
@@ -68,7 +68,7 @@ final class SetMemberCommands {
         read("SSCAN key cursor [MATCH pattern] [COUNT count]", SetMemberCommands::sscan)
             .summary("Pages through a set with a cursor.")
             .since("2.8.0")
-            .complexity("O(1) for each call, O(N) for a whole round over N members")
+            .complexity("O(1) per call, O(N) for a full iteration over N members")
             .tips("nondeterministic_output"));
   }
 

@@ -33,13 +33,13 @@ final class SetRandomCommands {
     return List.of(
         write("SPOP key [count]", SetRandomCommands::spop)
             .summary("Pops random members from a set; an empty set is deleted.")
-            .complexity("O(N) for N members taken")
+            .complexity("O(N) for N members popped")
             .flags(FAST)
             .keyFlags(RW, ACCESS, DELETE)
             .tips("nondeterministic_output"),
         read("SRANDMEMBER key [count]", SetRandomCommands::srandmember)
             .summary("Samples members of a set at random.")
-            .complexity("O(N) for N members answered")
+            .complexity("O(N) for N members returned")
             .tips("nondeterministic_output"));
   }
 

@@ -46,7 +46,7 @@ final class RangeCountCommands {
                         "zremrangebyrank"))
             .summary("Removes the members of a sorted set between two ranks.")
             .since("2.0.0")
-            .complexity("O(log(N)+M) for M members to remove of N")
+            .complexity("O(log(N)+M) for M members removed from a set of N")
             .keyFlags(RW, DELETE),
         write(
                 "ZREMRANGEBYSCORE key min max",
@@ -55,7 +55,7 @@ final class RangeCountCommands {
                         context, arguments, RankRange.byScore(arguments, 2, 3), "zremrangebyscore"))
             .summary("Removes the members of a sorted set between two scores.")
             .since("1.2.0")
-            .complexity("O(log(N)+M) for M members to remove of N")
+            .complexity("O(log(N)+M) for M members removed from a set of N")
             .keyFlags(RW, DELETE),
         write(
                 "ZREMRANGEBYLEX key min max",
@@ -64,7 +64,7 @@ final class RangeCountCommands {
                         context, arguments, RankRange.byMember(arguments, 2, 3), "zremrangebylex"))
             .summary("Removes the members between two lexicographic bounds; scores must be equal.")
             .since("2.8.9")
-            .complexity("O(log(N)+M) for M members to remove of N")
+            .complexity("O(log(N)+M) for M members removed from a set of N")
             .keyFlags(RW, DELETE));
   }
 

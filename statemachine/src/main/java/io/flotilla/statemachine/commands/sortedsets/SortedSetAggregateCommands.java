@@ -56,7 +56,7 @@ final class SortedSetAggregateCommands {
                 (context, arguments) -> reply(context, arguments, Operation.UNION))
             .summary("Lists the members found in any of the given sorted sets.")
             .since("6.2.0")
-            .complexity("O(N)+O(M*log(M)) for N members in all sets and M answered")
+            .complexity("O(N)+O(M*log(M)) for N members in all sets and M returned")
             .arity(-3),
         write(
                 "ZUNIONSTORE destination" + OPTIONS_SYNTAX,
@@ -72,14 +72,14 @@ final class SortedSetAggregateCommands {
                 (context, arguments) -> reply(context, arguments, Operation.INTERSECTION))
             .summary("Lists the members common to all the given sorted sets.")
             .since("6.2.0")
-            .complexity("O(N*K)+O(M*log(M)) for K sets, the smallest of N, and M answered")
+            .complexity("O(N*K)+O(M*log(M)) for K sets, N members in the smallest and M returned")
             .arity(-3),
         write(
                 "ZINTERSTORE destination" + OPTIONS_SYNTAX,
                 (context, arguments) -> store(context, arguments, Operation.INTERSECTION))
             .summary("Stores the members common to all the given sorted sets.")
             .since("2.0.0")
-            .complexity("O(N*K)+O(M*log(M)) for K sets, the smallest of N, and M stored")
+            .complexity("O(N*K)+O(M*log(M)) for K sets, N members in the smallest and M stored")
             .arity(-4)
             .flags(DENYOOM)
             .keys(KeySpec.at(1, OW, UPDATE), KeySpec.numbered(2, RO, ACCESS)),
@@ -88,19 +88,19 @@ final class SortedSetAggregateCommands {
                 SortedSetAggregateCommands::zintercard)
             .summary("Counts the members common to all the given sorted sets.")
             .since("7.0.0")
-            .complexity("O(N*K) for K sets, the smallest of N members"),
+            .complexity("O(N*K) for K sets, where the smallest has N members"),
         read(
                 "ZDIFF numkeys key [key ...] [WITHSCORES]",
                 (context, arguments) -> reply(context, arguments, Operation.DIFFERENCE))
             .summary("Lists the members of the first sorted set that are in none of the others.")
             .since("6.2.0")
-            .complexity("O(N*K)+O(M*log(M)) for K sets, the first of N, and M answered"),
+            .complexity("O(N*K)+O(M*log(M)) for K sets, N members in the first and M returned"),
         write(
                 "ZDIFFSTORE destination numkeys key [key ...]",
                 (context, arguments) -> store(context, arguments, Operation.DIFFERENCE))
             .summary("Stores the members of the first sorted set that are in none of the others.")
             .since("6.2.0")
-            .complexity("O(N*K)+O(M*log(M)) for K sets, the first of N, and M stored")
+            .complexity("O(N*K)+O(M*log(M)) for K sets, N members in the first and M stored")
             .flags(DENYOOM)
             .keys(KeySpec.at(1, OW, UPDATE), KeySpec.numbered(2, RO, ACCESS)));
   }

@@ -46,7 +46,7 @@ final class SortedSetMemberCommands {
         read("ZMSCORE key member [member ...]", SortedSetMemberCommands::zmscore)
             .summary("Reads the scores of several members.")
             .since("6.2.0")
-            .complexity("O(N) for N members asked for")
+            .complexity("O(N) for N requested members")
             .flags(FAST),
         read(
                 "ZRANK key member [WITHSCORE]",
@@ -71,7 +71,7 @@ final class SortedSetMemberCommands {
         read("ZSCAN key cursor [MATCH pattern] [COUNT count]", SortedSetMemberCommands::zscan)
             .summary("Pages through a sorted set with a cursor.")
             .since("2.8.0")
-            .complexity("O(1) for each call, O(N) for a whole round over N members")
+            .complexity("O(1) per call, O(N) for a full iteration over N members")
             .tips("nondeterministic_output"));
   }
 

@@ -35,13 +35,13 @@ final class SortedSetPopCommands {
         write("ZPOPMIN key [count]", (context, arguments) -> pop(context, arguments, false))
             .summary("Pops the members with the lowest scores; an empty set is deleted.")
             .since("5.0.0")
-            .complexity("O(log(N)*M) for M members taken of N")
+            .complexity("O(log(N)*M) for M members popped from a set of N")
             .flags(FAST)
             .keyFlags(RW, ACCESS, DELETE),
         write("ZPOPMAX key [count]", (context, arguments) -> pop(context, arguments, true))
             .summary("Pops the members with the highest scores; an empty set is deleted.")
             .since("5.0.0")
-            .complexity("O(log(N)*M) for M members taken of N")
+            .complexity("O(log(N)*M) for M members popped from a set of N")
             .flags(FAST)
             .keyFlags(RW, ACCESS, DELETE),
         write(
@@ -70,13 +70,13 @@ final class SortedSetPopCommands {
             .level(2)
             .summary("Like ZMPOP, but blocks while all the sorted sets are empty.")
             .since("7.0.0")
-            .complexity("O(K)+O(M*log(N)) for K keys and M members taken of N")
+            .complexity("O(K)+O(M*log(N)) for K keys and M members popped from a set of N")
             .flags(BLOCKING)
             .keyFlags(RW, ACCESS, DELETE),
         write("ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]", SortedSetPopCommands::zmpop)
             .summary("Pops members from the first non-empty sorted set.")
             .since("7.0.0")
-            .complexity("O(K)+O(M*log(N)) for K keys and M members taken of N")
+            .complexity("O(K)+O(M*log(N)) for K keys and M members popped from a set of N")
             .keyFlags(RW, ACCESS, DELETE));
   }
 

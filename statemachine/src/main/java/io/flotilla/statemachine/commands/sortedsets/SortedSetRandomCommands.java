@@ -23,7 +23,7 @@ final class SortedSetRandomCommands {
         read("ZRANDMEMBER key [count [WITHSCORES]]", SortedSetRandomCommands::zrandmember)
             .summary("Samples members of a sorted set at random.")
             .since("6.2.0")
-            .complexity("O(N) for N members answered")
+            .complexity("O(N) for N members returned")
             .tips("nondeterministic_output"));
   }
 

@@ -40,43 +40,43 @@ final class SortedSetRangeCommands {
                 (context, arguments) -> range(context, arguments, By.ANY, Direction.ANY))
             .summary("Lists a range of a sorted set by rank, score or lexicographic order.")
             .since("1.2.0")
-            .complexity("O(log(N)+M) for M members answered of N"),
+            .complexity("O(log(N)+M) for M members returned from a set of N"),
         read(
                 "ZREVRANGE key start stop [WITHSCORES]",
                 (context, arguments) -> range(context, arguments, By.RANK, Direction.DOWN))
             .summary("Lists the members between two ranks, highest score first.")
             .since("1.2.0")
-            .complexity("O(log(N)+M) for M members answered of N"),
+            .complexity("O(log(N)+M) for M members returned from a set of N"),
         read(
                 "ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]",
                 (context, arguments) -> range(context, arguments, By.SCORE, Direction.UP))
             .summary("Lists the members between two scores.")
             .since("1.0.5")
-            .complexity("O(log(N)+M) for M members answered of N"),
+            .complexity("O(log(N)+M) for M members returned from a set of N"),
         read(
                 "ZREVRANGEBYSCORE key max min [WITHSCORES] [LIMIT offset count]",
                 (context, arguments) -> range(context, arguments, By.SCORE, Direction.DOWN))
             .summary("Lists the members between two scores, highest score first.")
             .since("2.2.0")
-            .complexity("O(log(N)+M) for M members answered of N"),
+            .complexity("O(log(N)+M) for M members returned from a set of N"),
         read(
                 "ZRANGEBYLEX key min max [LIMIT offset count]",
                 (context, arguments) -> range(context, arguments, By.MEMBER, Direction.UP))
             .summary("Lists the members between two lexicographic bounds; scores must be equal.")
             .since("2.8.9")
-            .complexity("O(log(N)+M) for M members answered of N"),
+            .complexity("O(log(N)+M) for M members returned from a set of N"),
         read(
                 "ZREVRANGEBYLEX key max min [LIMIT offset count]",
                 (context, arguments) -> range(context, arguments, By.MEMBER, Direction.DOWN))
             .summary("Lists the members between two lexicographic bounds, in descending order.")
             .since("2.8.9")
-            .complexity("O(log(N)+M) for M members answered of N"),
+            .complexity("O(log(N)+M) for M members returned from a set of N"),
         write(
                 "ZRANGESTORE dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
                 SortedSetRangeCommands::zrangestore)
             .summary("Copies a range of a sorted set to another key.")
             .since("6.2.0")
-            .complexity("O(log(N)+M) for M members stored of N")
+            .complexity("O(log(N)+M) for M members stored from a set of N")
             .flags(DENYOOM)
             .keys(KeySpec.at(1, OW, UPDATE), KeySpec.at(2, RO, ACCESS)));
   }

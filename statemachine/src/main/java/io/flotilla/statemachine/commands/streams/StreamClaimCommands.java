@@ -51,7 +51,7 @@ final class StreamClaimCommands {
         write("XACK key group id [id ...]", StreamClaimCommands::xack)
             .summary("Acknowledges entries and returns how many of them were pending.")
             .since("5.0.0")
-            .complexity("O(log(N)) for each id, with N pending entries")
+            .complexity("O(log(N)) for each ID, with N pending entries")
             .flags(FAST),
         write(
                 "XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms]"
@@ -60,7 +60,7 @@ final class StreamClaimCommands {
                 StreamClaimCommands::xclaim)
             .summary("Reassigns pending entries to another consumer.")
             .since("5.0.0")
-            .complexity("O(log(N)) for each id, with N pending entries")
+            .complexity("O(log(N)) for each ID, with N pending entries")
             .flags(FAST)
             .tips("nondeterministic_output"),
         write(
@@ -68,7 +68,7 @@ final class StreamClaimCommands {
                 StreamClaimCommands::xautoclaim)
             .summary("Reassigns entries that have been pending too long to another consumer.")
             .since("6.2.0")
-            .complexity("O(log(N)) for each entry looked at, with N pending entries")
+            .complexity("O(log(N)) for each entry scanned, with N pending entries")
             .flags(FAST)
             .keyFlags(RW, DELETE)
             .tips("nondeterministic_output"));

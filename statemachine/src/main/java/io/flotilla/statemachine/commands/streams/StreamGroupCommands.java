@@ -63,12 +63,12 @@ final class StreamGroupCommands {
         write("XGROUP DELCONSUMER key group consumer", StreamGroupCommands::deleteConsumer)
             .summary("Removes a consumer and returns how many entries it had pending.")
             .since("5.0.0")
-            .complexity("O(M*log(N)) for the M of N pending entries that are the consumer's")
+            .complexity("O(M*log(N)) for N pending entries, of which the consumer owns M")
             .keyFlags(RW, DELETE),
         write("XGROUP DESTROY key group", StreamGroupCommands::destroy)
             .summary("Removes a consumer group.")
             .since("5.0.0")
-            .complexity("O(log(N)) for N groups; what is pending is freed behind the reply")
+            .complexity("O(log(N)) for N groups; pending entries are freed in the background")
             .keyFlags(RW, DELETE),
         write(
                 "XGROUP SETID key group <id | $> [ENTRIESREAD entries-read]",

@@ -41,7 +41,7 @@ final class StreamInfoCommands {
                 StreamInfoCommands::xpending)
             .summary("Reports a group's pending entries, as a summary or individually.")
             .since("5.0.0")
-            .complexity("O(log(N)+M) for M entries looked at of N, or for M consumers")
+            .complexity("O(log(N)+M) for M of N pending entries scanned, or for M consumers")
             .tips("nondeterministic_output"),
         container("XINFO")
             .summary("Subcommands that inspect streams and consumer groups.")
@@ -59,7 +59,7 @@ final class StreamInfoCommands {
         read("XINFO STREAM key [FULL [COUNT count]]", StreamInfoCommands::stream)
             .summary("Describes a stream, optionally in full detail.")
             .since("5.0.0")
-            .complexity("O(N) for the N blocks that are counted, and what FULL tells"),
+            .complexity("O(N) for N blocks in the stream, plus the size of the FULL reply"),
         fixed(
                 "XINFO HELP",
                 Help.reply(

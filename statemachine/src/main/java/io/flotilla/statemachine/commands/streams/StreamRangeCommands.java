@@ -28,13 +28,13 @@ final class StreamRangeCommands {
                 (context, arguments) -> range(context, arguments, false))
             .summary("Lists the entries between two IDs.")
             .since("5.0.0")
-            .complexity("O(log(N)+M) for M entries told of N"),
+            .complexity("O(log(N)+M) for M entries returned from a stream of N"),
         read(
                 "XREVRANGE key end start [COUNT count]",
                 (context, arguments) -> range(context, arguments, true))
             .summary("Lists the entries between two IDs, newest first.")
             .since("5.0.0")
-            .complexity("O(log(N)+M) for M entries told of N"));
+            .complexity("O(log(N)+M) for M entries returned from a stream of N"));
   }
 
   private StreamRangeCommands() {}

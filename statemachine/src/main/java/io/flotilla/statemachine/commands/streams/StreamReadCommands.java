@@ -65,7 +65,7 @@ final class StreamReadCommands {
                 StreamReadCommands::xread)
             .summary("Reads the entries after a given ID from each of several streams.")
             .since("5.0.0")
-            .complexity("O(log(N)+M) for each stream of N entries, M of which are told")
+            .complexity("O(log(N)+M) for each stream of N entries, of which M are returned")
             .flags(BLOCKING)
             .keys(KeySpec.halfAfterKeyword("STREAMS", 1, RO, ACCESS)),
         write(
@@ -76,7 +76,7 @@ final class StreamReadCommands {
             .summary(
                 "Delivers new entries to a consumer in a group, or rereads its pending entries.")
             .since("5.0.0")
-            .complexity("O(log(N)+M*log(P)) for M entries told of N, P of them pending")
+            .complexity("O(log(N)+M*log(P)) for M of N entries returned, with P pending entries")
             .flags(BLOCKING)
             .keys(KeySpec.halfAfterKeyword("STREAMS", 4, RO, ACCESS)));
   }

@@ -52,13 +52,13 @@ final class StreamWriteCommands {
                 StreamWriteCommands::xadd)
             .summary("Adds an entry to a stream and returns its ID.")
             .since("5.0.0")
-            .complexity("O(1) for adding, O(N) for the N entries that are trimmed")
+            .complexity("O(1) to add, O(N) to trim N entries")
             .flags(DENYOOM, FAST)
             .tips("nondeterministic_output"),
         write("XDEL key id [id ...]", StreamWriteCommands::xdel)
             .summary("Deletes entries by ID and returns how many existed.")
             .since("5.0.0")
-            .complexity("O(log(N)) for each id, in a stream of N entries")
+            .complexity("O(log(N)) for each ID, in a stream of N entries")
             .flags(FAST)
             .keyFlags(RW, DELETE),
         write(
@@ -66,7 +66,7 @@ final class StreamWriteCommands {
                 StreamWriteCommands::xtrim)
             .summary("Removes the oldest entries of a stream and returns how many.")
             .since("5.0.0")
-            .complexity("O(N) for the N entries that are trimmed, by whole blocks")
+            .complexity("O(N) for N entries trimmed, in whole blocks")
             .keyFlags(RW, DELETE)
             .tips("nondeterministic_output"),
         write(

@@ -31,13 +31,13 @@ final class SubstringCommands {
         write("APPEND key value", SubstringCommands::append)
             .summary("Adds bytes to the end of a string; a missing key counts as empty.")
             .since("2.0.0")
-            .complexity("O(1), amortised: the string doubles its room as it grows")
+            .complexity("O(1) amortized: the string's capacity doubles as it grows")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, INSERT),
         write("SETRANGE key offset value", SubstringCommands::setrange)
             .summary("Writes bytes at an offset in a string, zero-padding it if needed.")
             .since("2.2.0")
-            .complexity("O(M) for M bytes written, and for the zeros before them")
+            .complexity("O(M) for M bytes written, plus the cost of any zero padding")
             .flags(DENYOOM)
             .keyFlags(RW, UPDATE),
         read("GETRANGE key start end", SubstringCommands::getrange)

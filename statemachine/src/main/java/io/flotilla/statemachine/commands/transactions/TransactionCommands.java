@@ -49,7 +49,7 @@ public final class TransactionCommands {
         CommandSpec.node("DISCARD")
             .summary("Drops the queued commands and ends the transaction.")
             .since("2.0.0")
-            .complexity("O(N), when N is the number of queued commands")
+            .complexity("O(N) where N is the number of queued commands")
             .flags(NOSCRIPT, LOADING, STALE, FAST, ALLOW_BUSY),
         CommandSpec.read("WATCH key [key ...]", TransactionCommands::watch)
             .summary("Makes the next EXEC abort if any of the keys changes first.")
