@@ -8,6 +8,7 @@ import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.LogPreflight;
 import io.flotilla.node.raft.transport.LinkedServerRpc;
+import io.flotilla.node.raft.transport.NewMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,5 +1,7 @@
 package io.flotilla.node.raft;
 
+import static io.flotilla.node.raft.transport.Causes.rootOf;
+
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog;
@@ -214,15 +216,6 @@ public final class RaftHost implements AutoCloseable {
     } catch (IOException e) {
       log.warn("node {}: cannot delete the files of removed groups yet", self.brief(), e);
     }
-  }
-
-  /** Returns the root cause. */
-  public static Throwable rootOf(Throwable e) {
-    Throwable root = e;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
-    return root;
   }
 
   /** Creates the replica when Ratis opens a group. */

@@ -1,5 +1,6 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.raft.storage.SegmentBytes;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 
@@ -65,9 +66,6 @@ public record RaftSettings(
   /** Below this no reasonable command fits. */
   private static final int MIN_ENTRY_BYTES = 64 * KIB;
 
-  /** Above this, one entry would delay heartbeats and fill the followers' heaps. */
-  public static final int MAX_ENTRY_BYTES = 64 * MIB;
-
   public RaftSettings {
     check(
         electionTimeoutMin.compareTo(MIN_ELECTION_TIMEOUT) >= 0,
@@ -82,8 +80,8 @@ public record RaftSettings(
         firstElectionTimeoutMax.compareTo(firstElectionTimeoutMin) > 0,
         "first-election-timeout-max is not above first-election-timeout-min");
     check(
-        entryBytesMax >= MIN_ENTRY_BYTES && entryBytesMax <= MAX_ENTRY_BYTES,
-        "entry-bytes-max is not within " + MIN_ENTRY_BYTES + " to " + MAX_ENTRY_BYTES);
+        entryBytesMax >= MIN_ENTRY_BYTES && entryBytesMax <= SegmentBytes.MAX_ENTRY_BYTES,
+        "entry-bytes-max is not within " + MIN_ENTRY_BYTES + " to " + SegmentBytes.MAX_ENTRY_BYTES);
     check(!spareLag.isNegative(), "spare-lag is negative");
     check(segmentBytes >= 2L * entryBytesMax, "segment-bytes is below two entries");
     check(segmentBytes <= Integer.MAX_VALUE, "segment-bytes is above 2 GiB");

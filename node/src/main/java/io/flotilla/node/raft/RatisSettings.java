@@ -1,11 +1,13 @@
 package io.flotilla.node.raft;
 
+import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.SegmentBytes;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.InboundRpcQueue;
 import io.flotilla.node.raft.transport.LinkedAppender;
 import io.flotilla.node.raft.transport.LinkedTransport;
 import io.flotilla.node.raft.transport.RatisGrpc;
+import io.flotilla.node.raft.transport.RpcTimeouts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -36,30 +38,10 @@ import org.apache.ratis.util.TimeDuration;
  */
 public final class RatisSettings {
   /**
-   * The sibling of the groups directory to which removed groups are moved unless they are wiped.
-   */
-  public static final String REMOVED_DIRECTORY = "removed";
-
-  /** The directory that holds one subdirectory per group. */
-  public static final String GROUPS_DIRECTORY = "groups";
-
-  /**
    * Ratis's framing around an entry in its write buffer: four bytes of length and four of checksum
    * (C).
    */
   static final int ENTRY_FRAME_BYTES = 8;
-
-  /**
-   * Protobuf overhead of an entry (term, index, client id, call id, tags): under 80 bytes, rounded
-   * up.
-   */
-  public static final int ENTRY_ENVELOPE_BYTES = 256;
-
-  /** Capacity of the log writer's task queue; submitters block when it is full. */
-  public static final int LOG_QUEUE_TASKS = 4096;
-
-  /** Capacity of that queue in bytes. */
-  public static final long LOG_QUEUE_BYTES = 64L << 20;
 
   /** Snapshot chunk size; each side holds one chunk in memory at a time. */
   static final int SNAPSHOT_CHUNK_BYTES = 4 * 1024 * 1024;
@@ -78,18 +60,6 @@ public final class RatisSettings {
   static final Duration CLOSE_AFTER_PAUSE = Duration.ofDays(3650);
 
   /**
-   * How long an append waits for its response before it is resent: well above a slow fsync, and
-   * below what a user would tolerate.
-   */
-  public static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);
-
-  /**
-   * How long a follower may take for a snapshot chunk; the last one includes verifying the whole
-   * file.
-   */
-  public static final Duration INSTALL_TIMEOUT = Duration.ofSeconds(30);
-
-  /**
    * A new member counts as caught up when it lags by at most this many entries. Entries are large
    * when batches are full.
    */
@@ -104,7 +74,7 @@ public final class RatisSettings {
    */
   static Duration newMemberSilence(RaftSettings s) {
     Duration silence = s.electionTimeoutMax().multipliedBy(10);
-    return s.transport() == RaftSettings.Transport.GRPC ? silence.plus(INSTALL_TIMEOUT) : silence;
+    return s.transport() == RaftSettings.Transport.GRPC ? silence.plus(RpcTimeouts.INSTALL_TIMEOUT) : silence;
   }
 
   /**
@@ -124,16 +94,16 @@ public final class RatisSettings {
 
   private static void storage(RaftProperties p, RaftSettings s, Path dir) {
     // The default is /tmp/raft-server.
-    RaftServerConfigKeys.setStorageDir(p, List.of(dir.resolve(GROUPS_DIRECTORY).toFile()));
+    RaftServerConfigKeys.setStorageDir(p, List.of(dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toFile()));
     // The default is also under /tmp; a removed group's data would be moved there.
-    RaftServerConfigKeys.setRemovedGroupsDir(p, dir.resolve(REMOVED_DIRECTORY).toFile());
+    RaftServerConfigKeys.setRemovedGroupsDir(p, dir.resolve(GroupDirectories.REMOVED_DIRECTORY).toFile());
     // Refuse to open a log that cannot grow; while running, Flotilla's own watermarks apply
     // (docs/architecture.md#resource-limits).
     RaftServerConfigKeys.setStorageFreeSpaceMin(p, SizeInBytes.valueOf(s.freeDiskBytesMin()));
   }
 
   private static void log(RaftProperties p, RaftSettings s) {
-    int entry = s.entryBytesMax() + ENTRY_ENVELOPE_BYTES;
+    int entry = s.entryBytesMax() + SegmentBytes.ENTRY_ENVELOPE_BYTES;
     // A log in memory would lose acknowledged writes.
     Log.setUseMemory(p, false);
     // (C) async-flush advances its index even if the flush failed, and unsafe-flush does not wait
@@ -167,8 +137,8 @@ public final class RatisSettings {
     // The log writer's queue. When it is full the appending thread blocks, but it never fills: the
     // limit on in-flight batches is far lower, and a follower receives them in requests of limited
     // size.
-    Log.setQueueElementLimit(p, LOG_QUEUE_TASKS);
-    Log.setQueueByteLimit(p, SizeInBytes.valueOf(LOG_QUEUE_BYTES));
+    Log.setQueueElementLimit(p, InboundRpcQueue.LOG_QUEUE_TASKS);
+    Log.setQueueByteLimit(p, SizeInBytes.valueOf(InboundRpcQueue.LOG_QUEUE_BYTES));
     // Purge after every snapshot, however few entries it covers; the snapshot policy sets the pace.
     // The default is 1024 entries.
     Log.setPurgeGap(p, 1);
@@ -208,7 +178,7 @@ public final class RatisSettings {
   }
 
   private static void replication(RaftProperties p, RaftSettings s) {
-    int entry = s.entryBytesMax() + ENTRY_ENVELOPE_BYTES;
+    int entry = s.entryBytesMax() + SegmentBytes.ENTRY_ENVELOPE_BYTES;
     // Limits the size of an append request, and with it (C) the largest log entry. The entry count
     // is limited to what a follower's log can queue without blocking.
     Appender.setBufferByteLimit(p, SizeInBytes.valueOf(entry));
@@ -226,7 +196,7 @@ public final class RatisSettings {
     RaftServerConfigKeys.setStagingTimeout(p, millis(newMemberSilence(s)));
     // Never throttle the leader for the slowest follower: a quorum is enough.
     RaftServerConfigKeys.Write.setFollowerGapRatioMax(p, -1f);
-    Rpc.setRequestTimeout(p, millis(REQUEST_TIMEOUT));
+    Rpc.setRequestTimeout(p, millis(RpcTimeouts.REQUEST_TIMEOUT));
     // Ratis's own sleep between retries of blocking calls.
     Rpc.setSleepTime(p, millis(Duration.ofMillis(25)));
     // A follower that has not responded for this long counts as slow; the leader then sends to it
@@ -306,7 +276,7 @@ public final class RatisSettings {
 
   /** The largest message in either direction: a snapshot chunk or a full append request. */
   static int messageBytesMax(RaftSettings s) {
-    return Math.max(SNAPSHOT_CHUNK_BYTES, s.entryBytesMax() + ENTRY_ENVELOPE_BYTES)
+    return Math.max(SNAPSHOT_CHUNK_BYTES, s.entryBytesMax() + SegmentBytes.ENTRY_ENVELOPE_BYTES)
         + MESSAGE_ENVELOPE_BYTES;
   }
 
@@ -334,7 +304,7 @@ public final class RatisSettings {
     // Heartbeats have their own stream, so that none waits behind a large append.
     GrpcConfigKeys.Server.setHeartbeatChannel(p, true);
     GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(p, 4);
-    GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(p, millis(INSTALL_TIMEOUT));
+    GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(p, millis(RpcTimeouts.INSTALL_TIMEOUT));
     GrpcConfigKeys.Server.setLogMessageBatchDuration(p, millis(Duration.ofSeconds(5)));
     // One connection per pair of nodes, shared by all groups.
     GrpcConfigKeys.Server.setStubPoolSize(p, 1);

@@ -3,6 +3,11 @@ package io.flotilla.node.raft;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.transport.AppenderOwner;
+import io.flotilla.node.raft.transport.DeferredFollowers;
+import io.flotilla.node.raft.transport.LinkedAppender;
+import io.flotilla.node.raft.transport.NewMembers;
+import io.flotilla.statemachine.ids.NodeId;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -43,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * state machine halts the process instead. Callbacks that Ratis makes under its lock never wait for
  * the loop, because a loop task may be waiting for that lock in propose.
  */
-public final class RatisStateMachine extends BaseStateMachine
-    implements ElectionHooks.FirstTimeout {
+final class RatisStateMachine extends BaseStateMachine
+    implements ElectionHooks.FirstTimeout, AppenderOwner {
   /** How much of the committed log may wait for the replica's loop. */
   private static final long MAX_QUEUED_BYTES = 4L << 20;
 
@@ -75,8 +80,28 @@ public final class RatisStateMachine extends BaseStateMachine
     this.firstElections = firstElections;
   }
 
-  public Replica replica() {
+  Replica replica() {
     return replica;
+  }
+
+  @Override
+  public NewMembers newMembers() {
+    return replica.newMembers();
+  }
+
+  @Override
+  public DeferredFollowers deferredFollowers() {
+    return replica.deferredFollowers();
+  }
+
+  @Override
+  public void appenderStarted(NodeId follower, LinkedAppender appender) {
+    replica.appenderStarted(follower, appender);
+  }
+
+  @Override
+  public void appenderStopped(NodeId follower, LinkedAppender appender) {
+    replica.appenderStopped(follower, appender);
   }
 
   // --------------------------------------------------------------------------------------------------------------- life cycle

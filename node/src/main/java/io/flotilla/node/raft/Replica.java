@@ -11,6 +11,7 @@ import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.DeferredFollowers;
 import io.flotilla.node.raft.transport.LinkedAppender;
+import io.flotilla.node.raft.transport.NewMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
@@ -70,7 +71,7 @@ import org.slf4j.LoggerFactory;
  * reported on the loop, so callbacks never run under Ratis's locks, under which some futures
  * complete.
  */
-public final class Replica implements ShardLog {
+final class Replica implements ShardLog {
   private static final Logger log = LoggerFactory.getLogger(Replica.class);
 
   private static final CompletableFuture<Message> DONE =
@@ -166,7 +167,7 @@ public final class Replica implements ShardLog {
     return newMembers;
   }
 
-  public DeferredFollowers deferredFollowers() {
+  DeferredFollowers deferredFollowers() {
     return deferredFollowers;
   }
 
@@ -611,12 +612,12 @@ public final class Replica implements ShardLog {
     }
   }
 
-  public void appenderStarted(NodeId follower, LinkedAppender appender) {
+  void appenderStarted(NodeId follower, LinkedAppender appender) {
     deferredFollowers.compareAgain();
     appenders.put(follower, appender);
   }
 
-  public void appenderStopped(NodeId follower, LinkedAppender appender) {
+  void appenderStopped(NodeId follower, LinkedAppender appender) {
     appenders.remove(follower, appender);
   }
 

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedMachine;
 import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.LogPreflight;
 import io.flotilla.node.raft.storage.SnapshotFiles;
@@ -65,7 +66,7 @@ public final class SurvivingReplica {
    * @throws UntrustedDataException if one does not match what the node acknowledged
    */
   public static List<SurvivingReplica> inspect(Path dir, RaftSettings settings) throws IOException {
-    Path groups = dir.resolve(RatisSettings.GROUPS_DIRECTORY).toAbsolutePath();
+    Path groups = dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toAbsolutePath();
     List<SurvivingReplica> found = new ArrayList<>();
     for (Path path : DurableFiles.list(groups)) {
       GroupId group = new GroupId(UUID.fromString(path.getFileName().toString()));

@@ -3,6 +3,7 @@ package io.flotilla.node.raft;
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.transport.NewMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.HashMap;

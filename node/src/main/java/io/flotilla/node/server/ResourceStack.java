@@ -1,6 +1,6 @@
 package io.flotilla.node.server;
 
-import static io.flotilla.node.raft.RaftHost.rootOf;
+import static io.flotilla.node.raft.transport.Causes.rootOf;
 
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.HostPort;

@@ -80,7 +80,7 @@ class GroupRemovalTest {
   }
 
   private static Path directoryOf(Path raft, GroupId group) {
-    return raft.resolve(RatisSettings.GROUPS_DIRECTORY).resolve(group.toString());
+    return raft.resolve(GroupDirectories.GROUPS_DIRECTORY).resolve(group.toString());
   }
 
   @Test
@@ -109,9 +109,9 @@ class GroupRemovalTest {
       // Startup must also succeed without knowing that the group was being removed.
       open(raft);
       open(raft, leaves).finishRemovals();
-      assertThat(DurableFiles.list(raft.resolve(RatisSettings.GROUPS_DIRECTORY)))
+      assertThat(DurableFiles.list(raft.resolve(GroupDirectories.GROUPS_DIRECTORY)))
           .containsExactly(directoryOf(raft, stays));
-      assertThat(DurableFiles.list(raft.resolve(RatisSettings.REMOVED_DIRECTORY))).isEmpty();
+      assertThat(DurableFiles.list(raft.resolve(GroupDirectories.REMOVED_DIRECTORY))).isEmpty();
     }
     assertThat(kills).as("steps at which it was killed").isGreaterThan(8);
   }

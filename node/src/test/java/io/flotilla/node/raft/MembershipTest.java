@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -310,7 +311,7 @@ class MembershipTest {
               Files.isDirectory(
                   cluster
                       .dir(node)
-                      .resolve(RatisSettings.REMOVED_DIRECTORY)
+                      .resolve(GroupDirectories.REMOVED_DIRECTORY)
                       .resolve(group.toString())))
           .isTrue();
       cluster.stop(node);

@@ -8,6 +8,7 @@ import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
+import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
@@ -303,7 +304,7 @@ public final class RaftCluster implements AutoCloseable {
 
   /** The directory of a group's replica. */
   public Path groupDirectory(NodeId node, GroupId group) {
-    return dir(node).resolve(RatisSettings.GROUPS_DIRECTORY).resolve(group.toString());
+    return dir(node).resolve(GroupDirectories.GROUPS_DIRECTORY).resolve(group.toString());
   }
 
   /** Creates a group on all running nodes, and waits for its leader. */

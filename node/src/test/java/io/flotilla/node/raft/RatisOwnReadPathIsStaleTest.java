@@ -3,6 +3,7 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
@@ -92,7 +93,7 @@ class RatisOwnReadPathIsStaleTest {
         RaftServerConfigKeys.Read.setOption(
             properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
         java.nio.file.Files.createDirectories(
-            dir.resolve(peer.getId().toString()).resolve(RatisSettings.GROUPS_DIRECTORY));
+            dir.resolve(peer.getId().toString()).resolve(GroupDirectories.GROUPS_DIRECTORY));
         RaftServer server =
             RaftServer.newBuilder()
                 .setServerId(peer.getId())

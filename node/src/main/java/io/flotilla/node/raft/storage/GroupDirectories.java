@@ -1,7 +1,6 @@
 package io.flotilla.node.raft.storage;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.raft.RatisSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +27,14 @@ import java.util.function.Consumer;
  * <p>Thread-safe.
  */
 public final class GroupDirectories {
+  /** The directory that holds one subdirectory per group. */
+  public static final String GROUPS_DIRECTORY = "groups";
+
+  /**
+   * The sibling of the groups directory to which removed groups are moved unless they are wiped.
+   */
+  public static final String REMOVED_DIRECTORY = "removed";
+
   private static final String WIPED = ".wiped";
 
   private final Path groups;
@@ -42,8 +49,8 @@ public final class GroupDirectories {
    */
   public GroupDirectories(Path dir, Consumer<Path> beforeChange) throws IOException {
     this.beforeChange = beforeChange;
-    this.groups = dir.resolve(RatisSettings.GROUPS_DIRECTORY).toAbsolutePath();
-    this.removed = dir.resolve(RatisSettings.REMOVED_DIRECTORY).toAbsolutePath();
+    this.groups = dir.resolve(GROUPS_DIRECTORY).toAbsolutePath();
+    this.removed = dir.resolve(REMOVED_DIRECTORY).toAbsolutePath();
     Files.createDirectories(groups);
   }
 

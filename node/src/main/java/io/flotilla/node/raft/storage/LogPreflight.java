@@ -1,7 +1,6 @@
 package io.flotilla.node.raft.storage;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.raft.RatisSettings;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -62,7 +61,7 @@ public final class LogPreflight {
    * @throws UntrustedDataException if the replica must not start
    */
   public static long inspect(GroupDirectory directory, int entryBytesMax) throws IOException {
-    return new LogPreflight(directory, entryBytesMax + RatisSettings.ENTRY_ENVELOPE_BYTES)
+    return new LogPreflight(directory, entryBytesMax + SegmentBytes.ENTRY_ENVELOPE_BYTES)
         .inspect();
   }
 

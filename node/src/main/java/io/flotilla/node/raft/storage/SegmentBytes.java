@@ -1,7 +1,5 @@
 package io.flotilla.node.raft.storage;
 
-import io.flotilla.node.raft.RaftSettings;
-import io.flotilla.node.raft.RatisSettings;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
@@ -16,6 +14,15 @@ import org.apache.ratis.thirdparty.com.google.protobuf.WireFormat;
  * not written before a power loss reads as zeros after the last fsynced byte.
  */
 public final class SegmentBytes {
+  /** A larger entry would delay heartbeats and fill the followers' heaps. */
+  public static final int MAX_ENTRY_BYTES = 64 << 20;
+
+  /**
+   * Protobuf overhead of an entry (term, index, client id, call id, tags): under 80 bytes, rounded
+   * up.
+   */
+  public static final int ENTRY_ENVELOPE_BYTES = 256;
+
   /** The log writer fsyncs after this many entries at the latest, in every release. */
   public static final int UNSYNCED_ENTRIES_MAX = 128;
 
@@ -44,7 +51,7 @@ public final class SegmentBytes {
 
   /** The largest record that a node may ever have written, whatever its settings were then. */
   private static final int MAX_POSSIBLE_RECORD_BYTES =
-      RaftSettings.MAX_ENTRY_BYTES + RatisSettings.ENTRY_ENVELOPE_BYTES;
+      MAX_ENTRY_BYTES + ENTRY_ENVELOPE_BYTES;
 
   private final ByteBuffer bytes;
 

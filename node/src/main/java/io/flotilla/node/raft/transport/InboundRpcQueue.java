@@ -1,6 +1,5 @@
 package io.flotilla.node.raft.transport;
 
-import io.flotilla.node.raft.RatisSettings;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -29,19 +28,25 @@ import org.jspecify.annotations.Nullable;
  * in order for threads that may block.
  */
 public final class InboundRpcQueue {
+  /** Capacity of the Ratis log writer's task queue; submitters block when it is full. */
+  public static final int LOG_QUEUE_TASKS = 4096;
+
+  /** Capacity of that queue in bytes. */
+  public static final long LOG_QUEUE_BYTES = 64L << 20;
+
   /**
    * Limit on entries waiting for the disk, above which a non-blocking caller leaves the append to
    * another thread: a quarter of the tasks that Ratis's log queues without blocking, because an
    * entry may add two more to roll the segment.
    */
-  public static final int MAX_QUEUED_ENTRIES = RatisSettings.LOG_QUEUE_TASKS / 4;
+  public static final int MAX_QUEUED_ENTRIES = LOG_QUEUE_TASKS / 4;
 
   /** The corresponding limit in bytes. */
-  private static final long MAX_QUEUED_BYTES = RatisSettings.LOG_QUEUE_BYTES / 2;
+  private static final long MAX_QUEUED_BYTES = LOG_QUEUE_BYTES / 2;
 
   /** Matches the leader's RPC timeout. */
   private static final TimeDuration FLUSH_TIMEOUT =
-      TimeDuration.valueOf(RatisSettings.REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+      TimeDuration.valueOf(RpcTimeouts.REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
   private final RaftServer.Division replica;
   private final DurableAppendAcks acks;

@@ -1,10 +1,5 @@
 package io.flotilla.node.raft.transport;
 
-import io.flotilla.node.raft.NewMembers;
-import io.flotilla.node.raft.RaftHost;
-import io.flotilla.node.raft.RatisSettings;
-import io.flotilla.node.raft.RatisStateMachine;
-import io.flotilla.node.raft.Replica;
 import io.flotilla.node.raft.transport.DeferredFollowers.Decision;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.ids.NodeId;
@@ -106,7 +101,7 @@ public final class LinkedAppender extends LogAppenderBase {
   private final NodeId node;
   private final RaftLinks links;
   private final RetryPolicy retryPolicy;
-  private final Replica replica;
+  private final AppenderOwner owner;
   private final DeferredFollowers deferredFollowers;
 
   private final ReentrantLock buildLock = new ReentrantLock();
@@ -133,8 +128,8 @@ public final class LinkedAppender extends LogAppenderBase {
     super(server, leader, follower);
     this.node = new NodeId(follower.getId().toString());
     this.links = links;
-    this.replica = ((RatisStateMachine) server.getStateMachine()).replica();
-    this.deferredFollowers = replica.deferredFollowers();
+    this.owner = (AppenderOwner) server.getStateMachine();
+    this.deferredFollowers = owner.deferredFollowers();
     RaftProperties properties = server.getRaftServer().getProperties();
     this.retryPolicy =
         RetryPolicy.parse(
@@ -350,7 +345,7 @@ public final class LinkedAppender extends LogAppenderBase {
     getFollower().updateLastRpcSendTime(sent.heartbeat);
     var unused =
         links
-            .call(node, Subject.APPEND, body, RatisSettings.REQUEST_TIMEOUT)
+            .call(node, Subject.APPEND, body, RpcTimeouts.REQUEST_TIMEOUT)
             .handle((response, failure) -> {
               if (failure == null) {
                 onResponse(sent, response);
@@ -488,11 +483,11 @@ public final class LinkedAppender extends LogAppenderBase {
 
   @Override
   public void run() throws InterruptedException, IOException {
-    replica.appenderStarted(node, this);
+    owner.appenderStarted(node, this);
     try {
       serve();
     } finally {
-      replica.appenderStopped(node, this);
+      owner.appenderStopped(node, this);
     }
   }
 
@@ -626,7 +621,7 @@ public final class LinkedAppender extends LogAppenderBase {
         return sendChunkOnce(chunk);
       } catch (ExecutionException e) {
         if (first
-            || links.isRejection(RaftHost.rootOf(e))
+            || links.isRejection(Causes.rootOf(e))
             || System.nanoTime() - startNanos > CHUNK_RETRY_TIMEOUT.toNanos()) {
           throw e;
         }
@@ -649,7 +644,7 @@ public final class LinkedAppender extends LogAppenderBase {
           RaftLogIOException {
     getFollower().updateLastRpcSendTime(false);
     CompletableFuture<byte[]> response =
-        links.call(node, Subject.SNAPSHOT, new MessageBody(chunk), RatisSettings.INSTALL_TIMEOUT);
+        links.call(node, Subject.SNAPSHOT, new MessageBody(chunk), RpcTimeouts.INSTALL_TIMEOUT);
     while (isRunning()) {
       try {
         return InstallSnapshotReplyProto.parseFrom(

@@ -1,8 +1,6 @@
 package io.flotilla.node.raft.transport;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.raft.RaftHost;
-import io.flotilla.node.raft.RatisSettings;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.RejoinFence;
 import io.flotilla.node.raft.storage.VoteDiskReserve;
@@ -338,10 +336,10 @@ public final class LinkedServerRpc implements RaftServerRpc {
     NodeId to = new NodeId(header.getReplyId().toStringUtf8());
     try {
       return parser.parseFrom(
-          links.call(to, subject, new MessageBody(request), RatisSettings.REQUEST_TIMEOUT).get());
+          links.call(to, subject, new MessageBody(request), RpcTimeouts.REQUEST_TIMEOUT).get());
     } catch (ExecutionException e) {
       throw new IOException(
-          subject + " to node " + to.brief() + ": " + RaftHost.rootOf(e).getMessage(), e);
+          subject + " to node " + to.brief() + ": " + Causes.rootOf(e).getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException(subject + " to node " + to.brief() + " was interrupted");

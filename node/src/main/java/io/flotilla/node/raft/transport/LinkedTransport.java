@@ -1,6 +1,5 @@
 package io.flotilla.node.raft.transport;
 
-import io.flotilla.node.raft.NewMembers;
 import java.net.InetSocketAddress;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.rpc.RpcFactory;

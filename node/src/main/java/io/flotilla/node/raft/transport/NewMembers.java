@@ -1,4 +1,4 @@
-package io.flotilla.node.raft;
+package io.flotilla.node.raft.transport;
 
 import java.util.HashMap;
 import java.util.HashSet;
@@ -47,11 +47,11 @@ public final class NewMembers {
   private @Nullable LeaderState leader;
 
   /** Every transport must call this when it creates an appender for a follower. */
-  public static void onAppenderCreated(
+  static void onAppenderCreated(
       RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
-    if (division.getStateMachine() instanceof RatisStateMachine machine) {
+    if (division.getStateMachine() instanceof AppenderOwner owner) {
       boolean isMember = isMember(division.getRaftConf(), follower);
-      machine.replica().newMembers().add(leader, follower, isMember);
+      owner.newMembers().add(leader, follower, isMember);
     }
   }
 
@@ -71,7 +71,7 @@ public final class NewMembers {
   }
 
   /** Makes Ratis check whether the bootstrapping members have caught up or are unreachable. */
-  void recheck(RaftServer.Division d) {
+  public void recheck(RaftServer.Division d) {
     LeaderState now;
     Optional<FollowerInfo> bootstrapping;
     synchronized (this) {
@@ -85,7 +85,7 @@ public final class NewMembers {
   }
 
   /** Whether the leader is bootstrapping members that it does not count yet. */
-  synchronized boolean hasBootstrapping(RaftServer.Division d) {
+  public synchronized boolean hasBootstrapping(RaftServer.Division d) {
     return bootstrapping(d).isPresent();
   }
 
@@ -100,14 +100,14 @@ public final class NewMembers {
   }
 
   /** The followers for which the leader has an appender. */
-  static Set<RaftPeerId> appenderTargets(RaftServer.Division d) {
+  public static Set<RaftPeerId> appenderTargets(RaftServer.Division d) {
     return d.getInfo().getRoleInfoProto().getLeaderInfo().getFollowerInfoList().stream()
         .map(follower -> RaftPeerId.valueOf(follower.getId().getId()))
         .collect(Collectors.toSet());
   }
 
   /** Whether this leader cannot add members safely. Call only while no member is bootstrapping. */
-  boolean needFreshLeader(RaftServer.Division d) {
+  public boolean needFreshLeader(RaftServer.Division d) {
     RaftConfiguration members = d.getRaftConf();
     return treatsMembersAsNew(members)
         || appenderTargets(d).stream().anyMatch(id -> !isMember(members, id));
@@ -122,7 +122,7 @@ public final class NewMembers {
   }
 
   /** Whether a follower is not a member yet. */
-  public static boolean isBootstrapping(RaftServer.Division d, FollowerInfo follower) {
+  static boolean isBootstrapping(RaftServer.Division d, FollowerInfo follower) {
     return !isMember(d.getRaftConf(), follower);
   }
 

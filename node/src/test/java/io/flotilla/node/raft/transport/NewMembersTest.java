@@ -1,4 +1,4 @@
-package io.flotilla.node.raft;
+package io.flotilla.node.raft.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,0 +1,22 @@
+package io.flotilla.node.raft.transport;
+
+import io.flotilla.statemachine.ids.NodeId;
+
+/**
+ * The replica whose log an appender sends, as the transport sees it. The replica's Ratis state
+ * machine implements this, because an appender can reach no other Flotilla object through its
+ * division. Called on Ratis's threads.
+ */
+public interface AppenderOwner {
+  /** The members that this replica bootstraps while it leads. */
+  NewMembers newMembers();
+
+  /** The followers whose entries this replica defers while it leads. */
+  DeferredFollowers deferredFollowers();
+
+  /** Called on the appender's thread when that thread starts. */
+  void appenderStarted(NodeId follower, LinkedAppender appender);
+
+  /** Called on the appender's thread when that thread ends, for any reason. */
+  void appenderStopped(NodeId follower, LinkedAppender appender);
+}
