@@ -202,7 +202,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         out,
         () -> {
           ClusterContext cluster = cluster();
-          return nodeRpc.statuses(cluster, request.getLocalOnly()).cluster(nodeRpc.self());
+          return ClusterStatuses.query(nodeRpc, cluster, request.getLocalOnly()).cluster(nodeRpc.self());
         });
   }
 
@@ -213,7 +213,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         out,
         () ->
             ListNodesResponse.newBuilder()
-                .addAllNodes(nodeRpc.statuses(cluster(), request.getLocalOnly()).nodes())
+                .addAllNodes(ClusterStatuses.query(nodeRpc, cluster(), request.getLocalOnly()).nodes())
                 .build());
   }
 
@@ -226,7 +226,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
           ClusterContext cluster = cluster();
           List<Shard> shards = DisplayNames.shards(cluster.state().get(), request.getShardsList());
           return ListShardsResponse.newBuilder()
-              .addAllShards(nodeRpc.statuses(cluster, request.getLocalOnly()).shards(shards))
+              .addAllShards(ClusterStatuses.query(nodeRpc, cluster, request.getLocalOnly()).shards(shards))
               .build();
         });
   }
@@ -348,7 +348,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private UpgradeFinalizer upgrade(ClusterContext cluster) {
     return new UpgradeFinalizer(
-        () -> nodeRpc.statuses(cluster, false).cluster(nodeRpc.self()), cluster::change);
+        () -> ClusterStatuses.query(nodeRpc, cluster, false).cluster(nodeRpc.self()), cluster::change);
   }
 
   // Nodes

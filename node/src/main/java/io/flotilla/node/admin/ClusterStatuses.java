@@ -3,7 +3,9 @@ package io.flotilla.node.admin;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterViewBuilder;
+import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.GroupStatus;
@@ -28,10 +30,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the cluster status from the metadata and the nodes' status responses. Has no side
- * effects.
+ * Computes the cluster status from the metadata and the nodes' status responses. Only {@link
+ * #query} has side effects.
  */
-public final class ClusterStatuses {
+final class ClusterStatuses {
   /** How long a leader's entries may be pending without a commit; a normal election takes less. */
   private static final long COMMIT_STALL_MILLIS_MAX = 5_000;
 
@@ -47,7 +49,7 @@ public final class ClusterStatuses {
    * @param responses responses by node id; nodes that did not respond are absent
    * @param localOnly whether only one node was queried, so that a missing response means nothing
    */
-  public ClusterStatuses(
+  ClusterStatuses(
       MetadataState state,
       GroupId metadataGroup,
       Map<String, LocalStatusResponse> responses,
@@ -58,6 +60,15 @@ public final class ClusterStatuses {
     this.metadataGroup = metadataGroup;
     this.responses = responses;
     this.hints = hints;
+  }
+
+  /** Queries all nodes, or only this one, for their status. */
+  static ClusterStatuses query(NodeRpcClient nodeRpc, ClusterContext cluster, boolean localOnly)
+      throws InterruptedException {
+    MetadataState state = cluster.state().get();
+    Map<String, LocalStatusResponse> responses = nodeRpc.localStatuses(state, localOnly);
+    return new ClusterStatuses(
+        state, cluster.metadataGroup(), responses, cluster.hints()::leader, localOnly);
   }
 
   ClusterStatus cluster(String responderId) {
@@ -303,21 +314,8 @@ public final class ClusterStatuses {
   }
 
   /** Returns the leader with the highest term among the responses and the local hint. */
-  public @Nullable LeaderHint leader(GroupId group) {
-    LeaderHint best = hints.apply(group);
-    for (LocalStatusResponse response : responses.values()) {
-      for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
-        boolean known =
-            replica.getGroupId().equals(group.toString()) && !replica.getLeaderId().isEmpty();
-        if (known && (best == null || replica.getLeaderTerm() > best.term())) {
-          best =
-              new LeaderHint(
-                  replica.getLeaderTerm(),
-                  new io.flotilla.statemachine.ids.NodeId(replica.getLeaderId()));
-        }
-      }
-    }
-    return best;
+  @Nullable LeaderHint leader(GroupId group) {
+    return NodeRpcClient.latestLeader(group, hints.apply(group), responses.values());
   }
 
   /** Whether the leader responded or, if it was not queried, whether a leader is known. */

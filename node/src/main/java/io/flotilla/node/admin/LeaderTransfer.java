@@ -103,7 +103,7 @@ final class LeaderTransfer {
         throw preferenceChanged ? afterPreference(e, DisplayNames.nodeName(state, to)) : e;
       }
     }
-    LeaderHint now = nodeRpc.statuses(cluster, false).leader(group);
+    LeaderHint now = ClusterStatuses.query(nodeRpc, cluster, false).leader(group);
     return TransferLeaderResponse.newBuilder()
         .setFromNodeId(from)
         .setFromNodeName(DisplayNames.nodeName(state, from))

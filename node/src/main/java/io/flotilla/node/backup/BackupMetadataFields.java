@@ -2,7 +2,6 @@ package io.flotilla.node.backup;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.node.rdbimport.ClusterStateImporter;
-import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.PutUser;

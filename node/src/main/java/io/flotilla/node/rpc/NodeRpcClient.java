@@ -1,6 +1,5 @@
 package io.flotilla.node.rpc;
 
-import io.flotilla.node.admin.ClusterStatuses;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
@@ -12,8 +11,10 @@ import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.statemachine.ids.NodeId;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +24,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,9 +52,9 @@ public final class NodeRpcClient {
     return node.identity().getNodeId();
   }
 
-  public ClusterStatuses statuses(ClusterContext cluster, boolean localOnly)
+  /** Returns the statuses of all nodes that respond, or only this node's, by node id. */
+  public Map<String, LocalStatusResponse> localStatuses(MetadataState state, boolean localOnly)
       throws InterruptedException {
-    MetadataState state = cluster.state().get();
     Map<String, LocalStatusResponse> responses = new LinkedHashMap<>();
     if (localOnly) {
       responses.put(self(), node.status());
@@ -68,19 +70,38 @@ public final class NodeRpcClient {
       // node.
       responses.entrySet().removeIf(e -> !e.getValue().getNode().getNodeId().equals(e.getKey()));
     }
-    return new ClusterStatuses(
-        state, cluster.metadataGroup(), responses, cluster.hints()::leader, localOnly);
+    return responses;
   }
 
   /** Returns the group's leader. Queries all nodes because a hint may be stale. */
   public LeaderHint leader(ClusterContext cluster, GroupId group) throws InterruptedException {
-    LeaderHint leader = statuses(cluster, false).leader(group);
+    Map<String, LocalStatusResponse> responses = localStatuses(cluster.state().get(), false);
+    LeaderHint leader = latestLeader(group, cluster.hints().leader(group), responses.values());
     if (leader == null
         || DisplayNames.maybeNode(cluster.state().get(), leader.node().hex()) == null) {
       throw new AdminException(
           Kind.UNAVAILABLE, "no-leader", "group " + group + " has no known leader");
     }
     return leader;
+  }
+
+  /** Returns the leader with the highest term among the hint and the nodes' responses. */
+  public static @Nullable LeaderHint latestLeader(
+      GroupId group, @Nullable LeaderHint hint, Collection<LocalStatusResponse> responses) {
+    LeaderHint best = hint;
+    for (LocalStatusResponse response : responses) {
+      for (LocalStatusResponse.LocalReplica replica : response.getReplicasList()) {
+        boolean known =
+            replica.getGroupId().equals(group.toString()) && !replica.getLeaderId().isEmpty();
+        if (known && (best == null || replica.getLeaderTerm() > best.term())) {
+          best =
+              new LeaderHint(
+                  replica.getLeaderTerm(),
+                  new NodeId(replica.getLeaderId()));
+        }
+      }
+    }
+    return best;
   }
 
   /** Calls these nodes in parallel and omits those that fail. */

@@ -2,7 +2,6 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.metadata.ClusterView.Shard;
-import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
