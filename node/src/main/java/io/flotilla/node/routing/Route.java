@@ -17,15 +17,6 @@ public sealed interface Route {
   /** Permanent redirect to the node at this endpoint: {@code MOVED}. */
   record Moved(int slot, Endpoint to) implements Route {}
 
-  /** One-time redirect to the node at this endpoint: {@code ASK}. */
-  record Ask(int slot, Endpoint to) implements Route {}
-
-  /** Unavailable until the slot's migration finishes: {@code TRYAGAIN}. */
-  record TryAgain() implements Route {}
-
-  /** Not routable, because the keys belong to more than one slot. */
-  record CrossSlot() implements Route {}
-
   /** Currently unavailable. */
   record Down(Reason reason) implements Route {}
 

@@ -23,8 +23,6 @@ final class ErrorReplies {
   static final Reply.Error NOT_SERVED = new Reply.Error("CLUSTERDOWN Hash slot not served");
   static final Reply.Error CROSS_SLOT =
       new Reply.Error("CROSSSLOT Keys in request don't hash to the same slot");
-  static final Reply.Error TRY_AGAIN =
-      new Reply.Error("TRYAGAIN Multiple keys request during rehashing of slot");
   static final Reply.Error NOT_AUTHENTICATED = new Reply.Error("NOAUTH Authentication required.");
   static final Reply.Error NOT_IN_MULTI =
       new Reply.Error("ERR Command not allowed inside a transaction");
@@ -57,10 +55,7 @@ final class ErrorReplies {
   static Reply.Error of(Route route) {
     return switch (route) {
       case Route.Local local -> CLUSTER_DOWN; // it was rejected here, and no other node is known
-      case Route.Moved moved -> redirect("MOVED", moved.slot(), moved.to());
-      case Route.Ask ask -> redirect("ASK", ask.slot(), ask.to());
-      case Route.TryAgain again -> TRY_AGAIN;
-      case Route.CrossSlot crossSlot -> CROSS_SLOT;
+      case Route.Moved moved -> redirect(moved.slot(), moved.to());
       case Route.Down down ->
           switch (down.reason()) {
             case NO_VIEW, NO_LEADER -> CLUSTER_DOWN;
@@ -69,8 +64,8 @@ final class ErrorReplies {
     };
   }
 
-  private static Reply.Error redirect(String code, int slot, Endpoint to) {
-    return new Reply.Error(code + " " + slot + " " + to.host() + ":" + to.port());
+  private static Reply.Error redirect(int slot, Endpoint to) {
+    return new Reply.Error("MOVED " + slot + " " + to.host() + ":" + to.port());
   }
 
   /** The reply for a failure that cannot be redirected to another node. */

@@ -166,9 +166,6 @@ final class ParkedRequests {
           local.shard().id().equals(request.shard.id()) || !request.watches()
               ? null
               : Reply.NIL_ARRAY;
-      case Route.Ask ask -> ErrorReplies.of(route);
-      case Route.TryAgain again -> ErrorReplies.of(route);
-      case Route.CrossSlot crossSlot -> ErrorReplies.of(route);
     };
   }
 
