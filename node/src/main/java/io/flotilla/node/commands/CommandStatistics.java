@@ -3,7 +3,7 @@ package io.flotilla.node.commands;
 import static io.flotilla.node.commands.InfoText.decimal;
 import static io.flotilla.node.commands.InfoText.field;
 
-import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.SessionContext;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +14,7 @@ final class CommandStatistics {
   private CommandStatistics() {}
 
   static void commandStats(SessionContext context, StringBuilder out) {
-    for (CommandRegistry.BoundCommand entry : context.registry().entries()) {
+    for (BoundCommand entry : context.registry().entries()) {
       if (entry.calls() + entry.rejectedCalls() + entry.failedCalls() > 0) {
         double each = entry.calls() == 0 ? 0 : (double) entry.micros() / entry.calls();
         field(
@@ -46,7 +46,7 @@ final class CommandStatistics {
     if (percentiles.isEmpty() || parameters.value(context, "latency-tracking").equals("no")) {
       return;
     }
-    for (CommandRegistry.BoundCommand entry : context.registry().entries()) {
+    for (BoundCommand entry : context.registry().entries()) {
       if (entry.durations().count() > 0) {
         List<String> fields = new ArrayList<>();
         for (String percent : percentiles.split(" ", -1)) {

@@ -9,7 +9,7 @@ import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.metrics.LatencyEvents.History;
 import io.flotilla.node.metrics.LatencyEvents.Sample;
-import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -145,12 +145,12 @@ final class LatencyCommands {
     for (int i = 2; i < argv.length; i++) {
       names.add(Ascii.text(argv[i]).toLowerCase(Locale.ROOT));
     }
-    List<CommandRegistry.BoundCommand> all = session.context().registry().entries();
-    Set<CommandRegistry.BoundCommand> selected =
+    List<BoundCommand> all = session.context().registry().entries();
+    Set<BoundCommand> selected =
         new LinkedHashSet<>(names.isEmpty() ? all : List.of());
     for (String name : names) {
       String container = name + "|";
-      for (CommandRegistry.BoundCommand entry : all) {
+      for (BoundCommand entry : all) {
         String full = entry.command().fullName();
         if (full.equals(name) || full.startsWith(container)) {
           selected.add(entry);
@@ -162,7 +162,7 @@ final class LatencyCommands {
     return new Reply.Map(replies);
   }
 
-  private static void addHistogram(List<Reply> replies, CommandRegistry.BoundCommand entry) {
+  private static void addHistogram(List<Reply> replies, BoundCommand entry) {
     DurationHistogram durations = entry.durations();
     List<Reply> buckets = new ArrayList<>();
     long calls = 0;

@@ -15,7 +15,7 @@ import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.raft.RaftCounters;
 import io.flotilla.node.replicas.ReplicaRegistry;
-import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.shard.ProposalCounters;
 import io.flotilla.node.tls.ClusterSecret;
@@ -107,31 +107,31 @@ final class NodeMeters implements AutoCloseable {
         clientServer.sessionContext()::clientBytes);
     leaderWaits(clientServer);
     Map<String, ToLongFunction<String>> commandGroups = new TreeMap<>();
-    for (CommandRegistry.BoundCommand entry : clientServer.sessionContext().registry().entries()) {
+    for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       commandGroups.put(entry.command().group(), f -> 0);
     }
     for (String commandGroup : commandGroups.keySet()) {
       metrics.counter(
           "flotilla.commands",
           "Commands executed, by command group.",
-          () -> sum(clientServer, commandGroup, CommandRegistry.BoundCommand::calls),
+          () -> sum(clientServer, commandGroup, BoundCommand::calls),
           "family",
           commandGroup);
       metrics.counter(
           "flotilla.commands.failed",
           "Commands that returned an error, by command group.",
-          () -> sum(clientServer, commandGroup, CommandRegistry.BoundCommand::failedCalls),
+          () -> sum(clientServer, commandGroup, BoundCommand::failedCalls),
           "family",
           commandGroup);
       metrics.counter(
           "flotilla.commands.rejected",
           "Commands rejected before execution, by command group.",
-          () -> sum(clientServer, commandGroup, CommandRegistry.BoundCommand::rejectedCalls),
+          () -> sum(clientServer, commandGroup, BoundCommand::rejectedCalls),
           "family",
           commandGroup);
     }
     Map<String, List<DurationHistogram>> durations = new TreeMap<>();
-    for (CommandRegistry.BoundCommand entry : clientServer.sessionContext().registry().entries()) {
+    for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       durations
           .computeIfAbsent(entry.command().group(), f -> new ArrayList<>())
           .add(entry.durations());
@@ -164,9 +164,9 @@ final class NodeMeters implements AutoCloseable {
   private static long sum(
       ClientServer clientServer,
       String commandGroup,
-      ToLongFunction<CommandRegistry.BoundCommand> getter) {
+      ToLongFunction<BoundCommand> getter) {
     long sum = 0;
-    for (CommandRegistry.BoundCommand entry : clientServer.sessionContext().registry().entries()) {
+    for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       Command command = entry.command();
       sum += command.group().equals(commandGroup) ? getter.applyAsLong(entry) : 0;
     }

@@ -1,7 +1,6 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.routing.Route;
-import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;

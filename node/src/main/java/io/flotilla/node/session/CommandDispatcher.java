@@ -3,7 +3,6 @@ package io.flotilla.node.session;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.WaitReasons.Reason;

@@ -1,6 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Integers;
 

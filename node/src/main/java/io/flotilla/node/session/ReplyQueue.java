@@ -2,7 +2,6 @@ package io.flotilla.node.session;
 
 import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.resp.Connection;
-import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.reply.Reply;

@@ -1,6 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;

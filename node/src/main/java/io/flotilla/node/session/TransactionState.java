@@ -5,7 +5,6 @@ import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.CommandRegistry.BoundCommand;
 import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.statemachine.acl.Denial;

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.config.DebugAccess;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.MetadataUnavailableException;
-import io.flotilla.node.session.CommandRegistry;
+import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
@@ -775,7 +775,7 @@ class NodeCommandsTest {
   @Test
   void everyNodeCommandCanBeCalledSafely() {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES)));
-    for (CommandRegistry.BoundCommand entry : node.context.registry().entries()) {
+    for (BoundCommand entry : node.context.registry().entries()) {
       String name = entry.command().fullName().replace('|', ' ');
       int nameTokens = name.split(" ", -1).length;
       int arity = Math.abs(entry.command().arity());

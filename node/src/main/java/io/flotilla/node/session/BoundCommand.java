@@ -1,0 +1,202 @@
+package io.flotilla.node.session;
+
+import io.flotilla.node.metrics.DurationHistogram;
+import io.flotilla.node.session.CommandRunner.Ordering;
+import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.command.CommandFlag;
+import java.util.Set;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+
+/** A command with its dispatch attributes and statistics. */
+public final class BoundCommand {
+  /** Commands that run immediately even after MULTI, as in {@code processCommand}. */
+  private static final Set<String> NEVER_QUEUED =
+      Set.of("exec", "discard", "multi", "watch", "quit", "reset");
+
+  /**
+   * Commands that count as writes, as for CLIENT PAUSE WRITE, although COMMAND shows no such flag.
+   */
+  private static final Set<String> PUBLISHING = Set.of("publish", "spublish");
+
+  private final Command command;
+  private final @Nullable CommandRunner runner;
+  private final Target target;
+  private final Ordering ordering;
+  private final int onlyKeyIndex;
+  private final boolean noAuth;
+  private final boolean noMulti;
+  private final boolean denyOom;
+  private final boolean changes;
+  private final boolean monitored;
+  private final boolean isClientReply;
+  private final boolean exec;
+  private final boolean watch;
+  private final boolean queued;
+  private final boolean shardCommand;
+  private final DurationHistogram durations = new DurationHistogram();
+  private final LongAdder nestedCalls = new LongAdder();
+  private final LongAdder rejected = new LongAdder();
+  private final LongAdder failed = new LongAdder();
+
+  BoundCommand(Command command, @Nullable CommandRunner runner) {
+    this.command = command;
+    this.runner = runner;
+    this.target = runner == null ? Target.NODE : runner.target();
+    this.ordering = runner == null ? Ordering.IMMEDIATE : runner.ordering();
+    this.onlyKeyIndex = command.singleKeyIndex();
+    this.noAuth = command.has(CommandFlag.NO_AUTH);
+    this.noMulti = command.has(CommandFlag.NO_MULTI);
+    this.denyOom = command.has(CommandFlag.DENYOOM) || command.runsScriptThatWrites();
+    this.changes =
+        command.has(CommandFlag.WRITE)
+            || command.has(CommandFlag.MAY_REPLICATE)
+            || command.writes()
+            || PUBLISHING.contains(command.fullName());
+    this.isClientReply = command.fullName().equals("client|reply");
+    this.exec = command.fullName().equals("exec");
+    this.watch = command.fullName().equals("watch");
+    this.queued = !NEVER_QUEUED.contains(command.fullName());
+    this.shardCommand =
+        command.body() instanceof Body.Write || command.body() instanceof Body.Read;
+    // Redis skips a script here only to show it earlier, ahead of the commands it calls.
+    this.monitored =
+        command.runsScript()
+            || (!command.has(CommandFlag.SKIP_MONITOR) && !command.has(CommandFlag.ADMIN));
+  }
+
+  /** The command. */
+  public Command command() {
+    return command;
+  }
+
+  /** How often it ran. */
+  public long calls() {
+    return durations.count() + nestedCalls.sum();
+  }
+
+  /** Total time from arrival to reply, in microseconds: the latency seen by clients. */
+  public long micros() {
+    return durations.sumNanos() / 1000;
+  }
+
+  /**
+   * Latency of each call, from arrival to reply. Excludes calls inside a transaction or script,
+   * because the client waits for the whole.
+   */
+  public DurationHistogram durations() {
+    return durations;
+  }
+
+  /** How often it was rejected before it ran. */
+  public long rejectedCalls() {
+    return rejected.sum();
+  }
+
+  /** How often it ran and returned an error. */
+  public long failedCalls() {
+    return failed.sum();
+  }
+
+  /** Its runner. */
+  CommandRunner runner() {
+    if (runner == null) {
+      throw new IllegalStateException(
+          command.fullName() + " is a container command and has no runner");
+    }
+    return runner;
+  }
+
+  Target target() {
+    return target;
+  }
+
+  Ordering ordering() {
+    return ordering;
+  }
+
+  /** Whether a shard's state machine executes it. */
+  boolean isShardCommand() {
+    return shardCommand;
+  }
+
+  /** Whether it covers all keys that this node leads, or those in one slot. */
+  boolean coversShards() {
+    return target == Target.SHARDS || target == Target.SLOT;
+  }
+
+  /** Whether a replica may serve it to clients that allow replica reads. */
+  boolean readsReplicas() {
+    return (target == Target.KEYS || target == Target.SLOT) && !changes;
+  }
+
+  boolean isExec() {
+    return exec;
+  }
+
+  boolean isWatch() {
+    return watch;
+  }
+
+  /** Whether MULTI queues it. */
+  boolean isQueued() {
+    return queued;
+  }
+
+  int onlyKeyIndex() {
+    return onlyKeyIndex;
+  }
+
+  boolean noAuth() {
+    return noAuth;
+  }
+
+  boolean noMulti() {
+    return noMulti;
+  }
+
+  boolean denyOom() {
+    return denyOom;
+  }
+
+  boolean changes() {
+    return changes;
+  }
+
+  boolean monitored() {
+    return monitored;
+  }
+
+  /** Whether it is CLIENT REPLY, which also controls its own reply. */
+  boolean isClientReply() {
+    return isClientReply;
+  }
+
+  void recordCall(long tookNanos, boolean error) {
+    durations.record(tookNanos);
+    if (error) {
+      failed.increment();
+    }
+  }
+
+  /** Records a call inside a transaction or script. */
+  void recordNestedCall(boolean error) {
+    nestedCalls.increment();
+    if (error) {
+      failed.increment();
+    }
+  }
+
+  void recordRejection() {
+    rejected.increment();
+  }
+
+  void reset() {
+    durations.reset();
+    nestedCalls.reset();
+    rejected.reset();
+    failed.reset();
+  }
+}
