@@ -20,22 +20,27 @@ launcher_build() {
   fi
 }
 
-# test_classpath ROOT MODULE: prints the class path of the module's tests, and compiles them first if a source is newer.
-test_classpath() {
+# module_classpath ROOT MODULE main|test: prints the class path of the module's main or test classes, and compiles them first if a
+# source is newer.
+module_classpath() {
   local target="$1/$2/target"
-  local file="$target/tests.classpath" started="$target/tests.started"
-  local sources=("$1/pom.xml" "$1/$2/pom.xml" "$1/$2/src" "$1/proto/src/main" "$1/chaos-tests/test-support/src/main")
+  local file="$target/$3.classpath" started="$target/$3.started" log="$target/$3.log"
+  local phase=compile scope=runtime classes="$target/classes" own="$1/$2/src/main"
+  if [ "$3" = test ]; then
+    phase=test-compile scope=test classes="$target/test-classes:$classes" own="$1/$2/src"
+  fi
+  local sources=("$1/pom.xml" "$1/$2/pom.xml" "$own" "$1/proto/src/main" "$1/chaos-tests/test-support/src/main")
   if [ ! -s "$file" ] || [ -n "$(find "${sources[@]}" -newer "$file" -print -quit)" ]; then
-    echo "flotilla: compiling the tests of $2 …" >&2
+    echo "flotilla: compiling the $3 classes of $2 …" >&2
     mkdir -p "$target" && : >"$started" || return 1
-    "$1/mvnw" -q -B -f "$1/pom.xml" -pl "$2" -am test-compile dependency:build-classpath \
-      -Dmdep.outputFile=target/tests.classpath -Dmdep.includeScope=test >"$target/tests.log" 2>&1 </dev/null || {
-      cat "$target/tests.log" >&2
+    "$1/mvnw" -q -B -f "$1/pom.xml" -pl "$2" -am "$phase" dependency:build-classpath \
+      -Dmdep.outputFile="target/$3.classpath" -DincludeScope="$scope" >"$log" 2>&1 </dev/null || {
+      cat "$log" >&2
       rm -f "$file"
       return 1
     }
     # Maven does not rewrite an unchanged file. A source that was edited during the build stays newer.
     touch -r "$started" "$file"
   fi
-  printf '%s\n' "$target/test-classes:$target/classes:$(<"$file")"
+  printf '%s\n' "$classes:$(<"$file")"
 }

@@ -1,7 +1,6 @@
 /**
- * Black-box testing of clusters. The main sources contain histories and their checkers, which are
- * independent of Flotilla. Clusters, clients and faults are in the test sources and access a
- * cluster only through its ports.
+ * Black-box testing of clusters. The main sources contain the harness that {@code bin/chaos} runs:
+ * clusters, workloads, faults, histories and checkers. They never import the code under test.
  */
 @NullMarked
 package io.flotilla.chaos;

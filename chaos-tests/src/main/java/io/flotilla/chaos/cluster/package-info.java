@@ -1,4 +1,4 @@
-/** Clusters of real node processes, started through the same launcher that users run. */
+/** Clusters of real nodes, as processes or containers, and the networks and disks they use. */
 @NullMarked
 package io.flotilla.chaos.cluster;
 

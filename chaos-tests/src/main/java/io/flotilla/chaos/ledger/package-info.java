@@ -1,4 +1,7 @@
-/** A load generator that records every acknowledged write, and the check that none is lost. */
+/**
+ * A client that routes commands by slot and classifies their outcomes. The test sources add a load
+ * generator that records every acknowledged write, and the check that none is lost.
+ */
 @NullMarked
 package io.flotilla.chaos.ledger;
 
