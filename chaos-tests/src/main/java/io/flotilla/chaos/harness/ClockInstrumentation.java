@@ -26,19 +26,19 @@ final class ClockInstrumentation {
             CLOCKS,
             "new Clocks(System::nanoTime, System::currentTimeMillis);",
             """
-            new Clocks(System::nanoTime, Clocks::setFromOutside);
+            new Clocks(System::nanoTime, Clocks::offsetWallMillis);
 
-              private static volatile long aheadMillis;
+              private static volatile long offsetMillis;
 
-              private static long setFromOutside() {
-                return System.currentTimeMillis() + aheadMillis;
+              private static long offsetWallMillis() {
+                return System.currentTimeMillis() + offsetMillis;
               }
 
-              private static void look(java.nio.file.Path file) {
+              private static void readOffset(java.nio.file.Path file) {
                 try {
-                  aheadMillis = Long.parseLong(java.nio.file.Files.readString(file).strip());
+                  offsetMillis = Long.parseLong(java.nio.file.Files.readString(file).strip());
                 } catch (java.io.IOException | NumberFormatException e) {
-                  return; // It stays as it was.
+                  return; // Keep the previous offset.
                 }
               }
 
@@ -46,10 +46,10 @@ final class ClockInstrumentation {
                 String name = System.getenv("%s");
                 if (name != null) {
                   java.nio.file.Path file = java.nio.file.Path.of(name);
-                  look(file);
+                  readOffset(file);
                   Thread.ofPlatform().daemon().start(() -> {
                     while (true) {
-                      look(file);
+                      readOffset(file);
                       java.util.concurrent.locks.LockSupport.parkNanos(20_000_000);
                     }
                   });

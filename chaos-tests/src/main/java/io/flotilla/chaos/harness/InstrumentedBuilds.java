@@ -88,13 +88,13 @@ try {
   private static SeededFault.Edit stalledTruncation() {
     return new SeededFault.Edit(
         PowerLossInstrumentation.LOG_FILE,
-        "    changing().truncate(bytes);",
+        "    invalidateSize().truncate(bytes);",
         """
         String held = System.getenv("%s");
         while (held != null && java.nio.file.Files.exists(java.nio.file.Path.of(held))) {
           java.util.concurrent.locks.LockSupport.parkNanos(5_000_000);
         }
-        changing().truncate(bytes);
+        invalidateSize().truncate(bytes);
         """
             .formatted(NodeProcesses.STALLED_DISK));
   }

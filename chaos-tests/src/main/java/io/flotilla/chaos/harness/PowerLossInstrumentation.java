@@ -28,9 +28,9 @@ final class PowerLossInstrumentation {
             "new LogFile(FileChannel.open(file.toPath(), options)).recorded(file.toPath())"),
         new SeededFault.Edit(
             LOG_FILE,
-            "  private long unforcedBytes;",
+            "  private long unsyncedBytes;",
             """
-            private long unforcedBytes;
+            private long unsyncedBytes;
             private static final java.io.File POWER_SWITCH = new java.io.File(System.getenv("%s"));
             private MappedByteBuffer record;
 

@@ -70,7 +70,7 @@ record SeededFault(
             "a SET is acknowledged when its entry is submitted to the log",
             List.of(
                 new Edit(
-                    NODE + "proposal/ShardProposer.java",
+                    NODE + "shard/ShardProposer.java",
                     """
                               log.propose(batch);
                             }
@@ -84,10 +84,10 @@ record SeededFault(
                                           item instanceof io.flotilla.statemachine.log.BatchItem.Single one
                                               && one.argv()[0].length == 3
                                               && (one.argv()[0][0] | 32) == 's');
-                              if (onlySets && ended(batch)) {
-                                Reply[] told = new Reply[batch.count];
-                                java.util.Arrays.fill(told, Reply.OK);
-                                batch.answer(told);
+                              if (onlySets && markCompleted(batch)) {
+                                Reply[] replies = new Reply[batch.count];
+                                java.util.Arrays.fill(replies, Reply.OK);
+                                batch.complete(replies);
                               }
                             }
                           } catch (RuntimeException | Error e) {
@@ -105,13 +105,13 @@ record SeededFault(
                 + " path did",
             List.of(
                 new Edit(
-                    NODE + "proposal/ConfirmationRounds.java",
-                    "          if (question.isAnswered()) {",
-                    "          if (question.isAnswered() || point.term() >= 0) {"),
+                    NODE + "shard/readindex/ReadIndexRounds.java",
+                    "          if (check.isConfirmed()) {",
+                    "          if (check.isConfirmed() || point.term() >= 0) {"),
                 new Edit(
                     NODE + "raft/Watchdog.java",
-                    "  private void look() {",
-                    "  private void look() {\n    if (System.nanoTime() != 0) {\n      return;\n    }")),
+                    "  private void checkAll() {",
+                    "  private void checkAll() {\n    if (System.nanoTime() != 0) {\n      return;\n    }")),
             List.of("isolate"),
             List.of("pinned"),
             60,
@@ -121,21 +121,21 @@ record SeededFault(
             "a write already submitted to the log gets MOVED when leadership is lost",
             List.of(
                 new Edit(
-                    NODE + "proposal/ShardProposer.java",
+                    NODE + "shard/ShardProposer.java",
                     """
                         failWaiting(new Failure.NotLeader(log.leader()), false);
                     """,
                     """
                         failWaiting(new Failure.NotLeader(log.leader()), false);
-                        List<WriteBatch> told = new ArrayList<>();
+                        List<WriteBatch> failed = new ArrayList<>();
                         synchronized (lock) {
-                          for (WriteBatch batch : open.values()) {
-                            batch.settled = true;
-                            told.add(batch);
+                          for (WriteBatch batch : pending.values()) {
+                            batch.completed = true;
+                            failed.add(batch);
                           }
-                          open.clear();
+                          pending.clear();
                         }
-                        for (WriteBatch batch : told) {
+                        for (WriteBatch batch : failed) {
                           batch.fail(new Failure.NotLeader(log.leader()));
                         }
                     """)),
@@ -148,8 +148,8 @@ record SeededFault(
             "an unknown outcome is reported as CLUSTERDOWN, which clients retry",
             List.of(
                 new Edit(
-                    NODE + "session/Refusals.java",
-                    "Reply.error(\"TIMEOUT outcome unknown: \" + unknown.why());",
+                    NODE + "session/ErrorReplies.java",
+                    "Reply.error(\"TIMEOUT outcome unknown: \" + unknown.reason());",
                     "CLUSTER_DOWN;")),
             List.of("pause", "isolate", "halves"),
             List.of("append", "set", "counter"),
@@ -160,7 +160,7 @@ record SeededFault(
             "replicas serve reads on connections that did not send READONLY",
             List.of(
                 new Edit(
-                    NODE + "session/CommandPath.java",
+                    NODE + "session/CommandDispatcher.java",
                     "entry.readsReplicas() && client.isReadOnly());",
                     "entry.readsReplicas());")),
             List.of("isolate", "transfer"),
@@ -173,8 +173,8 @@ record SeededFault(
             List.of(
                 new Edit(
                     STATE_MACHINE + "apply/ShardMachine.java",
-                    "Math.max(state.machineTimeMillis, entry.stampMillis());",
-                    "Math.max(state.machineTimeMillis, System.currentTimeMillis());")),
+                    "Math.max(state.replicatedTimeMillis, entry.timestampMillis());",
+                    "Math.max(state.replicatedTimeMillis, System.currentTimeMillis());")),
             List.of("stutter"),
             List.of("ttl"),
             20,
@@ -184,8 +184,8 @@ record SeededFault(
             "SPOP picks a different random member on each replica",
             List.of(
                 new Edit(
-                    STATE_MACHINE + "commands/sets/RandomMembers.java",
-                    "      for (long rank : Sample.distinct(set.size(), count, context.dice())) {",
+                    STATE_MACHINE + "commands/sets/SetRandomCommands.java",
+                    "      for (long rank : RandomSample.distinct(set.size(), count, context.random())) {",
                     "      for (long rank :\n          new long[] {"
                         + "java.util.concurrent.ThreadLocalRandom.current().nextLong(set.size())}) {")),
             List.of("transfer"),
@@ -198,8 +198,8 @@ record SeededFault(
             List.of(
                 new Edit(
                     STATE_MACHINE + "snapshot/KeyCodec.java",
-                    "ValueCodec.decode(source, to.hash()), deadline, version);",
-                    "ValueCodec.decode(source, to.hash()), deadline < 0 ? deadline : Expirable.NEVER, version);")),
+                    "ValueCodec.decode(source, to.hash()), expiresAt, version);",
+                    "ValueCodec.decode(source, to.hash()), expiresAt < 0 ? expiresAt : Expirable.NEVER, version);")),
             List.of("kill", "snapshot"),
             List.of("ttl"),
             45,
@@ -210,8 +210,8 @@ record SeededFault(
             List.of(
                 new Edit(
                     STATE_MACHINE + "apply/ShardState.java",
-                    ".setMachineTimeMillis(machineTimeMillis)",
-                    ".setMachineTimeMillis(machineTimeMillis + 60_000)")),
+                    ".setMachineTimeMillis(replicatedTimeMillis)",
+                    ".setMachineTimeMillis(replicatedTimeMillis + 60_000)")),
             List.of("kill", "snapshot"),
             List.of("ttl"),
             45,
@@ -237,11 +237,11 @@ record SeededFault(
             "a log that is shorter than its recorded durable index is accepted",
             List.of(
                 new Edit(
-                    NODE + "raft/LogPreflight.java",
+                    NODE + "raft/storage/LogPreflight.java",
                     "    if (end < mark.index()) {",
                     "    if (end < -1 - mark.index()) {"),
                 new Edit(
-                    NODE + "raft/LogPreflight.java",
+                    NODE + "raft/storage/LogPreflight.java",
                     "    boolean mayBeTorn = last && s.open && next > mark.index();",
                     "    boolean mayBeTorn = last && s.open;")),
             List.of("forget"),
@@ -258,7 +258,7 @@ record SeededFault(
                 + " the disk",
             List.of(
                 new Edit(
-                    NODE + "raft/AppendAnswers.java",
+                    NODE + "raft/transport/DurableAppendAcks.java",
                     "    if (request.getEntriesCount() == 0) {",
                     "    if (request.getEntriesCount() >= 0) {")),
             List.of("still-disk"),
@@ -272,7 +272,7 @@ record SeededFault(
         new SeededFault(
             "torn-tail-refused",
             "a node rejects a log whose unsynced sectors reached the disk out of order",
-            List.of(new Edit(NODE + "raft/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
+            List.of(new Edit(NODE + "raft/storage/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
             List.of("power-loss"),
             List.of("append", "register"),
             60,
@@ -317,7 +317,7 @@ record SeededFault(
                     "state.featureLevel < 0"),
                 new Edit(
                     STATE_MACHINE + "apply/ShardMachine.java",
-                    "!(item instanceof Item.LocalRead)",
+                    "!(item instanceof BatchItem.LocalRead)",
                     "item != null")),
             List.of("clients"),
             List.of("stream"),
@@ -328,11 +328,11 @@ record SeededFault(
             "a backup pauses and snapshots the shards one at a time",
             List.of(
                 new Edit(
-                    NODE + "backup/ClusterCut.java",
-                    "      MakeCutResponse made = ",
+                    NODE + "backup/ClusterSnapshot.java",
+                    "      MakeCutResponse response = ",
                     "      nodes.hold(part.leader, part.request, NO_HOLD);"
                         + " java.util.concurrent.locks.LockSupport.parkNanos(part.shard.getNumber() * 100_000_000L);"
-                        + " nodes.hold(part.leader, part.request, HOLD); MakeCutResponse made = ")),
+                        + " nodes.hold(part.leader, part.request, MAX_HOLD); MakeCutResponse response = ")),
             List.of("transfer"),
             List.of("backup"),
             30,
@@ -341,7 +341,7 @@ record SeededFault(
             "no-slot-check",
             "a shard applies writes to a slot that it has frozen or no longer owns",
             new Edit(
-                STATE_MACHINE + "apply/Execution.java",
+                STATE_MACHINE + "apply/CommandExecutor.java",
                 "return state.ownership.owns(slot) ? OWNED : slot;",
                 "return OWNED;")),
         slotMoveFault(
@@ -366,25 +366,25 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
             "lost-tail",
             "writes made while slots are copied do not reach the destination",
             new Edit(
-                STATE_MACHINE + "apply/SlotExport.java", "if (ours == 0) {", "if (ours >= 0) {"),
+                STATE_MACHINE + "apply/SlotExport.java", "if (migratingKeys == 0) {", "if (migratingKeys >= 0) {"),
             new Edit(
                 NODE + "migration/SlotMover.java",
-                "throw new SlotExport.Broken(\"the copy differs from the slots\");",
+                "throw new SlotExport.ExportFailedException(\"the copy differs from the slots\");",
                 "")),
         new SeededFault(
             "out-of-order-apply",
             "followers apply the commands of an entry in reverse order",
             List.of(
                 new Edit(
-                    NODE + "proposal/ShardReplica.java",
+                    NODE + "shard/ShardReplica.java",
                     "          applyControl(term, index, entry);\n        }",
                     """
                       applyControl(
                           term,
                           index,
-                          entry instanceof Entry.Batch b
-                              ? new Entry.Batch(
-                                  b.id(), b.stampMillis(), b.items().reversed())
+                          entry instanceof LogEntry.Batch b
+                              ? new LogEntry.Batch(
+                                  b.id(), b.timestampMillis(), b.items().reversed())
                               : entry);
                     }\
                     """)),
