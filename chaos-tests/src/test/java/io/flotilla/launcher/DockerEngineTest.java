@@ -74,7 +74,7 @@ final class DockerEngineTest {
     stub("dockerd", "echo 'first'; echo 'operation not permitted' >&2; exit 1");
     assertThat(up().out())
         .startsWith(
-            "down: a Docker engine was started and does not answer: operation not permitted");
+            "down: a Docker engine was started but does not respond: operation not permitted");
   }
 
   @Test
@@ -127,7 +127,7 @@ final class DockerEngineTest {
     stub("docker", "[ \"$1\" = run ] && echo 'first' && echo 'operation not permitted' && exit 1");
     assertThat(base())
         .isEqualTo(
-            "down: an engine answers, and its containers cannot cut their network: operation not permitted\n");
+            "down: Docker is running, but its containers cannot change firewall rules: operation not permitted\n");
   }
 
   @Test
