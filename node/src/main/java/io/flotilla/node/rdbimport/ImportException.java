@@ -1,5 +1,8 @@
 package io.flotilla.node.rdbimport;
 
+import io.flotilla.proto.nodes.LoadOutcome;
+import io.flotilla.statemachine.bytes.Printable;
+
 /** Signals that an import cannot continue. Keys acknowledged so far remain imported. */
 public final class ImportException extends RuntimeException {
   private static final long serialVersionUID = 1L;
@@ -28,5 +31,14 @@ public final class ImportException extends RuntimeException {
   /** Returns the cause of the failure. */
   public Kind kind() {
     return kind;
+  }
+
+  /** Throws if the shard replied to a command on this key with an error. */
+  static void throwIfRejected(byte[] key, LoadOutcome outcome) {
+    if (!outcome.getError().isEmpty()) {
+      throw new ImportException(
+          Kind.KEY_REFUSED,
+          "key " + Printable.quoted(key) + " was rejected: " + outcome.getError());
+    }
   }
 }

@@ -5,25 +5,15 @@ import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_EMPTY;
 import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE;
 
-import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.rdbimport.KeyBatchLoader.Item;
 import io.flotilla.proto.admin.ImportBegin;
-import io.flotilla.proto.admin.ImportExisting;
-import io.flotilla.proto.admin.ImportLeftOut;
 import io.flotilla.proto.admin.ImportPlace;
 import io.flotilla.proto.admin.ImportProgress;
-import io.flotilla.proto.nodes.LoadOutcome;
-import io.flotilla.proto.nodes.LoadRequest;
-import io.flotilla.proto.nodes.LoadResponse;
-import io.flotilla.proto.nodes.LoadVerdict;
-import io.flotilla.proto.nodes.LoadWork;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
-import io.flotilla.statemachine.bytes.HashSlot;
-import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
-import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -31,20 +21,12 @@ import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.RdbFile;
 import java.io.IOException;
 import java.io.InputStream;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,36 +39,14 @@ import org.jspecify.annotations.Nullable;
  *                                        │        └─ all acknowledged ─▶ progress(end position)
  * </pre>
  *
- * <p><b>Small keys.</b> Each becomes one RESTORE with its absolute expiration time. Keys are
+ * <p><b>Small keys</b> ({@link KeyBatchLoader}) are
  * collected into windows of a few megabytes; while one window is in flight, the next is read. A
  * window's end position is reported only after the shards' state machines have replied for all of
  * its keys, so an import that is interrupted, here or at the caller, resumes from the last reported
  * position. Keys after that position may already have been loaded, and are loaded again.
  *
- * <p><b>Idempotence.</b> A RESTORE with an unknown outcome, for example because its leader was
- * killed, is resent to the next leader. If it had been applied, the key now exists. Existing keys
- * are therefore compared: a key with the same content and expiration time counts as loaded,
- * regardless of who wrote it, and the conflict policy applies only if it differs. With REPLACE no
- * comparison is needed.
- *
- * <p><b>Large keys</b> ({@link LargeValueSplitter}) are assembled under a temporary name in the
- * same slot, {@code flotilla:import:…}, and renamed at the end in the same log entry that sets
- * their expiration time, so clients never see a partial value. The temporary name is random for
- * each attempt, and the key expires an hour after its last chunk. Leftovers thus disappear
- * automatically, and a delayed chunk with an unknown outcome does no harm: if a chunk is not
- * idempotent, the value restarts under a new name. The last entry is
- *
- * <pre>
- *   PERSIST or PEXPIREAT name · RENAME name key          (REPLACE)
- *   PERSIST or PEXPIREAT name · RENAMENX name key · DEL name
- * </pre>
- *
- * <p>If its outcome is unknown, it is resent; "no such key" then does not show whether it was
- * applied, so the key is compared or, with REPLACE, loaded again.
- *
- * <p>The temporary key can be evicted or deleted between two chunks. The next chunk would then
- * recreate it without a TTL. So each chunk after the first ends with {@code PEXPIRE name … XX} and
- * {@code PEXPIRE name 0 NX}, which detect and delete such a key, and the value restarts.
+ * <p><b>Large keys</b> ({@link LargeKeyLoader}) are loaded one at a time, after all earlier keys
+ * have been acknowledged.
  *
  * <p><b>Corruption.</b> A corrupt file aborts the import with the offset of the error. The checksum
  * is at the end of the file, so a caller that wants to load nothing from a corrupt file must run a
@@ -110,23 +70,6 @@ public final class RdbImport {
 
   private static final int WINDOW_KEYS = 8_192;
 
-  /** Size of one RPC to a leader: a few log entries. */
-  private static final long CALL_BYTES = 512 * 1024;
-
-  private static final int CALL_KEYS = 1_024;
-
-  /** Maximum time without progress: enough for several elections and a node restart. */
-  private static final Duration STALL_TIMEOUT = Duration.ofSeconds(60);
-
-  /** Delay before a retry: a tenth of an election. */
-  private static final Duration RETRY_DELAY = Duration.ofMillis(100);
-
-  /** TTL of the temporary key of an unfinished value. */
-  private static final long TEMP_KEY_TTL_MILLIS = Duration.ofHours(1).toMillis();
-
-  /** How often a value's temporary key may disappear before the import stops. */
-  private static final int MAX_TEMP_KEY_LOSSES = 5;
-
   /** In check-only mode, progress is reported after this many bytes. */
   private static final long PROGRESS_INTERVAL_BYTES = 8 << 20;
 
@@ -135,15 +78,6 @@ public final class RdbImport {
 
   /** Values are only passed through, so any hash key works. */
   private static final SipHash ANY_HASH = new SipHash(0, 0);
-
-  /** Prefix of the temporary keys in which large values are assembled. */
-  private static final String TEMP_KEY_PREFIX = "flotilla:import:";
-
-  private static final Pattern TEMP_KEY_PATTERN =
-      Pattern.compile(TEMP_KEY_PREFIX + "[0-9a-f]{1,16}:\\{[0-9]{1,6}\\}");
-
-  private static final String BUSY = "BUSYKEY";
-  private static final String NO_SUCH_KEY = "ERR no such key";
 
   /** Receives progress reports. */
   @FunctionalInterface
@@ -155,27 +89,6 @@ public final class RdbImport {
     void progress(ImportProgress progress);
   }
 
-  /** A small key to be imported. */
-  private static final class Item {
-    final byte[] key;
-    final byte[] payload;
-    final long expiresAtMillis;
-    final String type;
-    final long elements;
-
-    Item(byte[] key, byte[] payload, long expiresAtMillis, Value value) {
-      this.key = key;
-      this.payload = payload;
-      this.expiresAtMillis = expiresAtMillis;
-      this.type = value.type().toString();
-      this.elements = value.weight();
-    }
-
-    long bytes() {
-      return key.length + payload.length + 64L;
-    }
-  }
-
   /** The keys read between two file positions. */
   private static final class Window {
     final List<Item> items = new ArrayList<>();
@@ -185,10 +98,9 @@ public final class RdbImport {
   }
 
   private final ImportBegin begin;
-  private final boolean replaces;
   private final ImportFilter filter;
-  private final ShardLeaders leaders;
-  private final Supplier<ClusterView> view;
+  private final KeyBatchLoader smallKeys;
+  private final LargeKeyLoader largeKeys;
   private final int maxCommandBytes;
   private int maxElementBytes;
   private final LongSupplier wallMillis;
@@ -226,10 +138,10 @@ public final class RdbImport {
       ExecutorService executor,
       Output output) {
     this.begin = begin;
-    this.replaces = begin.getExisting() == ImportExisting.IMPORT_EXISTING_REPLACE;
     this.filter = new ImportFilter(begin);
-    this.leaders = leaders;
-    this.view = view;
+    ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
+    this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor);
+    this.largeKeys = new LargeKeyLoader(leaders, view, conflicts, wallMillis);
     this.maxCommandBytes = maxCommandBytes;
     this.maxElementBytes = maxCommandBytes;
     this.wallMillis = wallMillis;
@@ -245,6 +157,11 @@ public final class RdbImport {
     libraries = loader;
     shared = importer;
     return this;
+  }
+
+  /** Whether the key is a temporary key in which an import assembles a large value. */
+  public static boolean isTempKey(byte[] key) {
+    return LargeKeyLoader.isTempKey(key);
   }
 
   /**
@@ -402,6 +319,16 @@ public final class RdbImport {
     }
   }
 
+  /**
+   * Repeats the position before the current key as a heartbeat: one key may take minutes, and the
+   * caller times out on a silent node.
+   */
+  private void heartbeat() {
+    if (++chunksLoaded % CHUNKS_PER_HEARTBEAT == 0) {
+      reportProgress(nextKeyPosition, false);
+    }
+  }
+
   private void reportProgress(RdbFile.Position position, boolean done) {
     reportedOffset = position.offset();
     output.progress(
@@ -462,7 +389,7 @@ public final class RdbImport {
     if (payload == null || payload.length + COMMAND_OVERHEAD_BYTES > payloadMax) {
       send(nextKeyPosition);
       awaitInFlight();
-      importLargeKey(key, value, expiresAtMillis);
+      largeKeys.load(key, value, expiresAtMillis, window.counters, this::heartbeat);
       acknowledged.add(window.counters.toProto());
       window = new Window();
       reportProgress(endPosition, false);
@@ -483,7 +410,7 @@ public final class RdbImport {
     full.end = end;
     window = new Window();
     inFlight = full;
-    result = executor.submit(() -> load(full));
+    result = executor.submit(() -> smallKeys.load(full.items, full.counters));
   }
 
   private void awaitInFlight() {
@@ -494,452 +421,8 @@ public final class RdbImport {
     }
     inFlight = null;
     result = null;
-    get(sending);
+    ImportWaits.get(sending);
     acknowledged.add(sent.counters.toProto());
     reportProgress(sent.end, false);
-  }
-
-  private static <T> T get(Future<T> future) {
-    try {
-      return future.get();
-    } catch (InterruptedException e) {
-      future.cancel(true);
-      throw interrupted();
-    } catch (ExecutionException e) {
-      if (e.getCause() instanceof ImportException known) {
-        throw known;
-      }
-      throw new IllegalStateException(e.getCause());
-    }
-  }
-
-  private static ImportException interrupted() {
-    Thread.currentThread().interrupt();
-    return new ImportException(ImportException.Kind.INTERRUPTED, "the node is shutting down");
-  }
-
-  private static void pause() {
-    try {
-      Thread.sleep(RETRY_DELAY);
-    } catch (InterruptedException e) {
-      throw interrupted();
-    }
-  }
-
-  // ---------------------------------------------------------------- small keys
-
-  /** Loads a whole window, retrying across leader changes. */
-  private void load(Window full) {
-    List<Item> remaining = full.items;
-    StallDetector stall = new StallDetector();
-    while (!remaining.isEmpty()) {
-      List<Callable<List<Item>>> tasks = new ArrayList<>();
-      List<Item> undone = new ArrayList<>();
-      byShard(remaining, undone, stall)
-          .forEach(
-              (group, items) -> tasks.add(() -> loadShardKeys(group, items, full.counters, stall)));
-      List<Future<List<Item>>> futures = tasks.stream().map(executor::submit).toList();
-      for (Future<List<Item>> future : futures) {
-        undone.addAll(get(future));
-      }
-      if (undone.size() < remaining.size()) {
-        stall.recordProgress();
-      }
-      stall.check();
-      remaining = undone;
-      if (!remaining.isEmpty()) {
-        pause();
-      }
-    }
-  }
-
-  /** Tracks the time since the last progress, and the last error. */
-  private static final class StallDetector {
-    private long since = System.nanoTime();
-    private String reason = "no leader is known";
-
-    synchronized void recordProgress() {
-      since = System.nanoTime();
-    }
-
-    synchronized void reason(String error) {
-      reason = error;
-    }
-
-    synchronized void check() {
-      if (System.nanoTime() - since > STALL_TIMEOUT.toNanos()) {
-        throw new ImportException(
-            ImportException.Kind.NO_PROGRESS,
-            "nothing was acknowledged for " + STALL_TIMEOUT.toSeconds() + " s: " + reason);
-      }
-    }
-  }
-
-  private Map<GroupId, List<Item>> byShard(
-      List<Item> items, List<Item> unowned, StallDetector stall) {
-    ClusterView now = view.get();
-    Map<GroupId, List<Item>> shards = new LinkedHashMap<>();
-    for (Item item : items) {
-      int slot = HashSlot.of(item.key);
-      ClusterView.Shard shard = now.shardOf(slot);
-      if (shard == null) {
-        stall.reason("slot " + slot + " has no owner");
-        unowned.add(item);
-      } else {
-        shards.computeIfAbsent(shard.group(), g -> new ArrayList<>()).add(item);
-      }
-    }
-    return shards;
-  }
-
-  /** Loads as many of one shard's keys as possible and returns the rest. */
-  private List<Item> loadShardKeys(
-      GroupId group, List<Item> items, ImportCounters counters, StallDetector stall) {
-    List<Item> undone = new ArrayList<>();
-    int start = 0;
-    while (start < items.size()) {
-      int end = start;
-      long bytes = 0;
-      while (end < items.size() && end - start < CALL_KEYS && bytes < CALL_BYTES) {
-        bytes += items.get(end++).bytes();
-      }
-      List<Item> part = items.subList(start, end);
-      List<Item> failed = call(group, part, counters, stall);
-      undone.addAll(failed);
-      start = end;
-      if (failed.size() == part.size()) { // no leader: skip the remaining keys for now
-        undone.addAll(items.subList(start, items.size()));
-        break;
-      }
-      stall.recordProgress();
-    }
-    return undone;
-  }
-
-  private List<Item> call(
-      GroupId group, List<Item> items, ImportCounters counters, StallDetector stall) {
-    LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
-    for (Item item : items) {
-      request.addWork(ImportBatch.of(List.<byte[][]>of(restore(item))));
-    }
-    LoadResponse response = leaders.load(group, request.build());
-    List<Item> undone = new ArrayList<>();
-    List<Item> busy = new ArrayList<>();
-    for (int i = 0; i < items.size(); i++) {
-      Item item = items.get(i);
-      LoadOutcome outcome = response.getOutcomes(i);
-      if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
-        stall.reason(outcome.getError());
-        undone.add(item);
-      } else if (outcome.getError().startsWith(BUSY)) {
-        busy.add(item);
-      } else {
-        throwIfRejected(item.key, outcome);
-        counters.loaded(item.type, item.elements);
-      }
-    }
-    if (!busy.isEmpty()) {
-      compare(group, busy, counters, undone);
-    }
-    return undone;
-  }
-
-  private byte[][] restore(Item item) {
-    List<byte[]> args = new ArrayList<>(6);
-    args.add(ImportBatch.arg("RESTORE"));
-    args.add(item.key);
-    args.add(ImportBatch.arg(item.expiresAtMillis == Expirable.NEVER ? 0 : item.expiresAtMillis));
-    args.add(item.payload);
-    if (item.expiresAtMillis != Expirable.NEVER) {
-      args.add(ImportBatch.arg("ABSTTL"));
-    }
-    if (replaces) {
-      args.add(ImportBatch.arg("REPLACE"));
-    }
-    return args.toArray(byte[][]::new);
-  }
-
-  /** Compares keys that already exist and applies the conflict policy. */
-  private void compare(GroupId group, List<Item> busy, ImportCounters counters, List<Item> undone) {
-    LoadRequest.Builder request = LoadRequest.newBuilder().setGroupId(group.toString());
-    busy.forEach(item -> request.addWork(ImportBatch.compare(item.key)));
-    LoadResponse response = leaders.load(group, request.build());
-    for (int i = 0; i < busy.size(); i++) {
-      Item item = busy.get(i);
-      LoadOutcome current = response.getOutcomes(i);
-      if (current.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE || !current.getExists()) {
-        undone.add(item); // the comparison failed or the key is gone: retry
-      } else {
-        existing(
-            item.key,
-            LocalImportExecutor.fingerprint(item.payload),
-            item.expiresAtMillis,
-            current,
-            counters);
-      }
-    }
-  }
-
-  private void existing(
-      byte[] key,
-      byte[] fingerprint,
-      long expiresAtMillis,
-      LoadOutcome current,
-      ImportCounters counters) {
-    if (current.getDeadlineMillis() == expiresAtMillis
-        && Arrays.equals(current.getFingerprint().toByteArray(), fingerprint)) {
-      counters.same();
-    } else if (begin.getExisting() == ImportExisting.IMPORT_EXISTING_SKIP) {
-      counters.existing();
-    } else {
-      throw new ImportException(
-          ImportException.Kind.KEY_EXISTS,
-          "key "
-              + Printable.quoted(key)
-              + " exists in the cluster with a different value or expiration time");
-    }
-  }
-
-  private static void throwIfRejected(byte[] key, LoadOutcome outcome) {
-    if (!outcome.getError().isEmpty()) {
-      throw new ImportException(
-          ImportException.Kind.KEY_REFUSED,
-          "key " + Printable.quoted(key) + " was rejected: " + outcome.getError());
-    }
-  }
-
-  // ---------------------------------------------------------------- large keys
-
-  /** A non-idempotent chunk has an unknown outcome, so the value must restart. */
-  private static final class OutcomeUnknown extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-  }
-
-  /** The temporary key disappeared between two chunks. */
-  private static final class TempKeyLost extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-  }
-
-  private void importLargeKey(byte[] key, Value value, long expiresAtMillis) {
-    StallDetector stall = new StallDetector();
-    if (!replaces) {
-      LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
-      if (current.getExists()) {
-        existing(key, ValueFingerprint.of(value), expiresAtMillis, current, window.counters);
-        return;
-      }
-    }
-    for (int lost = 0; lost < MAX_TEMP_KEY_LOSSES; ) {
-      byte[] tempKey = newTempKey(key);
-      boolean[] first = {true};
-      try {
-        long skipped =
-            LargeValueSplitter.write(
-                value,
-                tempKey,
-                (c, idempotent) -> {
-                  sendChunk(key, tempKey, c, first[0], idempotent, stall);
-                  first[0] = false;
-                  heartbeat();
-                });
-        if (finish(tempKey, key, value, expiresAtMillis, stall)) {
-          if (skipped > 0) {
-            window.counters.skipped(
-                ImportLeftOut.newBuilder()
-                    .setReason(IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE)
-                    .setWhat("pending entries that are no longer in their stream")
-                    .setCount(skipped)
-                    .setMissed(true)
-                    .addKeys(Printable.quoted(key))
-                    .build());
-          }
-          return;
-        }
-        lost++;
-      } catch (TempKeyLost e) {
-        if (countIfExpired(value, expiresAtMillis)) {
-          return;
-        }
-        lost++;
-      } catch (OutcomeUnknown d) {
-        stall.check();
-      }
-    }
-    throw new ImportException(
-        ImportException.Kind.KEY_REFUSED,
-        "key "
-            + Printable.quoted(key)
-            + " was evicted or deleted "
-            + MAX_TEMP_KEY_LOSSES
-            + " times while it was being loaded: check that it fits into maxmemory");
-  }
-
-  /**
-   * Repeats the position before the current key as a heartbeat: one key may take minutes, and the
-   * caller times out on a silent node.
-   */
-  private void heartbeat() {
-    if (++chunksLoaded % CHUNKS_PER_HEARTBEAT == 0) {
-      reportProgress(nextKeyPosition, false);
-    }
-  }
-
-  /** Whether the key is a temporary key in which an import assembles a large value. */
-  public static boolean isTempKey(byte[] key) {
-    return key.length > TEMP_KEY_PREFIX.length()
-        && Ascii.text(Arrays.copyOf(key, TEMP_KEY_PREFIX.length())).equals(TEMP_KEY_PREFIX)
-        && TEMP_KEY_PATTERN.matcher(Ascii.text(key)).matches();
-  }
-
-  /** Returns a temporary name in the key's slot, using a numeric hash tag. */
-  private static byte[] newTempKey(byte[] key) {
-    int slot = HashSlot.of(key);
-    long nonce = ThreadLocalRandom.current().nextLong(Long.MAX_VALUE);
-    int tag = 0;
-    while (HashSlot.of(ImportBatch.arg(tag)) != slot) {
-      tag++;
-    }
-    return ImportBatch.arg(TEMP_KEY_PREFIX + Long.toHexString(nonce) + ":{" + tag + "}");
-  }
-
-  private void sendChunk(
-      byte[] key,
-      byte[] tempKey,
-      List<byte[][]> commands,
-      boolean first,
-      boolean idempotent,
-      StallDetector stall) {
-    List<byte[][]> all = new ArrayList<>(commands);
-    byte[] pexpire = ImportBatch.arg("PEXPIRE");
-    if (first) {
-      all.add(ImportBatch.command(pexpire, tempKey, ImportBatch.arg(TEMP_KEY_TTL_MILLIS)));
-    } else {
-      all.add(
-          ImportBatch.command(
-              pexpire, tempKey, ImportBatch.arg(TEMP_KEY_TTL_MILLIS), ImportBatch.arg("XX")));
-      all.add(ImportBatch.command(pexpire, tempKey, ImportBatch.arg(0), ImportBatch.arg("NX")));
-    }
-    LoadWork work = ImportBatch.of(all);
-    while (true) {
-      LoadOutcome outcome = sendOnce(tempKey, work, stall);
-      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
-        boolean executed = outcome.getNumbersCount() == all.size();
-        if (!first && executed && outcome.getNumbers(commands.size()) == 0) {
-          throw new TempKeyLost();
-        }
-        throwIfRejected(key, outcome);
-        stall.recordProgress();
-        return;
-      }
-      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_UNKNOWN && !idempotent) {
-        throw new OutcomeUnknown();
-      }
-      stall.check();
-      pause();
-    }
-  }
-
-  /** Renames the temporary key. Returns false if it is gone and the value must restart. */
-  private boolean finish(
-      byte[] tempKey, byte[] key, Value value, long expiresAtMillis, StallDetector stall) {
-    List<byte[][]> commands = new ArrayList<>();
-    commands.add(
-        expiresAtMillis == Expirable.NEVER
-            ? ImportBatch.command(ImportBatch.arg("PERSIST"), tempKey)
-            : ImportBatch.command(
-                ImportBatch.arg("PEXPIREAT"), tempKey, ImportBatch.arg(expiresAtMillis)));
-    commands.add(
-        ImportBatch.command(ImportBatch.arg(replaces ? "RENAME" : "RENAMENX"), tempKey, key));
-    if (!replaces) {
-      commands.add(ImportBatch.command(ImportBatch.arg("DEL"), tempKey));
-    }
-    LoadWork work = ImportBatch.of(commands);
-    boolean maybeDone = false;
-    while (true) {
-      LoadOutcome outcome = sendOnce(key, work, stall);
-      if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
-        maybeDone |= outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_UNKNOWN;
-        stall.check();
-        pause();
-        continue;
-      }
-      boolean gone = outcome.getError().startsWith(NO_SUCH_KEY);
-      if (!gone) {
-        throwIfRejected(key, outcome);
-      }
-      boolean renamed = !gone && (replaces || outcome.getNumbers(1) == 1);
-      if (renamed) {
-        window.counters.loaded(value.type().toString(), value.weight());
-        window.counters.chunked();
-        return true;
-      }
-      return (gone && (replaces || !maybeDone))
-          ? countIfExpired(value, expiresAtMillis)
-          : resolveExisting(key, value, expiresAtMillis, stall);
-    }
-  }
-
-  /**
-   * Handles a missing temporary key. Returns true, and counts the key as expired, if the value has
-   * expired.
-   */
-  private boolean countIfExpired(Value value, long expiresAtMillis) {
-    long now = wallMillis.getAsLong();
-    boolean keyExpired = expiresAtMillis != Expirable.NEVER && expiresAtMillis <= now;
-    if (keyExpired || (value instanceof HashValue hash && allFieldsExpired(hash, now))) {
-      window.counters.expired();
-      return true;
-    }
-    return false;
-  }
-
-  private static boolean allFieldsExpired(HashValue hash, long now) {
-    boolean[] anyLive = {false};
-    hash.forEach((field, content) -> {
-      long until = hash.expiresAtMillis(field);
-      anyLive[0] |= until < 0 || until > now;
-    });
-    return !anyLive[0];
-  }
-
-  /** Handles a key that has been written in the meantime, possibly by this import. */
-  private boolean resolveExisting(
-      byte[] key, Value value, long expiresAtMillis, StallDetector stall) {
-    LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
-    if (!current.getExists()) {
-      return false;
-    }
-    existing(key, ValueFingerprint.of(value), expiresAtMillis, current, window.counters);
-    return true;
-  }
-
-  private LoadOutcome sendWithRetries(byte[] key, LoadWork work, StallDetector stall) {
-    while (true) {
-      LoadOutcome outcome = sendOnce(key, work, stall);
-      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
-        return outcome;
-      }
-      stall.check();
-      pause();
-    }
-  }
-
-  private LoadOutcome sendOnce(byte[] key, LoadWork work, StallDetector stall) {
-    ClusterView.Shard shard = view.get().shardOf(HashSlot.of(key));
-    if (shard == null) {
-      String reason = "slot " + HashSlot.of(key) + " has no owner";
-      stall.reason(reason);
-      return LoadOutcome.newBuilder()
-          .setVerdict(LoadVerdict.LOAD_VERDICT_NOT_DONE)
-          .setError(reason)
-          .build();
-    }
-    LoadRequest request =
-        LoadRequest.newBuilder().setGroupId(shard.group().toString()).addWork(work).build();
-    LoadOutcome outcome = leaders.load(shard.group(), request).getOutcomes(0);
-    if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
-      stall.reason(outcome.getError());
-    }
-    return outcome;
   }
 }

@@ -1,0 +1,307 @@
+package io.flotilla.node.rdbimport;
+
+import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE;
+
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.proto.admin.ImportLeftOut;
+import io.flotilla.proto.nodes.LoadOutcome;
+import io.flotilla.proto.nodes.LoadRequest;
+import io.flotilla.proto.nodes.LoadVerdict;
+import io.flotilla.proto.nodes.LoadWork;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.Printable;
+import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.expiry.Expirable;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+
+/**
+ * Loads keys that are too large for one RESTORE, in chunks from {@link LargeValueSplitter}.
+ *
+ * <p>A value is assembled under a temporary name in the same slot, {@code flotilla:import:…}, and
+ * renamed at the end in the same log entry that sets its expiration time, so clients never see a
+ * partial value. The temporary name is random for
+ * each attempt, and the key expires an hour after its last chunk. Leftovers thus disappear
+ * automatically, and a delayed chunk with an unknown outcome does no harm: if a chunk is not
+ * idempotent, the value restarts under a new name. The last entry is
+ *
+ * <pre>
+ *   PERSIST or PEXPIREAT name · RENAME name key          (REPLACE)
+ *   PERSIST or PEXPIREAT name · RENAMENX name key · DEL name
+ * </pre>
+ *
+ * <p>If its outcome is unknown, it is resent; "no such key" then does not show whether it was
+ * applied, so the key is compared or, with REPLACE, loaded again.
+ *
+ * <p>The temporary key can be evicted or deleted between two chunks. The next chunk would then
+ * recreate it without a TTL. So each chunk after the first ends with {@code PEXPIRE name … XX} and
+ * {@code PEXPIRE name 0 NX}, which detect and delete such a key, and the value restarts.
+ */
+final class LargeKeyLoader {
+  /** TTL of the temporary key of an unfinished value. */
+  private static final long TEMP_KEY_TTL_MILLIS = Duration.ofHours(1).toMillis();
+
+  /** How often a value's temporary key may disappear before the import stops. */
+  private static final int MAX_TEMP_KEY_LOSSES = 5;
+
+  /** Prefix of the temporary keys in which large values are assembled. */
+  private static final String TEMP_KEY_PREFIX = "flotilla:import:";
+
+  private static final Pattern TEMP_KEY_PATTERN =
+      Pattern.compile(TEMP_KEY_PREFIX + "[0-9a-f]{1,16}:\\{[0-9]{1,6}\\}");
+
+  private static final String NO_SUCH_KEY = "ERR no such key";
+
+  /** A non-idempotent chunk has an unknown outcome, so the value must restart. */
+  private static final class OutcomeUnknown extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+  }
+
+  /** The temporary key disappeared between two chunks. */
+  private static final class TempKeyLost extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+  }
+
+  private final ShardLeaders leaders;
+  private final Supplier<ClusterView> view;
+  private final ConflictPolicy conflicts;
+  private final LongSupplier wallMillis;
+
+  LargeKeyLoader(
+      ShardLeaders leaders,
+      Supplier<ClusterView> view,
+      ConflictPolicy conflicts,
+      LongSupplier wallMillis) {
+    this.leaders = leaders;
+    this.view = view;
+    this.conflicts = conflicts;
+    this.wallMillis = wallMillis;
+  }
+
+  /**
+   * Loads and counts one key. Blocks until it is acknowledged.
+   *
+   * @param onChunk runs on the calling thread after each acknowledged chunk
+   */
+  void load(
+      byte[] key, Value value, long expiresAtMillis, ImportCounters counters, Runnable onChunk) {
+    StallDetector stall = new StallDetector();
+    if (!conflicts.replaces()) {
+      LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
+      if (current.getExists()) {
+        conflicts.resolve(key, ValueFingerprint.of(value), expiresAtMillis, current, counters);
+        return;
+      }
+    }
+    for (int lost = 0; lost < MAX_TEMP_KEY_LOSSES; ) {
+      byte[] tempKey = newTempKey(key);
+      boolean[] first = {true};
+      try {
+        long skipped =
+            LargeValueSplitter.write(
+                value,
+                tempKey,
+                (c, idempotent) -> {
+                  sendChunk(key, tempKey, c, first[0], idempotent, stall);
+                  first[0] = false;
+                  onChunk.run();
+                });
+        if (finish(tempKey, key, value, expiresAtMillis, counters, stall)) {
+          if (skipped > 0) {
+            counters.skipped(
+                ImportLeftOut.newBuilder()
+                    .setReason(IMPORT_LEFT_OUT_REASON_UNKNOWN_HERE)
+                    .setWhat("pending entries that are no longer in their stream")
+                    .setCount(skipped)
+                    .setMissed(true)
+                    .addKeys(Printable.quoted(key))
+                    .build());
+          }
+          return;
+        }
+        lost++;
+      } catch (TempKeyLost e) {
+        if (countIfExpired(value, expiresAtMillis, counters)) {
+          return;
+        }
+        lost++;
+      } catch (OutcomeUnknown d) {
+        stall.check();
+      }
+    }
+    throw new ImportException(
+        ImportException.Kind.KEY_REFUSED,
+        "key "
+            + Printable.quoted(key)
+            + " was evicted or deleted "
+            + MAX_TEMP_KEY_LOSSES
+            + " times while it was being loaded: check that it fits into maxmemory");
+  }
+
+  /** Whether the key is a temporary key in which an import assembles a large value. */
+  static boolean isTempKey(byte[] key) {
+    return key.length > TEMP_KEY_PREFIX.length()
+        && Ascii.text(Arrays.copyOf(key, TEMP_KEY_PREFIX.length())).equals(TEMP_KEY_PREFIX)
+        && TEMP_KEY_PATTERN.matcher(Ascii.text(key)).matches();
+  }
+
+  /** Returns a temporary name in the key's slot, using a numeric hash tag. */
+  private static byte[] newTempKey(byte[] key) {
+    int slot = HashSlot.of(key);
+    long nonce = ThreadLocalRandom.current().nextLong(Long.MAX_VALUE);
+    int tag = 0;
+    while (HashSlot.of(ImportBatch.arg(tag)) != slot) {
+      tag++;
+    }
+    return ImportBatch.arg(TEMP_KEY_PREFIX + Long.toHexString(nonce) + ":{" + tag + "}");
+  }
+
+  private void sendChunk(
+      byte[] key,
+      byte[] tempKey,
+      List<byte[][]> commands,
+      boolean first,
+      boolean idempotent,
+      StallDetector stall) {
+    List<byte[][]> all = new ArrayList<>(commands);
+    byte[] pexpire = ImportBatch.arg("PEXPIRE");
+    if (first) {
+      all.add(ImportBatch.command(pexpire, tempKey, ImportBatch.arg(TEMP_KEY_TTL_MILLIS)));
+    } else {
+      all.add(
+          ImportBatch.command(
+              pexpire, tempKey, ImportBatch.arg(TEMP_KEY_TTL_MILLIS), ImportBatch.arg("XX")));
+      all.add(ImportBatch.command(pexpire, tempKey, ImportBatch.arg(0), ImportBatch.arg("NX")));
+    }
+    LoadWork work = ImportBatch.of(all);
+    while (true) {
+      LoadOutcome outcome = sendOnce(tempKey, work, stall);
+      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
+        boolean executed = outcome.getNumbersCount() == all.size();
+        if (!first && executed && outcome.getNumbers(commands.size()) == 0) {
+          throw new TempKeyLost();
+        }
+        ImportException.throwIfRejected(key, outcome);
+        stall.recordProgress();
+        return;
+      }
+      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_UNKNOWN && !idempotent) {
+        throw new OutcomeUnknown();
+      }
+      stall.check();
+      ImportWaits.pause();
+    }
+  }
+
+  /** Renames the temporary key. Returns false if it is gone and the value must restart. */
+  private boolean finish(
+      byte[] tempKey, byte[] key, Value value, long expiresAtMillis, ImportCounters counters, StallDetector stall) {
+    List<byte[][]> commands = new ArrayList<>();
+    commands.add(
+        expiresAtMillis == Expirable.NEVER
+            ? ImportBatch.command(ImportBatch.arg("PERSIST"), tempKey)
+            : ImportBatch.command(
+                ImportBatch.arg("PEXPIREAT"), tempKey, ImportBatch.arg(expiresAtMillis)));
+    commands.add(
+        ImportBatch.command(ImportBatch.arg(conflicts.replaces() ? "RENAME" : "RENAMENX"), tempKey, key));
+    if (!conflicts.replaces()) {
+      commands.add(ImportBatch.command(ImportBatch.arg("DEL"), tempKey));
+    }
+    LoadWork work = ImportBatch.of(commands);
+    boolean maybeDone = false;
+    while (true) {
+      LoadOutcome outcome = sendOnce(key, work, stall);
+      if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
+        maybeDone |= outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_UNKNOWN;
+        stall.check();
+        ImportWaits.pause();
+        continue;
+      }
+      boolean gone = outcome.getError().startsWith(NO_SUCH_KEY);
+      if (!gone) {
+        ImportException.throwIfRejected(key, outcome);
+      }
+      boolean renamed = !gone && (conflicts.replaces() || outcome.getNumbers(1) == 1);
+      if (renamed) {
+        counters.loaded(value.type().toString(), value.weight());
+        counters.chunked();
+        return true;
+      }
+      return (gone && (conflicts.replaces() || !maybeDone))
+          ? countIfExpired(value, expiresAtMillis, counters)
+          : resolveExisting(key, value, expiresAtMillis, counters, stall);
+    }
+  }
+
+  /**
+   * Handles a missing temporary key. Returns true, and counts the key as expired, if the value has
+   * expired.
+   */
+  private boolean countIfExpired(Value value, long expiresAtMillis, ImportCounters counters) {
+    long now = wallMillis.getAsLong();
+    boolean keyExpired = expiresAtMillis != Expirable.NEVER && expiresAtMillis <= now;
+    if (keyExpired || (value instanceof HashValue hash && allFieldsExpired(hash, now))) {
+      counters.expired();
+      return true;
+    }
+    return false;
+  }
+
+  private static boolean allFieldsExpired(HashValue hash, long now) {
+    boolean[] anyLive = {false};
+    hash.forEach((field, content) -> {
+      long until = hash.expiresAtMillis(field);
+      anyLive[0] |= until < 0 || until > now;
+    });
+    return !anyLive[0];
+  }
+
+  /** Handles a key that has been written in the meantime, possibly by this import. */
+  private boolean resolveExisting(
+      byte[] key, Value value, long expiresAtMillis, ImportCounters counters, StallDetector stall) {
+    LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
+    if (!current.getExists()) {
+      return false;
+    }
+    conflicts.resolve(key, ValueFingerprint.of(value), expiresAtMillis, current, counters);
+    return true;
+  }
+
+  private LoadOutcome sendWithRetries(byte[] key, LoadWork work, StallDetector stall) {
+    while (true) {
+      LoadOutcome outcome = sendOnce(key, work, stall);
+      if (outcome.getVerdict() == LoadVerdict.LOAD_VERDICT_DONE) {
+        return outcome;
+      }
+      stall.check();
+      ImportWaits.pause();
+    }
+  }
+
+  private LoadOutcome sendOnce(byte[] key, LoadWork work, StallDetector stall) {
+    ClusterView.Shard shard = view.get().shardOf(HashSlot.of(key));
+    if (shard == null) {
+      String reason = "slot " + HashSlot.of(key) + " has no owner";
+      stall.reason(reason);
+      return LoadOutcome.newBuilder()
+          .setVerdict(LoadVerdict.LOAD_VERDICT_NOT_DONE)
+          .setError(reason)
+          .build();
+    }
+    LoadRequest request =
+        LoadRequest.newBuilder().setGroupId(shard.group().toString()).addWork(work).build();
+    LoadOutcome outcome = leaders.load(shard.group(), request).getOutcomes(0);
+    if (outcome.getVerdict() != LoadVerdict.LOAD_VERDICT_DONE) {
+      stall.reason(outcome.getError());
+    }
+    return outcome;
+  }
+}
