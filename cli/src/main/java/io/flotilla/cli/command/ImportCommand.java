@@ -1,46 +1,22 @@
 package io.flotilla.cli.command;
 
-import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_DAMAGED;
-import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_ELSEWHERE;
-import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_OTHER_DATABASE;
-import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_TOO_LONG;
-import static io.flotilla.proto.admin.ImportLeftOutReason.IMPORT_LEFT_OUT_REASON_UNSPECIFIED;
-
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.client.Terminal;
-import io.flotilla.cli.output.CellFormat;
-import io.flotilla.cli.output.ProgressLine;
-import io.flotilla.cli.output.Table;
 import io.flotilla.cli.rdb.DumpFile;
-import io.flotilla.cli.rdb.DumpFormat;
 import io.flotilla.cli.rdb.DumpSource;
 import io.flotilla.cli.rdb.ImportCheckpointFile;
-import io.flotilla.cli.rdb.ImportStream;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportCheckpoint;
-import io.flotilla.proto.admin.ImportCounts;
 import io.flotilla.proto.admin.ImportExisting;
-import io.flotilla.proto.admin.ImportLeftOut;
-import io.flotilla.proto.admin.ImportLeftOutReason;
-import io.flotilla.proto.admin.ImportPlace;
-import io.flotilla.proto.admin.ImportProgress;
 import io.flotilla.proto.admin.ImportReport;
-import io.flotilla.proto.admin.ImportTypeCount;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
-import java.util.Set;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -59,6 +35,9 @@ import picocli.CommandLine.Parameters;
  * <p>The file is read twice so that nothing is loaded from a corrupt file. Loading is idempotent:
  * an existing key with the same content counts as loaded. It is therefore safe to resume after any
  * interruption, or to rerun the whole command.
+ *
+ * <p>This class holds the options and decides where an import starts. {@link ImportValidator},
+ * {@link ImportTransfer} and {@link ImportReports} implement the stages.
  */
 @Command(
     name = "import",
@@ -90,26 +69,6 @@ public class ImportCommand extends ClusterCommand {
   }
 
   static final Duration RPC_TIMEOUT = Duration.ofSeconds(10);
-
-  /**
-   * How long the cluster may be unreachable before the import stops. Allows for a restart of all
-   * nodes.
-   */
-  private static final Duration UNREACHABLE_TIMEOUT = Duration.ofSeconds(60);
-
-  private static final Duration RETRY_DELAY = Duration.ofMillis(500);
-
-  /**
-   * Checkpoint interval. After an interruption, keys loaded since the last checkpoint are compared
-   * again.
-   */
-  private static final long CHECKPOINT_NANOS = Duration.ofSeconds(1).toNanos();
-
-  /** Maximum number of example keys to report. */
-  private static final int MAX_REPORTED_KEYS = 10;
-
-  /** Size of the RDB trailer after the last position: the EOF marker and the checksum. */
-  private static final int TRAILER_BYTES = 9;
 
   @Parameters(
       index = "0",
@@ -205,7 +164,7 @@ public class ImportCommand extends ClusterCommand {
   /** Prints the report and returns the exit code. */
   int printReport(ImportReport.Builder report, boolean incomplete, long startNanos) {
     report.setTookMillis(Duration.ofNanos(System.nanoTime() - startNanos).toMillis());
-    ViewCommands.show(context, output, report.build(), p -> formatReport(report.build()));
+    ViewCommands.show(context, output, report.build(), p -> ImportReports.format(report.build()));
     return (incomplete ? ExitCode.LEFT_OUT : ExitCode.OK).number();
   }
 
@@ -237,151 +196,14 @@ public class ImportCommand extends ClusterCommand {
         .build();
   }
 
-  // ---------------------------------------------------------------- validation
-
   /** Validates the whole dump. Returns whether any needed data would be skipped. */
   boolean check(DumpSource dump, ImportReport.Builder report) {
-    ImportBegin begin = begin().toBuilder().setCheckOnly(true).build();
-    ImportProgress last = validateOnNode(dump, begin);
-    ImportCounts counts = last.getCounts();
-    if (counts.getOtherDatabases() > 0 && databases.isEmpty()) {
-      throw badFile(
-          "other-databases",
-          "The file contains "
-              + describeSkipped(counts, IMPORT_LEFT_OUT_REASON_OTHER_DATABASE)
-              + ", but a cluster has only database 0. Use --database 0 to skip them, --database"
-              + " N to load another database, or --all-databases to merge them. Nothing was"
-              + " loaded.");
-    }
-    List<ImportLeftOut> later = laterWrites(dump, last.getPlace());
-    if (!skipInvalid) {
-      rejectIfInvalid(counts, later);
-    }
-    printNotices(dump, last.getPlace(), later);
-    ImportCounts all = counts.toBuilder().addAllLeftOut(later).build();
-    addFileInfo(report.setCheckedOnly(true).setCounts(all), last);
-    return incomplete(all);
+    return new ImportValidator(context, transfer(), file, skipInvalid).check(dump, begin(), report);
   }
 
-  /** Prints notices about conditions that lose no data. */
-  private void printNotices(DumpSource dump, ImportPlace end, List<ImportLeftOut> later) {
-    long trailingBytes = dump.size() - end.getOffset() - TRAILER_BYTES;
-    if (later.isEmpty()
-        && dump instanceof DumpFile dumpFile
-        && DumpFormat.isBase(dumpFile.header())) {
-      context
-          .err()
-          .println(
-              file
-                  + " is the base of an append-only file. No files with later writes were found in"
-                  + " its directory.");
-    } else if (later.isEmpty() && trailingBytes > 0) {
-      context
-          .err()
-          .println(
-              trailingBytes
-                  + " bytes after the end of the dump are ignored, as they are by Redis.");
-    }
+  ImportTransfer transfer() {
+    return new ImportTransfer(context, () -> connection.open(context, RPC_TIMEOUT));
   }
-
-  private void rejectIfInvalid(ImportCounts counts, List<ImportLeftOut> later) {
-    String hint = " Use --skip-invalid to load the rest. Nothing was loaded.";
-    if (!later.isEmpty()) {
-      String where =
-          String.join(", ", later.stream().flatMap(l -> l.getKeysList().stream()).toList());
-      throw badFile("later-writes", DumpFormat.baseOnlyMessage(file, where) + "." + hint);
-    }
-    if (counts.getTooLong() > 0) {
-      throw badFile(
-          "too-long",
-          "The file contains "
-              + describeSkipped(counts, IMPORT_LEFT_OUT_REASON_TOO_LONG)
-              + ". Increase write.max-command-mebibytes on all nodes."
-              + hint);
-    }
-    String damaged =
-        describeSkipped(counts, IMPORT_LEFT_OUT_REASON_DAMAGED, IMPORT_LEFT_OUT_REASON_ELSEWHERE);
-    if (!damaged.isEmpty()) {
-      throw badFile("damaged-keys", "The file contains " + damaged + "." + hint);
-    }
-  }
-
-  /** If the dump is the base of an append-only file, reports where its later writes are stored. */
-  private static List<ImportLeftOut> laterWrites(DumpSource bytes, ImportPlace end) {
-    if (!(bytes instanceof DumpFile dump) || !DumpFormat.isBase(dump.header())) {
-      return List.of();
-    }
-    List<String> where =
-        new ArrayList<>(
-            DumpFormat.incrementalFiles(dump.path()).stream()
-                .map(part -> String.valueOf(part.getFileName()))
-                .toList());
-    if (dump.size() > end.getOffset() + TRAILER_BYTES) {
-      where.add("the AOF tail of the same file");
-    }
-    return where.isEmpty()
-        ? List.of()
-        : List.of(
-            ImportLeftOut.newBuilder()
-                .setReason(IMPORT_LEFT_OUT_REASON_ELSEWHERE)
-                .setWhat("files with writes newer than this AOF base")
-                .setCount(where.size())
-                .setMissed(true)
-                .addAllKeys(where)
-                .build());
-  }
-
-  /** Validates the file on a node, retrying on another node if that one fails. */
-  private ImportProgress validateOnNode(DumpSource dump, ImportBegin begin) {
-    ProgressLine line = new ProgressLine(context, "Checking", 0, dump.size());
-    long startNanos = System.nanoTime();
-    try {
-      while (true) {
-        try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
-          return new ImportStream()
-              .run(
-                  session,
-                  begin,
-                  dump,
-                  p -> {
-                    dump.discardBefore(p.getPlace().getOffset());
-                    line.update(p.getPlace().getOffset(), keys(p.getCounts()));
-                  });
-        } catch (CliException e) {
-          if (e.reason().equals("damaged-file")) {
-            throw badFile(e.reason(), e.userMessage() + " Nothing was loaded.");
-          }
-          if (!isUnreachable(e) || System.nanoTime() - startNanos > UNREACHABLE_TIMEOUT.toNanos()) {
-            throw new CliException(
-                isUnreachable(e) ? ExitCode.UNREACHABLE : e.exitCode(),
-                e.reason(),
-                e.userMessage() + " Nothing was loaded.",
-                e);
-          }
-          pause();
-        }
-      }
-    } finally {
-      line.end();
-    }
-  }
-
-  private static boolean isUnreachable(CliException e) {
-    return e.exitCode() == ExitCode.UNREACHABLE || e.exitCode() == ExitCode.UNKNOWN_OUTCOME;
-  }
-
-  private static CliException badFile(String reason, String message) {
-    return new CliException(ExitCode.BAD_FILE, reason, message);
-  }
-
-  private static void addFileInfo(ImportReport.Builder report, ImportProgress last) {
-    report
-        .setRdbVersion(last.getPlace().getRdbVersion())
-        .setRedisVersion(last.getRedisVersion())
-        .setWrittenMillis(last.getWrittenMillis());
-  }
-
-  // ---------------------------------------------------------------- loading
 
   private boolean load(DumpFile dump, ImportReport.Builder report) {
     Path path =
@@ -408,24 +230,9 @@ public class ImportCommand extends ClusterCommand {
       saved = resumeFrom(dump, checkpoint, saved, cluster);
     }
     report.setCheckedOnly(false).setResumed(saved.getBegin().hasFrom());
-    ImportCheckpoint result = run(dump, checkpoint, saved);
+    ImportCheckpoint result = transfer().load(dump, checkpoint, saved);
     checkpoint.remove();
-    return addResults(result, laterWrites(dump, result.getBegin().getFrom()), report);
-  }
-
-  /**
-   * Adds the load results and any later writes to the report. Returns whether any needed data was
-   * skipped.
-   */
-  static boolean addResults(
-      ImportCheckpoint result, List<ImportLeftOut> later, ImportReport.Builder report) {
-    ImportCounts counts = result.getCounts().toBuilder().addAllLeftOut(later).build();
-    report
-        .setRdbVersion(result.getBegin().getFrom().getRdbVersion())
-        .setWrittenMillis(result.getBegin().getWrittenMillis())
-        .setRedisVersion(result.getRedisVersion())
-        .setCounts(counts);
-    return incomplete(counts);
+    return ImportReports.addResults(result, ImportValidator.laterWrites(dump, result.getBegin().getFrom()), report);
   }
 
   String clusterId() {
@@ -472,260 +279,5 @@ public class ImportCommand extends ClusterCommand {
     return saved.toBuilder()
         .setBegin(saved.getBegin().toBuilder().setExisting(existing.message))
         .build();
-  }
-
-  /**
-   * Sends the file to any reachable node until all of it is acknowledged.
-   *
-   * @param checkpoint null if the import cannot be resumed
-   */
-  ImportCheckpoint run(
-      DumpSource dump, @Nullable ImportCheckpointFile checkpoint, ImportCheckpoint saved) {
-    ProgressTracker tracker = new ProgressTracker(dump, checkpoint, saved);
-    try {
-      while (true) {
-        try (AdminSession session = connection.open(context, RPC_TIMEOUT)) {
-          new ImportStream().run(session, tracker.latest.getBegin(), dump, tracker.newListener());
-          return tracker.latest;
-        } catch (CliException e) {
-          if (!isUnreachable(e)
-              || System.nanoTime() - tracker.lastProgressNanos > UNREACHABLE_TIMEOUT.toNanos()) {
-            throw stopped(e, tracker);
-          }
-          pause();
-        }
-      }
-    } finally {
-      tracker.line.end();
-      tracker.save();
-    }
-  }
-
-  private CliException stopped(CliException e, ProgressTracker tracker) {
-    long offset = tracker.latest.getBegin().getFrom().getOffset();
-    return new CliException(
-        ExitCode.PART_WAY,
-        e.reason(),
-        e.userMessage()
-            + " The import stopped. Everything before byte "
-            + offset
-            + " is loaded and acknowledged; some later keys may also be loaded."
-            + (tracker.checkpoint == null ? "" : resumeHint(e)),
-        e);
-  }
-
-  private static String resumeHint(CliException e) {
-    return " To continue, run the same command with --resume"
-        + (e.reason().equals("key-exists")
-            ? " and either --existing replace or --existing skip."
-            : ".");
-  }
-
-  private static void pause() {
-    try {
-      Thread.sleep(RETRY_DELAY);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new CliException(ExitCode.PART_WAY, "interrupted", "The import was interrupted.", e);
-    }
-  }
-
-  /** Tracks the progress of an import across all its streams. */
-  private final class ProgressTracker {
-    private final DumpSource dump;
-    private final @Nullable ImportCheckpointFile checkpoint;
-    private final ProgressLine line;
-    private ImportCheckpoint latest;
-    private long lastProgressNanos = System.nanoTime();
-    private long savedNanos = lastProgressNanos;
-
-    ProgressTracker(
-        DumpSource dump, @Nullable ImportCheckpointFile checkpoint, ImportCheckpoint saved) {
-      this.dump = dump;
-      this.checkpoint = checkpoint;
-      this.latest = saved;
-      this.line =
-          new ProgressLine(context, "Loading", saved.getBegin().getFrom().getOffset(), dump.size());
-    }
-
-    /** Returns the progress listener for a new stream, whose counts start from zero. */
-    java.util.function.Consumer<ImportProgress> newListener() {
-      ImportCheckpoint before = latest;
-      return progress -> {
-        ImportPlace position = progress.getPlace();
-        if (position.getOffset() > latest.getBegin().getFrom().getOffset()) {
-          lastProgressNanos = System.nanoTime();
-        }
-        latest =
-            before.toBuilder()
-                .setBegin(
-                    before.getBegin().toBuilder()
-                        .setFrom(position)
-                        .setWrittenMillis(progress.getWrittenMillis()))
-                .setCounts(sum(before.getCounts(), progress.getCounts()))
-                .setRedisVersion(
-                    progress.getRedisVersion().isEmpty()
-                        ? before.getRedisVersion()
-                        : progress.getRedisVersion())
-                .build();
-        dump.discardBefore(position.getOffset());
-        line.update(position.getOffset(), keys(latest.getCounts()));
-        if (System.nanoTime() - savedNanos > CHECKPOINT_NANOS) {
-          save();
-        }
-      };
-    }
-
-    void save() {
-      savedNanos = System.nanoTime();
-      if (checkpoint != null) {
-        checkpoint.write(latest);
-      }
-    }
-  }
-
-  // ---------------------------------------------------------------- counts and report
-
-  static ImportCounts sum(ImportCounts one, ImportCounts other) {
-    Map<String, ImportTypeCount> types = new TreeMap<>();
-    Map<String, ImportLeftOut> skipped = new LinkedHashMap<>();
-    for (ImportCounts counts : List.of(one, other)) {
-      counts
-          .getTypesList()
-          .forEach(t ->
-              types.merge(
-                  t.getType(),
-                  t,
-                  (a, b) ->
-                      a.toBuilder()
-                          .setKeys(a.getKeys() + b.getKeys())
-                          .setElements(a.getElements() + b.getElements())
-                          .build()));
-      counts
-          .getLeftOutList()
-          .forEach(l -> skipped.merge(l.getWhat(), l, ImportCommand::mergeSkipped));
-    }
-    return ImportCounts.newBuilder()
-        .addAllTypes(types.values())
-        .addAllLeftOut(skipped.values())
-        .setExpired(one.getExpired() + other.getExpired())
-        .setSame(one.getSame() + other.getSame())
-        .setExisting(one.getExisting() + other.getExisting())
-        .setInPieces(one.getInPieces() + other.getInPieces())
-        .setOtherDatabases(one.getOtherDatabases() + other.getOtherDatabases())
-        .setTooLong(one.getTooLong() + other.getTooLong())
-        .setOtherNames(one.getOtherNames() + other.getOtherNames())
-        .setSettings(one.getSettings() + other.getSettings())
-        .setUsers(one.getUsers() + other.getUsers())
-        .addAllUsersUnconfirmedBy(one.getUsersUnconfirmedByList())
-        .addAllUsersUnconfirmedBy(other.getUsersUnconfirmedByList())
-        .setLibraries(one.getLibraries() + other.getLibraries())
-        .build();
-  }
-
-  private static ImportLeftOut mergeSkipped(ImportLeftOut one, ImportLeftOut other) {
-    long more = Math.max(0, MAX_REPORTED_KEYS - one.getKeysCount());
-    return one.toBuilder()
-        .setCount(one.getCount() + other.getCount())
-        .addAllKeys(other.getKeysList().stream().limit(more).toList())
-        .build();
-  }
-
-  private static long keys(ImportCounts counts) {
-    return counts.getTypesList().stream().mapToLong(ImportTypeCount::getKeys).sum()
-        + counts.getSame();
-  }
-
-  private static boolean incomplete(ImportCounts counts) {
-    return counts.getLeftOutList().stream().anyMatch(ImportLeftOut::getMissed);
-  }
-
-  /** Describes the data skipped for these reasons. Older nodes do not report a reason. */
-  private static String describeSkipped(ImportCounts counts, ImportLeftOutReason... reasons) {
-    Set<ImportLeftOutReason> wanted = new HashSet<>(List.of(reasons));
-    if (wanted.contains(IMPORT_LEFT_OUT_REASON_TOO_LONG)
-        || wanted.contains(IMPORT_LEFT_OUT_REASON_OTHER_DATABASE)) {
-      wanted.add(IMPORT_LEFT_OUT_REASON_UNSPECIFIED);
-    }
-    return String.join(
-        ", ",
-        counts.getLeftOutList().stream()
-            .filter(l -> wanted.contains(l.getReason()))
-            .map(l -> l.getCount() + " " + l.getWhat() + exampleKeys(l))
-            .toList());
-  }
-
-  private static String exampleKeys(ImportLeftOut skipped) {
-    if (skipped.getKeysCount() == 0) {
-      return "";
-    }
-    return " ("
-        + String.join(", ", skipped.getKeysList())
-        + (skipped.getCount() > skipped.getKeysCount() ? ", …)" : ")");
-  }
-
-  private static String formatReport(ImportReport report) {
-    ImportCounts counts = report.getCounts();
-    Table table = new Table().column("TYPE", 0).number("KEYS", 0).number("ELEMENTS", 0);
-    long elements = 0;
-    long loaded = 0;
-    for (ImportTypeCount type : counts.getTypesList()) {
-      table.row(type.getType(), type.getKeys(), type.getElements());
-      elements += type.getElements();
-      loaded += type.getKeys();
-    }
-    table.row("all", loaded, elements);
-    StringBuilder text = new StringBuilder(table.render(Terminal.PLAIN)).append('\n');
-    line(text, counts.getInPieces(), "exceed the command size limit and are loaded in chunks");
-    line(text, counts.getSame(), "already existed with identical content");
-    line(
-        text, counts.getExisting(), "already existed with different content and were not replaced");
-    line(text, counts.getExpired(), "had expired");
-    line(text, counts.getOtherNames(), "did not match the --match patterns");
-    if (counts.getSettings() + counts.getUsers() + counts.getLibraries() > 0) {
-      text.append(
-          String.format(
-              Locale.ROOT,
-              "The file contains %d settings, %d users and %d libraries.%n",
-              counts.getSettings(),
-              counts.getUsers(),
-              counts.getLibraries()));
-    }
-    for (String node : counts.getUsersUnconfirmedByList()) {
-      text.append("Node ")
-          .append(node)
-          .append(
-              " has not confirmed the imported users and may still enforce the previous ACL"
-                  + " rules.\n");
-    }
-    if (report.getWrittenMillis() > 0) {
-      text.append("The file was written at ")
-          .append(Instant.ofEpochMilli(report.getWrittenMillis()))
-          .append(".\n");
-    }
-    for (ImportLeftOut skipped : counts.getLeftOutList()) {
-      text.append("Skipped ").append(skipped.getCount()).append(' ').append(skipped.getWhat());
-      text.append(exampleKeys(skipped));
-      text.append(skipped.getMissed() ? "\n" : " (as requested, or not a key)\n");
-    }
-    text.append(
-        String.format(
-            Locale.ROOT,
-            "%s: %s (%s, RDB version %d, from %s) in %.1f s.%n",
-            report.getCheckedOnly() ? "Checked, nothing loaded" : "Loaded and acknowledged",
-            report.getFile(),
-            CellFormat.bytes(report.getFileSize()),
-            report.getRdbVersion(),
-            report.getRedisVersion().startsWith("Valkey")
-                ? report.getRedisVersion()
-                : "Redis " + CellFormat.orDash(report.getRedisVersion()),
-            report.getTookMillis() / 1000.0));
-    return text.toString();
-  }
-
-  private static void line(StringBuilder text, long count, String description) {
-    if (count > 0) {
-      text.append(count).append(" keys ").append(description).append('\n');
-    }
   }
 }

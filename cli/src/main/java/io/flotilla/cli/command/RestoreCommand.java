@@ -153,6 +153,6 @@ public final class RestoreCommand extends ImportCommand {
     }
     ImportCheckpoint begin =
         ImportCheckpoint.newBuilder().setClusterId(clusterId()).setBegin(initialBegin()).build();
-    return addResults(run(dump, null, begin), List.of(), report);
+    return ImportReports.addResults(transfer().load(dump, null, begin), List.of(), report);
   }
 }
