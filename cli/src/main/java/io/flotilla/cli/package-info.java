@@ -1,6 +1,6 @@
 /**
- * The {@code flotilla} command-line tool: commands that use the admin gRPC API, and management of
- * local clusters.
+ * The entry point of the {@code flotilla} command-line tool: the root command, its error handling
+ * and the generator of the reference page. The subcommands are in {@code command}.
  */
 @NullMarked
 package io.flotilla.cli;

@@ -2,10 +2,8 @@ package io.flotilla.cli.command;
 
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
-import io.flotilla.cli.client.DurationText;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.CellFormat;
-import io.flotilla.cli.output.MessageJson;
 import io.flotilla.cli.output.StepViews;
 import io.flotilla.cli.output.Table;
 import io.flotilla.proto.admin.CancelOperationRequest;
@@ -169,7 +167,7 @@ public final class OperationCommands {
         Locale.ROOT,
         "Operation %d, %s: %d of %d slots moved to shard %d, with %d keys (%s), in %.1f s%s.\n",
         operation.getNumber(),
-        state(operation),
+        StepViews.state(operation),
         move.getSlotsMoved(),
         move.getSlotCount(),
         move.getToShardNumber(),
@@ -177,10 +175,6 @@ public final class OperationCommands {
         CellFormat.bytes(move.getBytesMoved()),
         operation.getTookMillis() / 1000.0,
         operation.getNote().isEmpty() ? "" : "; " + operation.getNote());
-  }
-
-  public static String state(OperationStatus operation) {
-    return MessageJson.enumName(operation.getState().getValueDescriptor());
   }
 
   private static Table table(ListOperationsResponse operations) {
@@ -199,7 +193,7 @@ public final class OperationCommands {
       SlotMoveStatus move = each.getMoveSlots();
       table.row(
           each.getNumber(),
-          state(each),
+          StepViews.state(each),
           !each.hasMoveSlots()
               ? StepViews.describe(each)
               : "move "
@@ -211,14 +205,10 @@ public final class OperationCommands {
               : each.getStepsDone() + "/" + each.getStepsCount() + " steps",
           each.hasMoveSlots() ? move.getKeysMoved() : CellFormat.DASH,
           CellFormat.bytes(move.getBytesMoved() + StepViews.sum(each, StepStatus::getBytesMoved)),
-          time(each.getTookMillis()),
-          CellFormat.orDash(each.hasLeftMillis() ? time(each.getLeftMillis()) : ""),
+          StepViews.time(each.getTookMillis()),
+          CellFormat.orDash(each.hasLeftMillis() ? StepViews.time(each.getLeftMillis()) : ""),
           CellFormat.orDash(each.getNote()));
     }
     return table;
-  }
-
-  public static String time(long millis) {
-    return DurationText.ofSeconds(Math.ceilDiv(millis, 1000));
   }
 }

@@ -1,7 +1,7 @@
 package io.flotilla.cli.output;
 
+import io.flotilla.cli.client.DurationText;
 import io.flotilla.cli.client.Terminal;
-import io.flotilla.cli.command.OperationCommands;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.StepStatus;
 import java.util.Locale;
@@ -28,14 +28,14 @@ public final class StepViews {
           step.getBytesExpected() == 0
               ? CellFormat.DASH
               : CellFormat.bytes(step.getBytesExpected()),
-          OperationCommands.time(step.getExpectedMillis()),
+          time(step.getExpectedMillis()),
           step.getWhat());
     }
     return table.render(terminal)
         + "\nDry run: this would move "
         + CellFormat.bytes(sum(operation, StepStatus::getBytesExpected))
         + " in about "
-        + OperationCommands.time(sum(operation, StepStatus::getExpectedMillis))
+        + time(sum(operation, StepStatus::getExpectedMillis))
         + ". Nothing was changed.\n";
   }
 
@@ -48,7 +48,7 @@ public final class StepViews {
         "Operation %d (%s), %s: %d of %d steps, %s moved, in %.1f s%s.\n",
         operation.getNumber(),
         operation.getWhat(),
-        OperationCommands.state(operation),
+        state(operation),
         operation.getStepsDone(),
         operation.getStepsCount(),
         CellFormat.bytes(sum(operation, StepStatus::getBytesMoved)),
@@ -63,5 +63,15 @@ public final class StepViews {
         + (operation.getStepsDone() < operation.getStepsCount()
             ? ": " + operation.getSteps(operation.getStepsDone()).getWhat()
             : "");
+  }
+
+  /** Returns the operation's state as it appears in JSON output. */
+  public static String state(OperationStatus operation) {
+    return MessageJson.enumName(operation.getState().getValueDescriptor());
+  }
+
+  /** Formats a duration, rounded up to whole seconds. */
+  public static String time(long millis) {
+    return DurationText.ofSeconds(Math.ceilDiv(millis, 1000));
   }
 }
