@@ -674,6 +674,14 @@ final class CommandsTest {
   }
 
   @Test
+  void helpOmitsAliases() {
+    assertThat(execute("restore", "--help")).isZero();
+    assertThat(out.toString())
+        .contains("--skip-invalid", "--ttl")
+        .doesNotContain("--leave-out", "--deadlines");
+  }
+
+  @Test
   void completionScriptListsCommands() {
     assertThat(execute("completion", "zsh")).isEqualTo(0);
     assertThat(out.toString())

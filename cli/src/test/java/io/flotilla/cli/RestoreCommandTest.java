@@ -123,4 +123,10 @@ final class RestoreCommandTest {
     assertThat(piped.read(12, 5).hasRemaining()).isFalse();
     assertThat(piped.size()).isEqualTo(dump.length);
   }
+
+  @Test
+  void ttlAndItsAliasCannotBeCombined() {
+    assertThat(restore(0, "restore", "b.rdb", "--ttl", "shift", "--deadlines", "drop"))
+        .isEqualTo(ExitCode.USAGE.number());
+  }
 }

@@ -100,12 +100,15 @@ public class ImportCommand extends ClusterCommand {
   private boolean allDatabases;
 
   @Option(
-      names = {"--skip-invalid", "--leave-out"},
+      names = "--skip-invalid",
       description =
           "Skip data that cannot be loaded instead of rejecting the file: corrupt or"
               + " oversized keys, and writes stored in other AOF files. Reports what was"
               + " skipped and exits with 10.")
   private boolean skipInvalid;
+
+  @Option(names = "--leave-out", hidden = true, description = "Alias of `--skip-invalid`.")
+  private boolean skipInvalidAlias;
 
   @Option(
       names = "--check",
@@ -198,7 +201,8 @@ public class ImportCommand extends ClusterCommand {
 
   /** Validates the whole dump. Returns whether any needed data would be skipped. */
   boolean check(DumpSource dump, ImportReport.Builder report) {
-    return new ImportValidator(context, transfer(), file, skipInvalid).check(dump, begin(), report);
+    return new ImportValidator(context, transfer(), file, skipInvalid || skipInvalidAlias)
+        .check(dump, begin(), report);
   }
 
   ImportTransfer transfer() {

@@ -15,6 +15,7 @@ import io.flotilla.proto.admin.ShardStatus;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -72,7 +73,7 @@ public final class RestoreCommand extends ImportCommand {
   private List<String> patterns = new ArrayList<>();
 
   @Option(
-      names = {"--ttl", "--deadlines"},
+      names = "--ttl",
       paramLabel = "keep|shift|drop",
       description =
           "How to restore TTLs. keep: use the original expiration times and skip keys"
@@ -81,14 +82,31 @@ public final class RestoreCommand extends ImportCommand {
       defaultValue = "keep")
   private TtlMode ttlMode = TtlMode.KEEP;
 
+  @Option(
+      names = "--deadlines",
+      paramLabel = "keep|shift|drop",
+      hidden = true,
+      description = "Alias of `--ttl`.")
+  private @Nullable TtlMode ttlModeAlias;
+
   public RestoreCommand(CliContext context) {
     super(context);
   }
 
   @Override
+  void checkOptions() {
+    super.checkOptions();
+    if (ttlModeAlias != null && spec.commandLine().getParseResult().hasMatchedOption("--ttl")) {
+      throw new CliException(
+          ExitCode.USAGE, "bad-options", "--deadlines is an alias of --ttl. Use only one of them.");
+    }
+  }
+
+  @Override
   ImportBegin begin() {
+    TtlMode mode = ttlModeAlias == null ? ttlMode : ttlModeAlias;
     ImportBegin.Builder begin =
-        super.begin().toBuilder().setDeadlines(ttlMode.message).setMomentMillis(restoreTimeMillis);
+        super.begin().toBuilder().setDeadlines(mode.message).setMomentMillis(restoreTimeMillis);
     patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
     return begin.build();
   }
