@@ -27,14 +27,19 @@ import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.admin.VerifyResponse;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
+import picocli.CommandLine.Help;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 
 /**
  * Generates the CLI reference page from the commands and protobuf messages. A test checks that
@@ -42,6 +47,34 @@ import picocli.CommandLine;
  */
 final class CliReference {
   private static final int WIDTH = 100;
+
+  /** Options that many commands get from a picocli mixin. The page lists them once. */
+  private enum SharedOptions {
+    CONNECTION("connection", "Connection options"),
+    OUTPUT("output", "Output options"),
+    HELP("mixinStandardHelpOptions", "Help options");
+
+    /** The name of the {@code @Mixin} field, or picocli's name for its own mixin. */
+    private final String mixin;
+
+    private final String title;
+
+    SharedOptions(String mixin, String title) {
+      this.mixin = mixin;
+      this.title = title;
+    }
+
+    /** Returns these options of the command, or an empty list if it does not have them. */
+    List<OptionSpec> of(CommandSpec command) {
+      CommandSpec options = command.mixins().get(mixin);
+      return options == null ? List.of() : options.options();
+    }
+
+    String link() {
+      String text = title.toLowerCase(Locale.ROOT);
+      return "[" + text + "](#" + text.replace(' ', '-') + ")";
+    }
+  }
 
   private CliReference() {}
 
@@ -83,7 +116,7 @@ final class CliReference {
     return responseTypes;
   }
 
-  /** Returns the page as Markdown. */
+  /** Returns the page as Markdown. Removes the shared options from the given commands. */
   static String markdown(CommandLine root) {
     StringBuilder page = new StringBuilder();
     page.append("# CLI reference\n\n");
@@ -92,8 +125,13 @@ final class CliReference {
     for (ExitCode code : ExitCode.values()) {
       page.append("| ").append(code.number()).append(" | ").append(code.meaning()).append(" |\n");
     }
+    root.setUsageHelpWidth(WIDTH);
+    List<CommandSpec> commands =
+        Flotilla.everyCommand(root).stream().map(CommandLine::getCommandSpec).toList();
+    sharedOptions(page, commands);
     page.append("\n## Commands\n");
-    commands(page, root);
+    commands.forEach(command -> command(page, command));
+    aliases(page, commands);
     page.append("\n## JSON\n\n");
     page.append(
         "With `--output json`, a command prints one JSON document: the admin API's response,");
@@ -117,17 +155,56 @@ final class CliReference {
     return page.toString();
   }
 
-  private static void commands(StringBuilder page, CommandLine line) {
-    page.append("\n### ").append(line.getCommandSpec().qualifiedName()).append("\n\n```\n");
-    line.setUsageHelpWidth(WIDTH);
-    page.append(
-        line.getUsageMessage(CommandLine.Help.Ansi.OFF)
-            .lines()
-            .map(String::stripTrailing)
-            .collect(Collectors.joining("\n")));
+  private static void sharedOptions(StringBuilder page, List<CommandSpec> commands) {
+    page.append("\n## Shared options\n\n");
+    page.append("Every command except `help` accepts the help options.");
+    page.append(" Each command's section names the other groups that it accepts.\n");
+    for (SharedOptions shared : SharedOptions.values()) {
+      CommandSpec example =
+          commands.stream().filter(c -> !shared.of(c).isEmpty()).findFirst().orElseThrow();
+      Help help = new Help(example, Help.defaultColorScheme(Help.Ansi.OFF));
+      section(page, shared.title, help.optionListExcludingGroups(shared.of(example)));
+    }
+  }
+
+  private static void command(StringBuilder page, CommandSpec command) {
+    List<String> links = new ArrayList<>();
+    for (SharedOptions shared : SharedOptions.values()) {
+      List<OptionSpec> options = shared.of(command);
+      options.forEach(command::remove);
+      if (!options.isEmpty() && shared != SharedOptions.HELP) {
+        links.add(shared.link());
+      }
+    }
+    section(page, command.qualifiedName(), command.commandLine().getUsageMessage(Help.Ansi.OFF));
+    if (!links.isEmpty()) {
+      page.append("\nAlso accepts the ").append(String.join(" and the ", links)).append(".\n");
+    }
+  }
+
+  private static void section(StringBuilder page, String title, String helpText) {
+    page.append("\n### ").append(title).append("\n\n```\n");
+    page.append(helpText.lines().map(String::stripTrailing).collect(Collectors.joining("\n")));
     page.append("\n```\n");
-    Set<CommandLine> subs = new LinkedHashSet<>(line.getSubcommands().values());
-    subs.forEach(sub -> commands(page, sub));
+  }
+
+  /** Lists the hidden options. Each is an alias, and its description names the current option. */
+  private static void aliases(StringBuilder page, List<CommandSpec> commands) {
+    page.append("\n## Aliases\n\nThese earlier option names still work, but help omits them.\n\n");
+    page.append("| command | option | meaning |\n|---|---|---|\n");
+    for (CommandSpec command : commands) {
+      for (OptionSpec option : command.options()) {
+        if (option.hidden()) {
+          page.append("| `")
+              .append(command.qualifiedName())
+              .append("` | `")
+              .append(option.longestName())
+              .append("` | ")
+              .append(String.join(" ", option.description()))
+              .append(" |\n");
+        }
+      }
+    }
   }
 
   private static void messages(StringBuilder page, Map<String, Descriptor> responseTypes) {

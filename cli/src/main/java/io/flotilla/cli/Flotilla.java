@@ -155,7 +155,8 @@ final class Flotilla implements Runnable {
     }
   }
 
-  private static List<CommandLine> everyCommand(CommandLine line) {
+  /** Returns the command and all its subcommands, depth first. */
+  static List<CommandLine> everyCommand(CommandLine line) {
     List<CommandLine> all = new ArrayList<>(List.of(line));
     for (CommandLine sub : line.getSubcommands().values()) {
       all.addAll(everyCommand(sub));

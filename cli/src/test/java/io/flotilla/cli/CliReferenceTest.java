@@ -1,5 +1,7 @@
 package io.flotilla.cli;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.Terminal;
 import java.io.PrintWriter;
@@ -12,6 +14,26 @@ import org.junit.jupiter.api.Test;
 final class CliReferenceTest {
   @Test
   void referencePageMatchesCommands() {
+    Golden.assertEquals("../docs/reference/cli.md", page());
+  }
+
+  @Test
+  void sharedOptionsAreListedOnce() {
+    assertThat(page())
+        .containsOnlyOnce("--cacert=FILE")
+        .containsOnlyOnce("--color=")
+        .containsOnlyOnce("-V, --version")
+        .contains("Also accepts the [connection options](#connection-options) and the [output");
+  }
+
+  @Test
+  void aliasesAreListed() {
+    assertThat(page())
+        .contains("| `flotilla import` | `--leave-out` | Alias of `--skip-invalid`. |")
+        .contains("| `flotilla restore` | `--deadlines` | Alias of `--ttl`. |");
+  }
+
+  private static String page() {
     CliContext context =
         new CliContext(
             new PrintWriter(new StringWriter()),
@@ -22,7 +44,6 @@ final class CliReferenceTest {
             endpoint -> {
               throw new AssertionError("generating the page must not connect to a node");
             });
-    Golden.assertEquals(
-        "../docs/reference/cli.md", CliReference.markdown(Flotilla.commandLine(context)));
+    return CliReference.markdown(Flotilla.commandLine(context));
   }
 }
