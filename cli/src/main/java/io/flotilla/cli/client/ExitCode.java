@@ -7,8 +7,8 @@ import java.util.stream.Stream;
 /**
  * Process exit codes, one for each outcome that a script may need to distinguish.
  *
- * <p>Released numbers never change meaning. The tables in the help of {@code flotilla} and in
- * docs/operations.md are generated from this enum.
+ * <p>Released numbers never change meaning. The lists in {@code flotilla --help} and in
+ * docs/reference/cli.md are generated from this enum; docs/operations.md is maintained by hand.
  */
 public enum ExitCode {
   OK(0, "Success"),
