@@ -1,11 +1,9 @@
-package io.flotilla.cli.command;
+package io.flotilla.cli.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.cli.Golden;
-import io.flotilla.cli.local.LocalClusterPlan;
-import io.flotilla.cli.local.NodePlan;
 import java.nio.file.Path;
 import java.util.List;
 import net.jqwik.api.ForAll;

@@ -1,9 +1,8 @@
-package io.flotilla.cli.command;
+package io.flotilla.cli.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.cli.Examples;
-import io.flotilla.cli.local.Readiness;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodePhase;
 import java.util.Set;
