@@ -21,13 +21,15 @@ import picocli.CommandLine.Option;
 final class Fuzz implements Callable<Integer> {
   private static final long PROGRESS_NANOS = Duration.ofSeconds(30).toNanos();
   private static final int NO_SERVER = 69;
+  private static final long DEFAULT_COMMANDS = 1_000_000;
 
   @Option(
       names = "--commands",
       paramLabel = "N",
       description =
-          "Minimum number of commands to compare. Default: ${DEFAULT-VALUE}; unlimited"
-              + " with --minutes.")
+          "Minimum number of commands to compare. Default: "
+              + DEFAULT_COMMANDS
+              + "; unlimited with --minutes.")
   private @Nullable Long commands;
 
   @Option(
@@ -87,7 +89,8 @@ final class Fuzz implements Callable<Integer> {
   private int fuzz(RedisOracle oracle) {
     long firstSeed = seed != null ? seed : ThreadLocalRandom.current().nextLong(1L << 40);
     List<String> chosen = commandGroups != null ? commandGroups : Fuzzer.commandGroups();
-    long minCommands = commands != null ? commands : minutes != null ? Long.MAX_VALUE : 1_000_000;
+    long minCommands =
+        commands != null ? commands : minutes != null ? Long.MAX_VALUE : DEFAULT_COMMANDS;
     long startNanos = System.nanoTime();
     Long deadlineNanos =
         minutes == null ? null : startNanos + Duration.ofMinutes(minutes).toNanos();
