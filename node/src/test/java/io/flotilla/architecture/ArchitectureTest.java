@@ -1,6 +1,7 @@
 package io.flotilla.architecture;
 
 import static com.tngtech.archunit.base.DescribedPredicate.not;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
@@ -8,9 +9,13 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.lang.ArchRule;
+import io.flotilla.node.raft.storage.PinnedSnapshot;
+import io.flotilla.node.raft.transport.RaftLinks;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -27,37 +32,51 @@ import org.junit.jupiter.api.TestFactory;
 /**
  * Enforces the node's package list and forbidden dependencies from docs/architecture.md. Every new
  * package must be added here. Third-party libraries stay in the packages that own them: Ratis in
- * {@code raft}, Netty in {@code resp} and {@code peer}, gRPC in {@code admin}.
+ * {@code raft}, Netty and gRPC in the packages that open sockets or make calls.
  */
 final class ArchitectureTest {
   private static final String ROOT = "io.flotilla.node";
 
   private static final Set<String> PACKAGES =
       Set.of(
-          "config",
-          "resp",
-          "session",
-          "commands",
-          "routing",
-          "proposal",
-          "raft",
-          "metadata",
-          "migration",
-          "placement",
-          "loading",
-          "backup",
-          "peer",
-          "blocking",
-          "pubsub",
-          "scripts",
-          "tracking",
           "acl",
+          "admin",
+          "backup",
+          "blocking",
+          "clusterwide",
+          "commands",
+          "config",
+          "consensus",
+          "consistency",
           "guards",
-          "errands",
-          "tls",
-          "replicas",
+          "metadata",
           "metrics",
-          "admin");
+          "migration",
+          "peer",
+          "placement",
+          "pubsub",
+          "raft",
+          "raft.storage",
+          "raft.transport",
+          "rdbimport",
+          "recovery",
+          "replicas",
+          "resp",
+          "routing",
+          "rpc",
+          "scripts",
+          "server",
+          "session",
+          "session.stats",
+          "shard",
+          "shard.hooks",
+          "shard.readindex",
+          "tls",
+          "tracking",
+          "training");
+
+  /** The packages that assemble a node from the others. */
+  private static final List<String> WIRING = List.of("server", "training", "recovery");
 
   /** A library and the only node packages that may depend on it. */
   private record Library(String name, List<String> packages, List<String> owners) {}
@@ -66,9 +85,9 @@ final class ArchitectureTest {
       List.of(
           new Library("Ratis", List.of("org.apache.ratis.."), List.of("raft")),
           new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls")),
-          new Library("gRPC", List.of("io.grpc.."), List.of("admin", "tls")));
+          new Library("gRPC", List.of("io.grpc.."), List.of("admin", "rpc", "consistency", "tls")));
 
-  /** A node package ("" is the wiring) and the packages it must not depend on. */
+  /** A node package, with its subpackages, and the packages it must not depend on. */
   private record ForbiddenDependencies(String source, List<String> targets) {
     static ForbiddenDependencies of(String source, String... targets) {
       return new ForbiddenDependencies(source, List.of(targets));
@@ -88,6 +107,7 @@ final class ArchitectureTest {
           .forEach(other -> others.add(root + "." + other + ".."));
       all.add(new ForbiddenDependencies(feature, others));
     }
+    all.add(new ForbiddenDependencies("clusterwide", withSubpackages(root, FEATURES)));
     return all;
   }
 
@@ -95,6 +115,7 @@ final class ArchitectureTest {
     String machine = "io.flotilla.statemachine.";
     return List.of(
         ForbiddenDependencies.of("config", root + ".*..", "io.flotilla.statemachine.."),
+        ForbiddenDependencies.of("consensus", root + ".*.."),
         ForbiddenDependencies.of("resp", root + ".raft..", machine + "keyspace.."),
         ForbiddenDependencies.of(
             "session",
@@ -114,12 +135,18 @@ final class ArchitectureTest {
             "java.net..",
             root + ".raft.."),
         ForbiddenDependencies.of("raft", root + ".resp..", root + ".session.."),
-        ForbiddenDependencies.of("migration", root + ".session.."),
+        ForbiddenDependencies.of("migration", root + ".session..", root + ".clusterwide.."),
         ForbiddenDependencies.of(
-            "placement", root + ".session..", root + ".raft..", root + ".admin.."),
+            "placement",
+            root + ".session..",
+            root + ".clusterwide..",
+            root + ".raft..",
+            root + ".admin.."),
         ForbiddenDependencies.of(
-            "loading", root + ".session..", root + ".raft..", root + ".admin.."),
+            "rdbimport", root + ".session..", root + ".raft..", root + ".admin.."),
         ForbiddenDependencies.of("backup", root + ".session..", root + ".admin.."),
+        ForbiddenDependencies.of("consistency", root + ".admin.."),
+        ForbiddenDependencies.of("rpc", root + ".admin.."),
         ForbiddenDependencies.of("guards", root + ".session..", root + ".raft.."),
         ForbiddenDependencies.of("replicas", root + ".session.."),
         ForbiddenDependencies.of("peer", machine + "keyspace.."));
@@ -143,7 +170,7 @@ final class ArchitectureTest {
   /** A package must be understandable without reading the whole node first. */
   @Test
   void packagesAreFreeOfCycles() {
-    slices().matching(ROOT + ".(*)..").should().beFreeOfCycles().check(NODE);
+    freeOfCycles(ROOT).check(NODE);
   }
 
   @TestFactory
@@ -162,6 +189,12 @@ final class ArchitectureTest {
   @Test
   void noPackageDependsOnWiring() {
     wiringIsOnTop(ROOT).check(NODE);
+    mainIsOnTop(ROOT).check(NODE);
+  }
+
+  @Test
+  void raftStorageAndTransportAreInternal() {
+    raftInternalsAreHidden(ROOT).check(NODE);
   }
 
   /** Verifies that each rule can fail by running it against a small fixture that violates it. */
@@ -179,14 +212,19 @@ final class ArchitectureTest {
     assertThat(forbiddenDependencyRules(root, fixture))
         .hasSize(2)
         .allMatch(rule -> rule.evaluate(fixture).hasViolation());
-    assertThat(wiringIsOnTop(root).evaluate(fixture).hasViolation()).isTrue();
+    assertThat(
+            List.of(
+                freeOfCycles(root),
+                wiringIsOnTop(root),
+                mainIsOnTop(root),
+                raftInternalsAreHidden(root)))
+        .allMatch(rule -> rule.evaluate(fixture).hasViolation());
     assertThat(onlyKnownPackages("io.flotilla.architecture").evaluate(fixture).hasViolation())
         .isTrue();
   }
 
   private static ArchRule onlyKnownPackages(String root) {
-    List<String> known =
-        new ArrayList<>(PACKAGES.stream().map(each -> root + "." + each + "..").toList());
+    List<String> known = new ArrayList<>(PACKAGES.stream().map(each -> root + "." + each).toList());
     known.add(root);
     return classes()
         .that(resideInAPackage(root + ".."))
@@ -199,8 +237,7 @@ final class ArchitectureTest {
   }
 
   private static ArchRule onlyOwners(String root, Library library) {
-    String[] owners =
-        library.owners().stream().map(each -> root + "." + each + "..").toArray(String[]::new);
+    String[] owners = withSubpackages(root, library.owners()).toArray(String[]::new);
     return noClasses()
         .that(resideInAPackage(root + ".."))
         .and()
@@ -231,12 +268,54 @@ final class ArchitectureTest {
     return root + "." + forbidden.source() + "..";
   }
 
+  private static List<String> withSubpackages(String root, List<String> packages) {
+    return packages.stream().map(each -> root + "." + each + "..").toList();
+  }
+
+  /** Treats each subpackage as a package of its own. */
+  private static ArchRule freeOfCycles(String root) {
+    return slices().matching(root + ".(**)").should().beFreeOfCycles();
+  }
+
+  private static DescribedPredicate<JavaClass> wiring(String root) {
+    return resideInAnyPackage(withSubpackages(root, WIRING).toArray(String[]::new));
+  }
+
   private static ArchRule wiringIsOnTop(String root) {
+    return noClasses()
+        .that(resideInAPackage(root + ".*..").and(not(wiring(root))))
+        .should()
+        .dependOnClassesThat(wiring(root))
+        .because("the wiring starts and stops the other packages, which must not depend on it")
+        .allowEmptyShould(false);
+  }
+
+  private static ArchRule raftInternalsAreHidden(String root) {
+    DescribedPredicate<JavaClass> exported =
+        DescribedPredicate.describe(
+            "PinnedSnapshot or RaftLinks",
+            type ->
+                belongToAnyOf(PinnedSnapshot.class, RaftLinks.class)
+                    .test(type.getBaseComponentType()));
+    return noClasses()
+        .that(
+            resideInAPackage(root + "..")
+                .and(not(resideInAPackage(root + ".raft..")))
+                .and(not(wiring(root))))
+        .should()
+        .dependOnClassesThat(
+            resideInAnyPackage(root + ".raft.storage..", root + ".raft.transport..")
+                .and(not(exported)))
+        .because("their other classes are public only for raft and the wiring")
+        .allowEmptyShould(false);
+  }
+
+  private static ArchRule mainIsOnTop(String root) {
     return noClasses()
         .that(resideInAPackage(root + ".*.."))
         .should()
         .dependOnClassesThat(resideInAPackage(root))
-        .because("the package of Main starts and stops the others, which must not depend on it")
+        .because("Main is the entry point of the process")
         .allowEmptyShould(false);
   }
 
