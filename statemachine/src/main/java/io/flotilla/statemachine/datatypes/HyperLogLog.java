@@ -9,7 +9,7 @@ import java.util.Arrays;
  * <p>The low 14 bits of an element's hash select one of {@value #REGISTERS} registers. The register
  * stores the longest initial run of zeros, plus one, seen in the other 50 bits. More distinct
  * elements make long runs more likely, so the distribution of the registers gives the estimate. The
- * register-wise maximum of two HyperLogLogCommands represents their union.
+ * register-wise maximum of two HyperLogLogs represents their union.
  *
  * <pre>
  *   "HYLL" | encoding | 3 × 0 | count, 8 bytes little-endian | registers

@@ -212,7 +212,7 @@ final class CommandFilter {
   }
 
   /**
-   * Excludes undocumented behavior: lexicographic ranges over differing scores, HyperLogLogCommands
+   * Excludes undocumented behavior: lexicographic ranges over differing scores, HyperLogLogs
    * modified as strings, and BITFIELD SAT with a value so low that Redis saturates in the wrong
    * direction.
    */
