@@ -88,8 +88,8 @@ assemble_distribution() {
   mkdir -p "$place/lib" "$place/bin/lib" "$place/docs" \
     && cp "$root/bin/flotilla" "$place/bin/" \
     && cp "$root/bin/lib/jdk.sh" "$root/bin/lib/jvm-flags.sh" "$root/bin/lib/aot.sh" "$place/bin/lib/" \
-    && cp -R "$root/docs/operations.md" "$root/docs/security.md" "$root/docs/backup.md" "$root/docs/reference" "$place/docs/" \
-    && cp "$root/docs/monitoring.md" "$place/docs/" && mkdir "$place/deploy" && cp -R "$root/deploy/monitoring" "$place/deploy/" \
+    && cp -R "$root/docs/." "$place/docs/" \
+    && mkdir "$place/deploy" && cp -R "$root/deploy/monitoring" "$place/deploy/" \
     && cp "$root/LICENSE" "$place/" \
     && cp "$root/node/$output"/node-*.jar "$place/flotilla-node.jar" \
     && cp "$root/cli/$output"/cli-*.jar "$place/flotilla-cli.jar" \

@@ -37,7 +37,7 @@ final class SmallHeapCluster implements AutoCloseable {
           "client.max-connections", "20000",
           "raft.election-min-millis", "4000",
           "raft.election-max-millis", "5000",
-          "client.park-millis", "8000",
+          "client.leader-wait-millis", "8000",
           "read.deadline-millis", "60000",
           "write.deadline-millis", "60000");
 

@@ -55,7 +55,7 @@ public final class ProcessCluster implements AutoCloseable {
       List.of(
           "raft.election-min-millis=4000",
           "raft.election-max-millis=5000",
-          "client.park-millis=8000",
+          "client.leader-wait-millis=8000",
           "read.deadline-millis=30000",
           "write.deadline-millis=30000");
 

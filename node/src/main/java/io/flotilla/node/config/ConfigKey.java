@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ConfigKey<T> {
   private final String name;
+  private final List<String> aliases;
   private final String type;
   private final @Nullable String defaultValue;
   private final String description;
@@ -28,6 +29,7 @@ public final class ConfigKey<T> {
 
   private ConfigKey(
       String name,
+      List<String> aliases,
       String type,
       @Nullable String defaultValue,
       String description,
@@ -35,6 +37,7 @@ public final class ConfigKey<T> {
       boolean list,
       Function<List<String>, T> parser) {
     this.name = name;
+    this.aliases = aliases;
     this.type = type;
     this.defaultValue = defaultValue;
     this.description = description;
@@ -46,6 +49,17 @@ public final class ConfigKey<T> {
   /** Returns the dotted name, such as {@code listen.client}. */
   public String name() {
     return name;
+  }
+
+  /** Returns the other names under which the setting is accepted. */
+  public List<String> aliases() {
+    return aliases;
+  }
+
+  /** Returns the same setting, also accepted under the name that it had in an earlier release. */
+  ConfigKey<T> withAlias(String alias) {
+    return new ConfigKey<>(
+        name, List.of(alias), type, defaultValue, description, rationale, list, parser);
   }
 
   /** Describes the allowed values for the reference page, such as "1 to 8" or "links or grpc". */
@@ -98,7 +112,7 @@ public final class ConfigKey<T> {
       String rationale,
       Function<String, T> parser) {
     return new ConfigKey<>(
-        name,
+        name, List.of(),
         type,
         defaultValue,
         description,
@@ -199,7 +213,7 @@ public final class ConfigKey<T> {
   static <T> ConfigKey<List<T>> list(
       String name, String type, String description, String rationale, Function<String, T> element) {
     return new ConfigKey<>(
-        name,
+        name, List.of(),
         "list of " + type,
         "",
         description,

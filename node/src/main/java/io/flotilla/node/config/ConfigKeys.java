@@ -316,10 +316,10 @@ public final class ConfigKeys {
               "In measurements on two cores, a second thread was slower because it split"
                   + " reads into smaller batches."));
 
-  public static final ConfigKey<Integer> CLIENT_PARK_MILLIS =
+  public static final ConfigKey<Integer> CLIENT_LEADER_WAIT_MILLIS =
       key(
           ConfigKey.integer(
-              "client.park-millis",
+              "client.leader-wait-millis",
               1_500,
               0,
               600_000,
@@ -327,7 +327,7 @@ public final class ConfigKeys {
                   + " have a serving leader before the client receives -CLUSTERDOWN. The client"
                   + " receives -MOVED as soon as another node is known to be the leader.",
               "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
-                  + " common client timeout (2 s in Jedis)."));
+                  + " common client timeout (2 s in Jedis).").withAlias("client.park-millis"));
 
   public static final ConfigKey<Integer> CLIENT_WAITING_MEBIBYTES =
       key(
@@ -464,10 +464,10 @@ public final class ConfigKeys {
                   + " minimum and the maximum.",
               "If the range is too narrow, replicas campaign at the same time and split the vote."));
 
-  public static final ConfigKey<Integer> RAFT_SPARE_LAG_MILLIS =
+  public static final ConfigKey<Integer> RAFT_FOLLOWER_BATCH_MILLIS =
       key(
           ConfigKey.integer(
-              "raft.spare-lag-millis",
+              "raft.follower-batch-millis",
               25,
               0,
               100,
@@ -476,12 +476,12 @@ public final class ConfigKeys {
                   + " Batching is suspended while clients read from replicas or use WAIT.",
               "Sending many entries in one append saves a quarter of their cost. If the"
                   + " fastest follower stalls, a write waits up to 40% of this time before it is"
-                  + " sent to the others."));
+                  + " sent to the others.").withAlias("raft.spare-lag-millis"));
 
-  public static final ConfigKey<List<LogEntryId>> RAFT_PASS_ENTRIES =
+  public static final ConfigKey<List<LogEntryId>> RAFT_SKIP_ENTRIES =
       key(
           ConfigKey.list(
-              "raft.pass-entries",
+              "raft.skip-entries",
               "group/term/index",
               "Log entries that this node skips instead of applying. Use it for entries that"
                   + " make the state machine throw, and copy their IDs from the node's log. Set the"
@@ -489,7 +489,7 @@ public final class ConfigKeys {
                   + " those entries.",
               "Such an entry halts every replica on every start, before any admin request can"
                   + " reach it, so it must be skipped by configuration. See docs/operations.",
-              LogEntryId::parse));
+              LogEntryId::parse).withAlias("raft.pass-entries"));
 
   // Disk and memory
 
@@ -563,10 +563,10 @@ public final class ConfigKeys {
 
   // Consistency checks
 
-  public static final ConfigKey<Integer> CHECK_EVERY_MINUTES =
+  public static final ConfigKey<Integer> CONSISTENCY_CHECK_INTERVAL_MINUTES =
       key(
           ConfigKey.integer(
-              "check.every-minutes",
+              "consistency-check.interval-minutes",
               60,
               0,
               100_000,
@@ -575,7 +575,7 @@ public final class ConfigKeys {
                   + " happens when replicas diverge.",
               "A check scans all keys on each replica, between batches. The default keeps the"
                   + " overhead negligible while limiting how long a diverged replica can go"
-                  + " undetected and become leader."));
+                  + " undetected and become leader.").withAlias("check.every-minutes"));
 
   // Shutdown
 

@@ -45,6 +45,25 @@ public final class ConfigReference {
           .append(key.rationale())
           .append(" |\n");
     }
-    return page.toString();
+    return page.append(aliases()).toString();
+  }
+
+  private static String aliases() {
+    StringBuilder table =
+        new StringBuilder(
+            """
+
+            ## Aliases
+
+            An alias works in the file, as an environment variable and in `flotilla config get`. The node does not start if the file, or the
+            environment, gives a key and its alias different values.
+
+            | Alias | Key |
+            |---|---|
+            """);
+    for (ConfigKey<?> key : ConfigKeys.all()) {
+      key.aliases().forEach(alias -> table.append("| `" + alias + "` | `" + key + "` |\n"));
+    }
+    return table.toString();
   }
 }

@@ -16,7 +16,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
@@ -116,7 +118,8 @@ public final class NodeConfig {
     } else if (!NULL_VALUE.equals(root)) { // null for a file that has only comments
       problems.add("is not a map of settings");
     }
-    addVariables(environment, found, problems);
+    resolveAliases(found, name -> name, problems);
+    found.putAll(readVariables(environment, problems));
     return of(source, found, problems);
   }
 
@@ -132,32 +135,67 @@ public final class NodeConfig {
 
   /** Returns the name of a key's environment variable. */
   static String variable(ConfigKey<?> key) {
-    return VARIABLE_PREFIX
-        + key.name().replace('.', '_').replace('-', '_').toUpperCase(Locale.ROOT);
+    return variable(key.name());
   }
 
-  private static void addVariables(
-      Map<String, String> environment, Map<String, List<String>> found, List<String> problems) {
-    Map<String, ConfigKey<?>> known = new HashMap<>();
-    ConfigKeys.all().forEach(k -> known.put(variable(k), k));
-    new TreeMap<>(environment)
-        .forEach((name, value) -> {
-          if (!name.startsWith(VARIABLE_PREFIX)) {
-            return;
-          }
-          ConfigKey<?> key = known.get(name);
-          if (key == null) {
-            problems.add(
-                "unknown variable " + name + "; closest match: " + nearest(name, known.keySet()));
-          } else if (key.isList()) {
-            found.put(
-                key.name(),
-                value.isBlank() ? List.of() : List.of(value.strip().split("\\s*,\\s*")));
-          } else {
-            found.put(
-                key.name(), List.of(value.strip())); // files saved on Windows end lines with CR
-          }
-        });
+  private static String variable(String name) {
+    return VARIABLE_PREFIX + name.replace('.', '_').replace('-', '_').toUpperCase(Locale.ROOT);
+  }
+
+  /** Returns the settings in the environment, by their names. */
+  private static Map<String, List<String>> readVariables(
+      Map<String, String> environment, List<String> problems) {
+    Map<String, String> unread = new TreeMap<>(environment);
+    unread.keySet().removeIf(name -> !name.startsWith(VARIABLE_PREFIX));
+    Map<String, List<String>> found = new LinkedHashMap<>();
+    for (ConfigKey<?> key : ConfigKeys.all()) {
+      for (String name : Stream.concat(Stream.of(key.name()), key.aliases().stream()).toList()) {
+        String value = unread.remove(variable(name));
+        if (value != null) {
+          found.put(name, split(key, value.strip())); // files saved on Windows end lines with CR
+        }
+      }
+    }
+    Set<String> known =
+        ConfigKeys.all().stream().map(NodeConfig::variable).collect(Collectors.toSet());
+    for (String name : unread.keySet()) {
+      problems.add("unknown variable " + name + "; closest match: " + nearest(name, known));
+    }
+    resolveAliases(found, NodeConfig::variable, problems);
+    return found;
+  }
+
+  private static List<String> split(ConfigKey<?> key, String value) {
+    if (!key.isList()) {
+      return List.of(value);
+    }
+    return value.isEmpty() ? List.of() : List.of(value.split("\\s*,\\s*"));
+  }
+
+  /**
+   * Moves values from aliases to their settings. Each source is resolved separately, so a variable
+   * overrides the file whichever name either uses.
+   *
+   * @param display converts a name to the form in which the source writes it
+   */
+  private static void resolveAliases(
+      Map<String, List<String>> found, UnaryOperator<String> display, List<String> problems) {
+    for (ConfigKey<?> key : ConfigKeys.all()) {
+      for (String alias : key.aliases()) {
+        List<String> aliased = found.remove(alias);
+        if (aliased == null) {
+          continue;
+        }
+        List<String> named = found.getOrDefault(key.name(), List.of());
+        if (named.isEmpty()) {
+          found.put(key.name(), aliased);
+        } else if (!aliased.isEmpty() && !aliased.equals(named)) {
+          problems.add(
+              "%s %s conflicts with its alias %s %s; remove one of them"
+                  .formatted(display.apply(key.name()), named, display.apply(alias), aliased));
+        }
+      }
+    }
   }
 
   private static void flatten(

@@ -83,7 +83,7 @@ public final class ApplyMarker {
         + (again
             ? ", as did the one before it."
                 + ifOutOfMemory
-                + " If no replica can apply the entry, set raft.pass-entries: [\""
+                + " If no replica can apply the entry, set raft.skip-entries: [\""
                 + entry
                 + "\"] on every node."
             : ". If it was killed, nothing needs to be done." + ifOutOfMemory)

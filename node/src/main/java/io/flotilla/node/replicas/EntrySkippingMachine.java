@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * A state machine decorator that skips the log entries listed by an operator (decision 0013).
  *
  * <p>An entry that makes the state machine throw halts every replica, and again on every restart.
- * An entry listed in {@code raft.pass-entries} is treated like a Raft-internal entry: it changes
+ * An entry listed in {@code raft.skip-entries} is treated like a Raft-internal entry: it changes
  * nothing, and its proposer is notified that it was definitely not applied. All replicas must skip
  * the same entries; one without the setting halts again, and one that has applied the entry has a
  * different digest.
@@ -35,7 +35,7 @@ public final class EntrySkippingMachine extends ForwardingMachine {
   public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
     if (skipped.contains(new LogPosition(term, index))) {
       log.warn(
-          "group {}: skipping entry {}/{}/{}, listed in raft.pass-entries",
+          "group {}: skipping entry {}/{}/{}, listed in raft.skip-entries",
           group,
           group,
           term,

@@ -143,7 +143,7 @@ final class ClientServer {
                 .withPassword(password == null ? "" : password)
                 .withMaxClients(config.of(ConfigKeys.CLIENT_MAX_CONNECTIONS))
                 .withDebugCommand(config.of(ConfigKeys.CLIENT_DEBUG_COMMAND))
-                .withParkMillis(config.of(ConfigKeys.CLIENT_PARK_MILLIS))
+                .withParkMillis(config.of(ConfigKeys.CLIENT_LEADER_WAIT_MILLIS))
                 .withMaxTransactionBytes(limits.maxRequestBytes()),
             System::nanoTime,
             System::currentTimeMillis);

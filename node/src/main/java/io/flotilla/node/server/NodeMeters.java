@@ -156,8 +156,12 @@ final class NodeMeters implements AutoCloseable {
         "Commands that had to wait for their shard to have a ready leader.",
         counters.parked::sum);
     metrics.counter(
-        "flotilla.commands.parked.in.vain",
+        "flotilla.commands.leader.wait.timeouts",
         "Commands that failed with CLUSTERDOWN after waiting for a leader.",
+        counters.leaderWaitTimeouts::sum);
+    metrics.counter(
+        "flotilla.commands.parked.in.vain",
+        "Alias of flotilla_commands_leader_wait_timeouts_total.",
         counters.leaderWaitTimeouts::sum);
   }
 
@@ -212,7 +216,8 @@ final class NodeMeters implements AutoCloseable {
             List.of(p.readIndexTime()),
             "fsync",
             List.of(member.raft().counters().fsyncs)));
-    metrics.counter("flotilla.keys.swept", "Expired keys removed by sweeps.", p::sweptKeys);
+    metrics.counter("flotilla.keys.expired", "Expired keys removed by sweeps.", p::sweptKeys);
+    metrics.counter("flotilla.keys.swept", "Alias of flotilla_keys_expired_total.", p::sweptKeys);
     metrics.counter(
         "flotilla.keys.evicted", "Keys evicted from shards that this node led.", p::evictedKeys);
 

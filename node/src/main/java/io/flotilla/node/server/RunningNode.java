@@ -425,7 +425,7 @@ public final class RunningNode implements AutoCloseable {
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
-        cluster, Duration.ofMinutes(config.of(ConfigKeys.CHECK_EVERY_MINUTES)), scheduler);
+        cluster, Duration.ofMinutes(config.of(ConfigKeys.CONSISTENCY_CHECK_INTERVAL_MINUTES)), scheduler);
     PeriodicTasks.startMemoryChecks(memory, scheduler);
     awaitReady(newMember);
     state.markStarted();

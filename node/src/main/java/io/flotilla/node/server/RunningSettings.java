@@ -24,14 +24,18 @@ final class RunningSettings implements LocalSettings {
   public List<Setting> nodeSettings() {
     List<Setting> settings = new ArrayList<>();
     for (ConfigKey<?> key : ConfigKeys.all()) {
-      settings.add(
+      Setting setting =
           Setting.newBuilder()
               .setName(key.name())
               .setValue(config.text(key))
               .setDefaultValue(key.defaultText())
               .setDescription(key.description())
               .setScope(SettingScope.SETTING_SCOPE_NODE)
-              .build());
+              .build();
+      settings.add(setting);
+      for (String alias : key.aliases()) {
+        settings.add(setting.toBuilder().setName(alias).setDescription("Alias of " + key + ".").build());
+      }
     }
     return settings;
   }

@@ -116,7 +116,7 @@ final class RunningStatus implements LocalStatus {
             .setHeapMaxBytes(runtime.maxMemory())
             .setClientConnections(clientServer.get().connections())
             .setPid(ProcessHandle.current().pid());
-    config.of(ConfigKeys.RAFT_PASS_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
+    config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
     try {
       var store = java.nio.file.Files.getFileStore(directory.path());
       node.setDiskFreeBytes(store.getUsableSpace()).setDiskTotalBytes(store.getTotalSpace());

@@ -94,7 +94,7 @@ public final class SettingsMapping {
         Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS)),
         defaults.firstElectionTimeoutMin(),
         defaults.firstElectionTimeoutMax(),
-        Duration.ofMillis(config.of(ConfigKeys.RAFT_SPARE_LAG_MILLIS)),
+        Duration.ofMillis(config.of(ConfigKeys.RAFT_FOLLOWER_BATCH_MILLIS)),
         entryBytes,
         segmentBytes(entryBytes, Runtime.getRuntime().maxMemory()),
         Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),

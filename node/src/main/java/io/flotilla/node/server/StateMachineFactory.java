@@ -67,7 +67,7 @@ final class StateMachineFactory implements MachineFactory {
   public ReplicatedMachine open(GroupId group, ShardLog groupLog, ShardLoop loop) {
     ReplicatedMachine machine = withApplyMarker(group, createMachine(group, groupLog, loop));
     Set<LogPosition> skipped =
-        config.of(ConfigKeys.RAFT_PASS_ENTRIES).stream()
+        config.of(ConfigKeys.RAFT_SKIP_ENTRIES).stream()
             .filter(e -> e.group().equals(group.uuid()))
             .map(e -> new LogPosition(e.term(), e.index()))
             .collect(Collectors.toUnmodifiableSet());

@@ -36,13 +36,13 @@ final class ApplyMarkerTest {
     ApplyMarker marker = start();
     assertThat(marker.previousExit())
         .contains("entry " + GROUP + "/7/100", "-Xmx")
-        .doesNotContain("pass-entries");
+        .doesNotContain("skip-entries");
 
     marker.beginApply(7, 1);
     marker.end();
     marker.beginApply(7, 100);
     assertThat(start().previousExit())
-        .contains("-Xmx", "raft.pass-entries: [\"" + GROUP + "/7/100\"]");
+        .contains("-Xmx", "raft.skip-entries: [\"" + GROUP + "/7/100\"]");
     assertThat(start().previousExit()).isNull();
   }
 
@@ -50,7 +50,7 @@ final class ApplyMarkerTest {
   void skippingIsNeverSuggestedForSnapshot() throws IOException {
     start().beginSnapshotLoad(7, 100);
     start().beginSnapshotLoad(7, 100);
-    assertThat(start().previousExit()).contains("snapshot", "-Xmx").doesNotContain("pass-entries");
+    assertThat(start().previousExit()).contains("snapshot", "-Xmx").doesNotContain("skip-entries");
   }
 
   @Test

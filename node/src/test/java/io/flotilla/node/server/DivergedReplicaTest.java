@@ -156,7 +156,7 @@ final class DivergedReplicaTest {
         await("an entry")
             .ignoreExceptions() // Leaders move while nodes stop and start.
             .until(this::writeWithoutClient, Objects::nonNull);
-    nodes.with("raft.pass-entries", "[\"" + group + "/" + at.term() + "/" + at.index() + "\"]");
+    nodes.with("raft.skip-entries", "[\"" + group + "/" + at.term() + "/" + at.index() + "\"]");
     nodes.start(List.of(victim), nodes.names());
     RunningNode diverged = nodes.node(victim);
     await("links")

@@ -65,7 +65,7 @@ final class NodesInProcess implements AutoCloseable {
    */
   NodesInProcess withLongDeadlines() {
     String millis = Long.toString(TestTimeouts.WAIT.dividedBy(2).toMillis());
-    return with("client.park-millis", millis)
+    return with("client.leader-wait-millis", millis)
         .with("read.deadline-millis", millis)
         .with("write.deadline-millis", millis);
   }

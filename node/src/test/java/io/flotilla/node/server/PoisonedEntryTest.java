@@ -151,8 +151,8 @@ class PoisonedEntryTest {
     NodeConfig config =
         NodeConfig.parse(
             "node.yaml",
-            "node: {name: n1, directory: /data}\nraft: {pass-entries: [\"" + name + "\"]}\n");
-    assertThat(config.of(ConfigKeys.RAFT_PASS_ENTRIES))
+            "node: {name: n1, directory: /data}\nraft: {skip-entries: [\"" + name + "\"]}\n");
+    assertThat(config.of(ConfigKeys.RAFT_SKIP_ENTRIES))
         .extracting(LogEntryId::toString)
         .containsExactly(name);
   }
