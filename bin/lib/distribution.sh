@@ -3,7 +3,7 @@
 #   target/dist/current -> target/dist/<time>-<pid>/
 #     bin/             a copy of the launcher, so that the directory runs wherever it is copied; no development scripts,
 #                      because the container image puts this directory on its PATH
-#     docs/            operator documentation
+#     docs/            the manual
 #     deploy/          alert rules and a dashboard
 #     flotilla-node.jar  flotilla-cli.jar     their manifests list their dependencies in lib/
 #     lib/

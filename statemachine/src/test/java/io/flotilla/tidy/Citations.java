@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 
 /**
  * Checks that references in comments and Markdown pages resolve: pages, headings, files,
- * directories, decisions, architecture sections and, in pages, class names. Broken references
+ * directories, decisions, sections of pages and, in pages, class names. Broken references
  * mislead readers and would otherwise go unnoticed.
  */
 final class Citations {
@@ -28,7 +28,7 @@ final class Citations {
 
   private static final Pattern LINK = Pattern.compile("]\\(([^)#\\s]*)(?:#([^)\\s]*))?\\)");
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
-  private static final Pattern SECTION = Pattern.compile("ARCHITECTURE[\\s*#/]+§(\\d+)");
+  private static final Pattern SECTION = Pattern.compile("\\b(docs/[\\w/-]+\\.md)#([\\w-]+)");
   private static final Pattern DECISION = Pattern.compile("\\b[Dd]ecision[\\s*#/]+(\\d{4})\\b");
 
   /** In a page, a capitalized word formatted as code is a class name. */
@@ -79,7 +79,7 @@ final class Citations {
     List<String> violations = new ArrayList<>();
     String prose = path.endsWith(".md") ? text : comments(path, text);
     check(path, prose, PATH, found -> pathExists(path, found.group(1)), violations);
-    check(path, prose, SECTION, found -> hasSection(found.group(1)), violations);
+    check(path, prose, SECTION, found -> hasHeading(found.group(1), found.group(2)), violations);
     check(path, prose, DECISION, found -> hasDecision(found.group(1)), violations);
     if (path.endsWith(".md")) {
       check(path, prose, LINK, found -> linkResolves(path, found), violations);
@@ -131,8 +131,11 @@ final class Citations {
     return paths.stream().anyMatch(path -> path.equals(name) || path.endsWith("/" + name));
   }
 
-  private boolean hasSection(String number) {
-    return texts.getOrDefault("docs/architecture.md", "").contains("\n## §" + number + " ");
+  private boolean hasHeading(String path, String anchor) {
+    return HEADING
+        .matcher(texts.getOrDefault(path, ""))
+        .results()
+        .anyMatch(found -> anchor(found.group(1)).equals(anchor));
   }
 
   private boolean hasDecision(String number) {
@@ -146,12 +149,7 @@ final class Citations {
     }
     String path = target.isEmpty() ? from : resolve(from, target);
     String heading = link.group(2);
-    return paths.contains(path)
-        && (heading == null
-            || HEADING
-                .matcher(texts.getOrDefault(path, ""))
-                .results()
-                .anyMatch(found -> anchor(found.group(1)).equals(heading)));
+    return paths.contains(path) && (heading == null || hasHeading(path, heading));
   }
 
   /** The link anchor of a heading. */

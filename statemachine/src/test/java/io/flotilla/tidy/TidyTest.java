@@ -157,8 +157,8 @@ final class TidyTest {
         "node/A.java | \"// see docs/a.md and docs/a\"                    | \"\"",
         "node/A.java | \"// see node/gone.txt\"                           | node/gone.txt",
         "node/A.java | \" * see GONE.md\"                                 | GONE.md",
-        "node/A.java | \" * (ARCHITECTURE §1, decision 0001)\"            | \"\"",
-        "node/A.java | \" * (ARCHITECTURE §2)\"                           | §2",
+        "node/A.java | \" * (docs/a.md#two-words, decision 0001)\"        | \"\"",
+        "node/A.java | \" * (docs/a.md#gone)\"                            | \"#gone\"",
         "node/A.java | \" * decision 0002\"                               | 0002",
         "bin/a       | \"cat docs/gone.md # and docs/a.md\"               | \"\"",
         "bin/a       | \"cat docs/a.md # and docs/gone.md\"               | docs/gone.md",
@@ -166,7 +166,6 @@ final class TidyTest {
   void brokenReferenceIsReported(String path, String text, String missing) {
     Map<String, String> texts = new TreeMap<>();
     texts.put("docs/a.md", "# Two words!\n");
-    texts.put("docs/architecture.md", "# A\n\n## §1 One\n");
     texts.put("docs/decisions/0001-one.md", "");
     texts.put("node/Known.java", "record Known() {}");
     texts.put("node/known.txt", "");

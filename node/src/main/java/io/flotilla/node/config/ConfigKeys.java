@@ -488,7 +488,7 @@ public final class ConfigKeys {
                   + " same list on every node, and keep it until every replica has a snapshot past"
                   + " those entries.",
               "Such an entry halts every replica on every start, before any admin request can"
-                  + " reach it, so it must be skipped by configuration. See docs/operations.",
+                  + " reach it, so it must be skipped by configuration. See docs/troubleshooting.md.",
               LogEntryId::parse).withAlias("raft.pass-entries"));
 
   // Disk and memory
@@ -571,7 +571,7 @@ public final class ConfigKeys {
               0,
               100_000,
               "Interval, in minutes, at which a node checks that the replicas of each shard"
-                  + " it leads are identical. 0 disables the check. See docs/operations for what"
+                  + " it leads are identical. 0 disables the check. See docs/troubleshooting.md for what"
                   + " happens when replicas diverge.",
               "A check scans all keys on each replica, between batches. The default keeps the"
                   + " overhead negligible while limiting how long a diverged replica can go"

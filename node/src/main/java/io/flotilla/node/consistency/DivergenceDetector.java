@@ -202,8 +202,8 @@ public final class DivergenceDetector {
     counts(group).count(outcome, at.index(), System.currentTimeMillis());
     if (outcome == Outcome.DISAGREED) {
       log.error(
-          "shard {}, group {}: replicas disagree at index {}: {}. Outvoted by a majority: {}. See \"Replicas that differ\" in"
-              + " docs/operations",
+          "shard {}, group {}: replicas disagree at index {}: {}. Outvoted by a majority: {}. See"
+ + " docs/troubleshooting.md#replicas-diverge",
           shard,
           group,
           at.index(),

@@ -356,8 +356,8 @@ final class Replica implements ShardLog {
               + entry.getTerm()
               + "/"
               + entry.getIndex()
-              + ": its data is left unchanged. If every replica halts here, see \"A poisoned"
-              + " entry\" in docs/operations",
+              + ": its data is left unchanged. If every replica halts here, see"
+ + " docs/troubleshooting.md#every-replica-halts-at-the-same-entry",
           t);
       return;
     }

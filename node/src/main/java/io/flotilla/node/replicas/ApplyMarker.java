@@ -87,7 +87,7 @@ public final class ApplyMarker {
                 + entry
                 + "\"] on every node."
             : ". If it was killed, nothing needs to be done." + ifOutOfMemory)
-        + " See \"A crash loop\" in docs/operations.md.";
+        + " See docs/troubleshooting.md#a-node-crashes-at-every-start.";
   }
 
   /** What the previous process was doing in this replica when it died; null if nothing. */

@@ -1,7 +1,7 @@
 package io.flotilla.node.server;
 
 /**
- * Exit codes of the node process, documented in docs/operations; the values come from sysexits.h. A
+ * Exit codes of the node process, documented in docs/troubleshooting.md; the values come from sysexits.h. A
  * JVM that runs out of memory exits on its own with code 3.
  */
 public enum NodeExitCode {

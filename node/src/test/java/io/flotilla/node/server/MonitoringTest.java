@@ -122,7 +122,11 @@ final class MonitoringTest {
                         "redis_latency_spike_last{event_name=\"gc-pause\"}")
                     .containsPattern("\nredis_aof_current_size_bytes [1-9]"));
         assertThat(get(nodes.port("n1", "http"), "/metrics"))
-            .containsPattern("flotilla_keyspace_hits_total\\S+ [1-9]");
+            .containsPattern("flotilla_keyspace_hits_total\\S+ [1-9]")
+            .contains("\nflotilla_keys_expired_total", "\nflotilla_keys_swept_total")
+            .contains(
+                "\nflotilla_commands_leader_wait_timeouts_total",
+                "\nflotilla_commands_parked_in_vain_total");
       }
     }
   }

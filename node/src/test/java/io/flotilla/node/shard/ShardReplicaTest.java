@@ -1077,7 +1077,7 @@ final class ShardReplicaTest {
     assertThat(received).containsExactly("[OK, 1]");
   }
 
-  // ------------------------------------------------------------------------------ the table of §3
+  // ------------------------------------------------------------------------------ write outcomes
 
   @Test
   void followerRejectsWriteWithoutProposing() {
