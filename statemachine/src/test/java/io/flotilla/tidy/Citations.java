@@ -13,8 +13,8 @@ import java.util.regex.Pattern;
 
 /**
  * Checks that references in comments and Markdown pages resolve: pages, headings, files,
- * directories, decisions, sections of pages and, in pages, class names. Broken references
- * mislead readers and would otherwise go unnoticed.
+ * directories, decisions, sections of pages and, in pages, class names. Broken references mislead
+ * readers and would otherwise go unnoticed.
  */
 final class Citations {
   /** Top-level directories. Text that starts with one of them is treated as a path. */

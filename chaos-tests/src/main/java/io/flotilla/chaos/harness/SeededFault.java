@@ -272,7 +272,9 @@ record SeededFault(
         new SeededFault(
             "torn-tail-refused",
             "a node rejects a log whose unsynced sectors reached the disk out of order",
-            List.of(new Edit(NODE + "raft/storage/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
+            List.of(
+                new Edit(
+                    NODE + "raft/storage/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
             List.of("power-loss"),
             List.of("append", "register"),
             60,
@@ -366,7 +368,9 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
             "lost-tail",
             "writes made while slots are copied do not reach the destination",
             new Edit(
-                STATE_MACHINE + "apply/SlotExport.java", "if (migratingKeys == 0) {", "if (migratingKeys >= 0) {"),
+                STATE_MACHINE + "apply/SlotExport.java",
+                "if (migratingKeys == 0) {",
+                "if (migratingKeys >= 0) {"),
             new Edit(
                 NODE + "migration/SlotMover.java",
                 "throw new SlotExport.ExportFailedException(\"the copy differs from the slots\");",

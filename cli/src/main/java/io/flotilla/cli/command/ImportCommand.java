@@ -236,7 +236,8 @@ public class ImportCommand extends ClusterCommand {
     report.setCheckedOnly(false).setResumed(saved.getBegin().hasFrom());
     ImportCheckpoint result = transfer().load(dump, checkpoint, saved);
     checkpoint.remove();
-    return ImportReports.addResults(result, ImportValidator.laterWrites(dump, result.getBegin().getFrom()), report);
+    return ImportReports.addResults(
+        result, ImportValidator.laterWrites(dump, result.getBegin().getFrom()), report);
   }
 
   String clusterId() {

@@ -67,7 +67,8 @@ final class ImportTransfer {
                   });
         } catch (CliException e) {
           if (e.reason().equals("damaged-file")) {
-            throw new CliException(ExitCode.BAD_FILE, e.reason(), e.userMessage() + " Nothing was loaded.");
+            throw new CliException(
+                ExitCode.BAD_FILE, e.reason(), e.userMessage() + " Nothing was loaded.");
           }
           if (!isUnreachable(e) || System.nanoTime() - startNanos > UNREACHABLE_TIMEOUT.toNanos()) {
             throw new CliException(

@@ -108,7 +108,8 @@ final class ImportValidator {
               + hint);
     }
     String damaged =
-        ImportReports.describeSkipped(counts, IMPORT_LEFT_OUT_REASON_DAMAGED, IMPORT_LEFT_OUT_REASON_ELSEWHERE);
+        ImportReports.describeSkipped(
+            counts, IMPORT_LEFT_OUT_REASON_DAMAGED, IMPORT_LEFT_OUT_REASON_ELSEWHERE);
     if (!damaged.isEmpty()) {
       throw badFile("damaged-keys", "The file contains " + damaged + "." + hint);
     }

@@ -148,7 +148,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             nodeRpc, nodeClient, new ReplicaDigests(nodeClient, executor), executor, checks);
     this.settings = new ClusterSettings(node.settings());
     this.draining = new NodeDrain(node.membership(), nodeRpc);
-    this.shardLeaders = new LeaderRpcClient(node.status(), node.imports(), nodeClient, () -> joined);
+    this.shardLeaders =
+        new LeaderRpcClient(node.status(), node.imports(), nodeClient, () -> joined);
     this.migrationRpc = new MigrationRpcClient(node.migration(), nodeClient, nodeRpc, shardLeaders);
     this.placementRpc = new PlacementRpcClient(nodeClient, nodeRpc, shardLeaders);
     SlotOperations records = new SlotOperations(migrationRpc, System::currentTimeMillis);
@@ -202,7 +203,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         out,
         () -> {
           ClusterContext cluster = cluster();
-          return ClusterStatuses.query(nodeRpc, cluster, request.getLocalOnly()).cluster(nodeRpc.self());
+          return ClusterStatuses.query(nodeRpc, cluster, request.getLocalOnly())
+              .cluster(nodeRpc.self());
         });
   }
 
@@ -213,7 +215,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         out,
         () ->
             ListNodesResponse.newBuilder()
-                .addAllNodes(ClusterStatuses.query(nodeRpc, cluster(), request.getLocalOnly()).nodes())
+                .addAllNodes(
+                    ClusterStatuses.query(nodeRpc, cluster(), request.getLocalOnly()).nodes())
                 .build());
   }
 
@@ -226,7 +229,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
           ClusterContext cluster = cluster();
           List<Shard> shards = DisplayNames.shards(cluster.state().get(), request.getShardsList());
           return ListShardsResponse.newBuilder()
-              .addAllShards(ClusterStatuses.query(nodeRpc, cluster, request.getLocalOnly()).shards(shards))
+              .addAllShards(
+                  ClusterStatuses.query(nodeRpc, cluster, request.getLocalOnly()).shards(shards))
               .build();
         });
   }
@@ -252,7 +256,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             throw new AdminException(
                 Kind.INVALID, "no-nodes", "init needs the admin endpoints of all initial nodes");
           }
-          FormationPlan plan = node.membership().init(admins, request.getShards(), request.getReplicas());
+          FormationPlan plan =
+              node.membership().init(admins, request.getShards(), request.getReplicas());
           return InitResponse.newBuilder()
               .setClusterId(plan.getCluster().getClusterId())
               .addAllNodeIds(plan.getCluster().getNodesList().stream().map(Node::getId).toList())
@@ -348,7 +353,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private UpgradeFinalizer upgrade(ClusterContext cluster) {
     return new UpgradeFinalizer(
-        () -> ClusterStatuses.query(nodeRpc, cluster, false).cluster(nodeRpc.self()), cluster::change);
+        () -> ClusterStatuses.query(nodeRpc, cluster, false).cluster(nodeRpc.self()),
+        cluster::change);
   }
 
   // Nodes
@@ -544,7 +550,9 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void stop(StopRequest request, StreamObserver<StopResponse> out) {
     RpcHandlers.respond(
-        THIS_NODE, out, () -> StopResponse.newBuilder().setPid(node.status().identity().getPid()).build());
+        THIS_NODE,
+        out,
+        () -> StopResponse.newBuilder().setPid(node.status().identity().getPid()).build());
     node.membership().stop();
   }
 }

@@ -105,13 +105,17 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
   @Override
   public void adopt(AdoptRequest request, StreamObserver<AdoptResponse> out) {
     RpcHandlers.respond(
-        self(), out, () -> AdoptResponse.newBuilder().setNode(node.membership().adopt(request)).build());
+        self(),
+        out,
+        () -> AdoptResponse.newBuilder().setNode(node.membership().adopt(request)).build());
   }
 
   @Override
   public void propose(ProposeRequest request, StreamObserver<MetadataVerdict> out) {
     RpcHandlers.respond(
-        self(), out, () -> node.replicas().propose(request.getEntry(), RpcHandlers.timeout(MAX_TIMEOUT)));
+        self(),
+        out,
+        () -> node.replicas().propose(request.getEntry(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
@@ -126,10 +130,11 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         () -> {
           LogPosition at =
-              node.checks().check(
-                  group(request.getGroupId()),
-                  request.getCheckId(),
-                  RpcHandlers.timeout(MAX_TIMEOUT));
+              node.checks()
+                  .check(
+                      group(request.getGroupId()),
+                      request.getCheckId(),
+                      RpcHandlers.timeout(MAX_TIMEOUT));
           return CheckResponse.newBuilder().setTerm(at.term()).setIndex(at.index()).build();
         });
   }
@@ -142,10 +147,11 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         () -> {
           LocalChecks.Digest digest =
-              node.checks().digest(
-                  group(request.getGroupId()),
-                  request.getCheckId(),
-                  RpcHandlers.timeout(ReplicaDigests.MAX_TIMEOUT));
+              node.checks()
+                  .digest(
+                      group(request.getGroupId()),
+                      request.getCheckId(),
+                      RpcHandlers.timeout(ReplicaDigests.MAX_TIMEOUT));
           Identity identity = node.status().identity();
           return ReplicaDigestResponse.newBuilder()
               .setIndex(digest.index())
@@ -162,8 +168,9 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.verification().verifySuspectedReplica(
-              group(request.getGroupId()), request.getCheckId(), request.getIndex());
+          node.verification()
+              .verifySuspectedReplica(
+                  group(request.getGroupId()), request.getCheckId(), request.getIndex());
           return DoubtResponse.getDefaultInstance();
         });
   }
@@ -174,10 +181,11 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.replicas().transferLeadership(
-              group(request.getGroupId()),
-              new NodeId(request.getToNodeId()),
-              RpcHandlers.timeout(MAX_TIMEOUT));
+          node.replicas()
+              .transferLeadership(
+                  group(request.getGroupId()),
+                  new NodeId(request.getToNodeId()),
+                  RpcHandlers.timeout(MAX_TIMEOUT));
           return HandOverResponse.getDefaultInstance();
         });
   }
@@ -190,8 +198,9 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         () ->
             SnapshotResponse.newBuilder()
                 .setIndex(
-                    node.replicas().snapshot(
-                        group(request.getGroupId()), RpcHandlers.timeout(SNAPSHOT_MAX_TIMEOUT)))
+                    node.replicas()
+                        .snapshot(
+                            group(request.getGroupId()), RpcHandlers.timeout(SNAPSHOT_MAX_TIMEOUT)))
                 .build());
   }
 
@@ -224,14 +233,16 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.replicas().changeMembers(request, RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT));
+          node.replicas()
+              .changeMembers(request, RpcHandlers.timeout(NodeReplacement.MEMBER_TIMEOUT));
           return ChangeMembersResponse.getDefaultInstance();
         });
   }
 
   @Override
   public void load(LoadRequest request, StreamObserver<LoadResponse> out) {
-    RpcHandlers.respond(self(), out, () -> node.imports().load(request, RpcHandlers.timeout(MAX_TIMEOUT)));
+    RpcHandlers.respond(
+        self(), out, () -> node.imports().load(request, RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
@@ -255,7 +266,8 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
               Duration.ofMillis(Math.min(request.getMostMillis(), HOLD_MAX_MILLIS));
           return HoldWritesResponse.newBuilder()
               .setTerm(
-                  node.backup().holdWrites(group(request.getGroupId()), request.getCutId(), maxDuration))
+                  node.backup()
+                      .holdWrites(group(request.getGroupId()), request.getCutId(), maxDuration))
               .build();
         });
   }
@@ -267,10 +279,11 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         () -> {
           LogPosition at =
-              node.backup().commitBackupSnapshot(
-                  group(request.getGroupId()),
-                  request.getCutId(),
-                  RpcHandlers.timeout(MAX_TIMEOUT));
+              node.backup()
+                  .commitBackupSnapshot(
+                      group(request.getGroupId()),
+                      request.getCutId(),
+                      RpcHandlers.timeout(MAX_TIMEOUT));
           return MakeCutResponse.newBuilder().setTerm(at.term()).setIndex(at.index()).build();
         });
   }
@@ -282,7 +295,8 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         executor,
         messages ->
-            node.backup().backupSnapshots()
+            node.backup()
+                .backupSnapshots()
                 .count(
                     group(request.getGroupId()),
                     request.getCutId(),
@@ -297,7 +311,8 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         out,
         executor,
         messages ->
-            node.backup().backupSnapshots()
+            node.backup()
+                .backupSnapshots()
                 .export(
                     group(request.getGroupId()),
                     request.getCutId(),
@@ -311,7 +326,9 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          node.backup().backupSnapshots().keepAlive(group(request.getGroupId()), request.getCutId());
+          node.backup()
+              .backupSnapshots()
+              .keepAlive(group(request.getGroupId()), request.getCutId());
           return KeepCutResponse.getDefaultInstance();
         });
   }
@@ -333,8 +350,11 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () ->
-            node.migration().commitMoveStep(
-                group(request.getGroupId()), request.getStep(), RpcHandlers.timeout(MAX_TIMEOUT)));
+            node.migration()
+                .commitMoveStep(
+                    group(request.getGroupId()),
+                    request.getStep(),
+                    RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
@@ -343,12 +363,15 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () ->
-            node.migration().weigh(SlotRanges.slots(request.getSlotsList()), RpcHandlers.timeout(MAX_TIMEOUT)));
+            node.migration()
+                .weigh(SlotRanges.slots(request.getSlotsList()), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 
   @Override
   public void survey(SurveyRequest request, StreamObserver<SurveyResponse> out) {
     RpcHandlers.respond(
-        self(), out, () -> node.migration().survey(request.getLoad(), RpcHandlers.timeout(MAX_TIMEOUT)));
+        self(),
+        out,
+        () -> node.migration().survey(request.getLoad(), RpcHandlers.timeout(MAX_TIMEOUT)));
   }
 }

@@ -146,8 +146,7 @@ final class LatencyCommands {
       names.add(Ascii.text(argv[i]).toLowerCase(Locale.ROOT));
     }
     List<BoundCommand> all = session.context().registry().entries();
-    Set<BoundCommand> selected =
-        new LinkedHashSet<>(names.isEmpty() ? all : List.of());
+    Set<BoundCommand> selected = new LinkedHashSet<>(names.isEmpty() ? all : List.of());
     for (String name : names) {
       String container = name + "|";
       for (BoundCommand entry : all) {

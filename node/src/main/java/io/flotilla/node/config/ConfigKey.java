@@ -112,7 +112,8 @@ public final class ConfigKey<T> {
       String rationale,
       Function<String, T> parser) {
     return new ConfigKey<>(
-        name, List.of(),
+        name,
+        List.of(),
         type,
         defaultValue,
         description,
@@ -213,7 +214,8 @@ public final class ConfigKey<T> {
   static <T> ConfigKey<List<T>> list(
       String name, String type, String description, String rationale, Function<String, T> element) {
     return new ConfigKey<>(
-        name, List.of(),
+        name,
+        List.of(),
         "list of " + type,
         "",
         description,

@@ -319,15 +319,16 @@ public final class ConfigKeys {
   public static final ConfigKey<Integer> CLIENT_LEADER_WAIT_MILLIS =
       key(
           ConfigKey.integer(
-              "client.leader-wait-millis",
-              1_500,
-              0,
-              600_000,
-              "How long a command that has certainly not been executed waits for its shard to"
-                  + " have a serving leader before the client receives -CLUSTERDOWN. The client"
-                  + " receives -MOVED as soon as another node is known to be the leader.",
-              "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
-                  + " common client timeout (2 s in Jedis).").withAlias("client.park-millis"));
+                  "client.leader-wait-millis",
+                  1_500,
+                  0,
+                  600_000,
+                  "How long a command that has certainly not been executed waits for its shard to"
+                      + " have a serving leader before the client receives -CLUSTERDOWN. The client"
+                      + " receives -MOVED as soon as another node is known to be the leader.",
+                  "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
+                      + " common client timeout (2 s in Jedis).")
+              .withAlias("client.park-millis"));
 
   public static final ConfigKey<Integer> CLIENT_WAITING_MEBIBYTES =
       key(
@@ -467,29 +468,31 @@ public final class ConfigKeys {
   public static final ConfigKey<Integer> RAFT_FOLLOWER_BATCH_MILLIS =
       key(
           ConfigKey.integer(
-              "raft.follower-batch-millis",
-              25,
-              0,
-              100,
-              "How long a busy leader batches small entries for the followers that are not"
-                  + " needed for the quorum. 0 sends every entry to all followers immediately."
-                  + " Batching is suspended while clients read from replicas or use WAIT.",
-              "Sending many entries in one append saves a quarter of their cost. If the"
-                  + " fastest follower stalls, a write waits up to 40% of this time before it is"
-                  + " sent to the others.").withAlias("raft.spare-lag-millis"));
+                  "raft.follower-batch-millis",
+                  25,
+                  0,
+                  100,
+                  "How long a busy leader batches small entries for the followers that are not"
+                      + " needed for the quorum. 0 sends every entry to all followers immediately."
+                      + " Batching is suspended while clients read from replicas or use WAIT.",
+                  "Sending many entries in one append saves a quarter of their cost. If the"
+                      + " fastest follower stalls, a write waits up to 40% of this time before it is"
+                      + " sent to the others.")
+              .withAlias("raft.spare-lag-millis"));
 
   public static final ConfigKey<List<LogEntryId>> RAFT_SKIP_ENTRIES =
       key(
           ConfigKey.list(
-              "raft.skip-entries",
-              "group/term/index",
-              "Log entries that this node skips instead of applying. Use it for entries that"
-                  + " make the state machine throw, and copy their IDs from the node's log. Set the"
-                  + " same list on every node, and keep it until every replica has a snapshot past"
-                  + " those entries.",
-              "Such an entry halts every replica on every start, before any admin request can"
-                  + " reach it, so it must be skipped by configuration. See docs/troubleshooting.md.",
-              LogEntryId::parse).withAlias("raft.pass-entries"));
+                  "raft.skip-entries",
+                  "group/term/index",
+                  "Log entries that this node skips instead of applying. Use it for entries that"
+                      + " make the state machine throw, and copy their IDs from the node's log. Set the"
+                      + " same list on every node, and keep it until every replica has a snapshot past"
+                      + " those entries.",
+                  "Such an entry halts every replica on every start, before any admin request can"
+                      + " reach it, so it must be skipped by configuration. See docs/troubleshooting.md.",
+                  LogEntryId::parse)
+              .withAlias("raft.pass-entries"));
 
   // Disk and memory
 
@@ -566,16 +569,17 @@ public final class ConfigKeys {
   public static final ConfigKey<Integer> CONSISTENCY_CHECK_INTERVAL_MINUTES =
       key(
           ConfigKey.integer(
-              "consistency-check.interval-minutes",
-              60,
-              0,
-              100_000,
-              "Interval, in minutes, at which a node checks that the replicas of each shard"
-                  + " it leads are identical. 0 disables the check. See docs/troubleshooting.md for what"
-                  + " happens when replicas diverge.",
-              "A check scans all keys on each replica, between batches. The default keeps the"
-                  + " overhead negligible while limiting how long a diverged replica can go"
-                  + " undetected and become leader.").withAlias("check.every-minutes"));
+                  "consistency-check.interval-minutes",
+                  60,
+                  0,
+                  100_000,
+                  "Interval, in minutes, at which a node checks that the replicas of each shard"
+                      + " it leads are identical. 0 disables the check. See docs/troubleshooting.md for what"
+                      + " happens when replicas diverge.",
+                  "A check scans all keys on each replica, between batches. The default keeps the"
+                      + " overhead negligible while limiting how long a diverged replica can go"
+                      + " undetected and become leader.")
+              .withAlias("check.every-minutes"));
 
   // Shutdown
 

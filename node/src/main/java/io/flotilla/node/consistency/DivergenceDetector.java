@@ -105,7 +105,11 @@ public final class DivergenceDetector {
   private volatile @Nullable ClusterContext joined;
 
   public DivergenceDetector(
-      LocalStatus node, LocalChecks checks, Host host, GrpcNodeClient nodeClient, ExecutorService executor) {
+      LocalStatus node,
+      LocalChecks checks,
+      Host host,
+      GrpcNodeClient nodeClient,
+      ExecutorService executor) {
     this.node = node;
     this.checks = checks;
     this.host = host;
@@ -203,7 +207,7 @@ public final class DivergenceDetector {
     if (outcome == Outcome.DISAGREED) {
       log.error(
           "shard {}, group {}: replicas disagree at index {}: {}. Outvoted by a majority: {}. See"
- + " docs/troubleshooting.md#replicas-diverge",
+              + " docs/troubleshooting.md#replicas-diverge",
           shard,
           group,
           at.index(),

@@ -74,7 +74,9 @@ public final class RatisSettings {
    */
   static Duration newMemberSilence(RaftSettings s) {
     Duration silence = s.electionTimeoutMax().multipliedBy(10);
-    return s.transport() == RaftSettings.Transport.GRPC ? silence.plus(RpcTimeouts.INSTALL_TIMEOUT) : silence;
+    return s.transport() == RaftSettings.Transport.GRPC
+        ? silence.plus(RpcTimeouts.INSTALL_TIMEOUT)
+        : silence;
   }
 
   /**
@@ -94,9 +96,11 @@ public final class RatisSettings {
 
   private static void storage(RaftProperties p, RaftSettings s, Path dir) {
     // The default is /tmp/raft-server.
-    RaftServerConfigKeys.setStorageDir(p, List.of(dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toFile()));
+    RaftServerConfigKeys.setStorageDir(
+        p, List.of(dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toFile()));
     // The default is also under /tmp; a removed group's data would be moved there.
-    RaftServerConfigKeys.setRemovedGroupsDir(p, dir.resolve(GroupDirectories.REMOVED_DIRECTORY).toFile());
+    RaftServerConfigKeys.setRemovedGroupsDir(
+        p, dir.resolve(GroupDirectories.REMOVED_DIRECTORY).toFile());
     // Refuse to open a log that cannot grow; while running, Flotilla's own watermarks apply
     // (docs/architecture.md#resource-limits).
     RaftServerConfigKeys.setStorageFreeSpaceMin(p, SizeInBytes.valueOf(s.freeDiskBytesMin()));

@@ -357,7 +357,7 @@ final class Replica implements ShardLog {
               + "/"
               + entry.getIndex()
               + ": its data is left unchanged. If every replica halts here, see"
- + " docs/troubleshooting.md#every-replica-halts-at-the-same-entry",
+              + " docs/troubleshooting.md#every-replica-halts-at-the-same-entry",
           t);
       return;
     }

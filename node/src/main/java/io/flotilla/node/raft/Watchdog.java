@@ -171,7 +171,8 @@ final class Watchdog implements AutoCloseable {
       // it closed.
       boolean draining = state == LifeCycle.State.CLOSING && d.getInfo().isCandidate();
       long nowMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
-      CloseTimer timer = closeTimers.computeIfAbsent(replica, r -> new CloseTimer(draining, nowMillis));
+      CloseTimer timer =
+          closeTimers.computeIfAbsent(replica, r -> new CloseTimer(draining, nowMillis));
       if (timer.isOverdue(draining, nowMillis)) {
         replica.haltNode("Ratis has closed it (" + state + ")", null);
       }

@@ -81,8 +81,7 @@ final class KeyBatchLoader {
       List<Callable<List<Item>>> tasks = new ArrayList<>();
       List<Item> undone = new ArrayList<>();
       byShard(remaining, undone, stall)
-          .forEach(
-              (group, items) -> tasks.add(() -> loadShardKeys(group, items, counters, stall)));
+          .forEach((group, items) -> tasks.add(() -> loadShardKeys(group, items, counters, stall)));
       List<Future<List<Item>>> futures = tasks.stream().map(executor::submit).toList();
       for (Future<List<Item>> future : futures) {
         undone.addAll(ImportWaits.get(future));

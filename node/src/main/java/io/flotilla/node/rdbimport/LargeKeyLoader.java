@@ -28,10 +28,10 @@ import java.util.regex.Pattern;
  *
  * <p>A value is assembled under a temporary name in the same slot, {@code flotilla:import:…}, and
  * renamed at the end in the same log entry that sets its expiration time, so clients never see a
- * partial value. The temporary name is random for
- * each attempt, and the key expires an hour after its last chunk. Leftovers thus disappear
- * automatically, and a delayed chunk with an unknown outcome does no harm: if a chunk is not
- * idempotent, the value restarts under a new name. The last entry is
+ * partial value. The temporary name is random for each attempt, and the key expires an hour after
+ * its last chunk. Leftovers thus disappear automatically, and a delayed chunk with an unknown
+ * outcome does no harm: if a chunk is not idempotent, the value restarts under a new name. The last
+ * entry is
  *
  * <pre>
  *   PERSIST or PEXPIREAT name · RENAME name key          (REPLACE)
@@ -203,7 +203,12 @@ final class LargeKeyLoader {
 
   /** Renames the temporary key. Returns false if it is gone and the value must restart. */
   private boolean finish(
-      byte[] tempKey, byte[] key, Value value, long expiresAtMillis, ImportCounters counters, StallDetector stall) {
+      byte[] tempKey,
+      byte[] key,
+      Value value,
+      long expiresAtMillis,
+      ImportCounters counters,
+      StallDetector stall) {
     List<byte[][]> commands = new ArrayList<>();
     commands.add(
         expiresAtMillis == Expirable.NEVER
@@ -211,7 +216,8 @@ final class LargeKeyLoader {
             : ImportBatch.command(
                 ImportBatch.arg("PEXPIREAT"), tempKey, ImportBatch.arg(expiresAtMillis)));
     commands.add(
-        ImportBatch.command(ImportBatch.arg(conflicts.replaces() ? "RENAME" : "RENAMENX"), tempKey, key));
+        ImportBatch.command(
+            ImportBatch.arg(conflicts.replaces() ? "RENAME" : "RENAMENX"), tempKey, key));
     if (!conflicts.replaces()) {
       commands.add(ImportBatch.command(ImportBatch.arg("DEL"), tempKey));
     }

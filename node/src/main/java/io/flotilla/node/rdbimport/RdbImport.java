@@ -39,11 +39,11 @@ import org.jspecify.annotations.Nullable;
  *                                        │        └─ all acknowledged ─▶ progress(end position)
  * </pre>
  *
- * <p><b>Small keys</b> ({@link KeyBatchLoader}) are
- * collected into windows of a few megabytes; while one window is in flight, the next is read. A
- * window's end position is reported only after the shards' state machines have replied for all of
- * its keys, so an import that is interrupted, here or at the caller, resumes from the last reported
- * position. Keys after that position may already have been loaded, and are loaded again.
+ * <p><b>Small keys</b> ({@link KeyBatchLoader}) are collected into windows of a few megabytes;
+ * while one window is in flight, the next is read. A window's end position is reported only after
+ * the shards' state machines have replied for all of its keys, so an import that is interrupted,
+ * here or at the caller, resumes from the last reported position. Keys after that position may
+ * already have been loaded, and are loaded again.
  *
  * <p><b>Large keys</b> ({@link LargeKeyLoader}) are loaded one at a time, after all earlier keys
  * have been acknowledged.

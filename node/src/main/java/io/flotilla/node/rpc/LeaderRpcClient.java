@@ -42,7 +42,10 @@ public final class LeaderRpcClient implements ClusterAccess {
   private final Supplier<@Nullable ClusterContext> joined;
 
   public LeaderRpcClient(
-      LocalStatus node, LocalImport imports, GrpcNodeClient nodeClient, Supplier<@Nullable ClusterContext> joined) {
+      LocalStatus node,
+      LocalImport imports,
+      GrpcNodeClient nodeClient,
+      Supplier<@Nullable ClusterContext> joined) {
     this.node = node;
     this.imports = imports;
     this.nodeClient = nodeClient;

@@ -38,7 +38,10 @@ public final class MigrationRpcClient implements MigrationRpc {
   private final LeaderRpcClient leaders;
 
   public MigrationRpcClient(
-      LocalMigration node, GrpcNodeClient nodeClient, NodeRpcClient nodeRpc, LeaderRpcClient leaders) {
+      LocalMigration node,
+      GrpcNodeClient nodeClient,
+      NodeRpcClient nodeRpc,
+      LeaderRpcClient leaders) {
     this.node = node;
     this.nodeClient = nodeClient;
     this.nodeRpc = nodeRpc;

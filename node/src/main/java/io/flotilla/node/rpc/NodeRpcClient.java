@@ -94,10 +94,7 @@ public final class NodeRpcClient {
         boolean known =
             replica.getGroupId().equals(group.toString()) && !replica.getLeaderId().isEmpty();
         if (known && (best == null || replica.getLeaderTerm() > best.term())) {
-          best =
-              new LeaderHint(
-                  replica.getLeaderTerm(),
-                  new NodeId(replica.getLeaderId()));
+          best = new LeaderHint(replica.getLeaderTerm(), new NodeId(replica.getLeaderId()));
         }
       }
     }

@@ -257,10 +257,7 @@ final class ClientServer {
      */
     @Override
     public @Nullable Reply largeRequestRejection() {
-      return 2 * requestMemory.heldBytes()
-              > memory.freeHeapBytes()
-          ? Meter.OUT_OF_MEMORY
-          : null;
+      return 2 * requestMemory.heldBytes() > memory.freeHeapBytes() ? Meter.OUT_OF_MEMORY : null;
     }
   }
 

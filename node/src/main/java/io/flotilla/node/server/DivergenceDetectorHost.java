@@ -82,8 +82,7 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
   }
 
   private boolean hasQuorumWithoutSelf(Set<NodeId> voters) {
-    long liveVoters =
-        voters.stream().filter(v -> !v.equals(self) && peers.isAlive(v)).count();
+    long liveVoters = voters.stream().filter(v -> !v.equals(self) && peers.isAlive(v)).count();
     return !voters.contains(self) || 2 * liveVoters > voters.size();
   }
 

@@ -34,7 +34,8 @@ final class LinkMeters {
         () -> peers.count(PeerCounters::rejections));
   }
 
-  private static Map<String, Double> byPeer(ClusterViews views, PeerLinks peers, ToDoubleFunction<LinkStatus> getter) {
+  private static Map<String, Double> byPeer(
+      ClusterViews views, PeerLinks peers, ToDoubleFunction<LinkStatus> getter) {
     Map<String, Double> values = new TreeMap<>();
     for (ClusterView.Node peer : views.get().nodes().values()) {
       LinkStatus link = peers.link(peer.id());

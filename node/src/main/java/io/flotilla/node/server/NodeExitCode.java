@@ -1,8 +1,8 @@
 package io.flotilla.node.server;
 
 /**
- * Exit codes of the node process, documented in docs/troubleshooting.md; the values come from sysexits.h. A
- * JVM that runs out of memory exits on its own with code 3.
+ * Exit codes of the node process, documented in docs/troubleshooting.md; the values come from
+ * sysexits.h. A JVM that runs out of memory exits on its own with code 3.
  */
 public enum NodeExitCode {
   /** Stopped on request. */

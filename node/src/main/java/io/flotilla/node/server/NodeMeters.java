@@ -166,9 +166,7 @@ final class NodeMeters implements AutoCloseable {
   }
 
   private static long sum(
-      ClientServer clientServer,
-      String commandGroup,
-      ToLongFunction<BoundCommand> getter) {
+      ClientServer clientServer, String commandGroup, ToLongFunction<BoundCommand> getter) {
     long sum = 0;
     for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       Command command = entry.command();

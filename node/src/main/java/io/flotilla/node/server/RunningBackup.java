@@ -29,9 +29,7 @@ final class RunningBackup implements LocalBackup {
   private final Supplier<SlotMovers> movers;
 
   RunningBackup(
-      MemberAccess access,
-      LocalBackupSnapshots backupSnapshots,
-      Supplier<SlotMovers> movers) {
+      MemberAccess access, LocalBackupSnapshots backupSnapshots, Supplier<SlotMovers> movers) {
     this.access = access;
     this.backupSnapshots = backupSnapshots;
     this.movers = movers;

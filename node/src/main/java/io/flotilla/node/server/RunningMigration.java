@@ -59,9 +59,7 @@ final class RunningMigration implements LocalMigration {
   @Override
   public WeighResponse weigh(SlotSet slots, Duration timeout) {
     WeighResponse.Builder weights =
-        WeighResponse.newBuilder()
-            .setEvicts(memory.dataLimit().evicts())
-            .setRoomBytes(freeBytes());
+        WeighResponse.newBuilder().setEvicts(memory.dataLimit().evicts()).setRoomBytes(freeBytes());
     for (ShardReplica shard : access.member().shards().shards()) {
       weights.putBytesByGroup(
           shard.group().toString(),
@@ -71,9 +69,7 @@ final class RunningMigration implements LocalMigration {
   }
 
   private long freeBytes() {
-    return memory.isFull() || disk.isFull()
-        ? 0
-        : memory.dataLimit().freeBytes();
+    return memory.isFull() || disk.isFull() ? 0 : memory.dataLimit().freeBytes();
   }
 
   @Override
@@ -84,8 +80,7 @@ final class RunningMigration implements LocalMigration {
     survey
         .addAllKeys(zeros)
         .addAllBytes(zeros)
-        .addAllCommands(
-            load ? clientServer.get().sessionContext().slotLoad().measure() : zeros);
+        .addAllCommands(load ? clientServer.get().sessionContext().slotLoad().measure() : zeros);
     ClusterMember member = state.member();
     for (ShardReplica shard : member == null ? List.<ShardReplica>of() : member.shards().shards()) {
       var unused =

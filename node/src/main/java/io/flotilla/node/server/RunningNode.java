@@ -414,18 +414,24 @@ public final class RunningNode implements AutoCloseable {
     views.subscribe(view -> meters.shards(newMember, view));
     meters.shards(newMember, views.get());
     resources.push(
-        new LeaderBalancer(raft, SettingsMapping.raftSettings(config), () -> newMember.preferredLeaders(views.get())));
+        new LeaderBalancer(
+            raft,
+            SettingsMapping.raftSettings(config),
+            () -> newMember.preferredLeaders(views.get())));
     shards.start();
     periodicTasks.start(newMember, scheduler);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     admin.joined(cluster);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
-          new PlacementTasks(admin, new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive)));
+          new PlacementTasks(
+              admin, new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive)));
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
-        cluster, Duration.ofMinutes(config.of(ConfigKeys.CONSISTENCY_CHECK_INTERVAL_MINUTES)), scheduler);
+        cluster,
+        Duration.ofMinutes(config.of(ConfigKeys.CONSISTENCY_CHECK_INTERVAL_MINUTES)),
+        scheduler);
     PeriodicTasks.startMemoryChecks(memory, scheduler);
     awaitReady(newMember);
     state.markStarted();

@@ -34,7 +34,8 @@ final class RunningSettings implements LocalSettings {
               .build();
       settings.add(setting);
       for (String alias : key.aliases()) {
-        settings.add(setting.toBuilder().setName(alias).setDescription("Alias of " + key + ".").build());
+        settings.add(
+            setting.toBuilder().setName(alias).setDescription("Alias of " + key + ".").build());
       }
     }
     return settings;

@@ -59,8 +59,7 @@ public final class BoundCommand {
     this.exec = command.fullName().equals("exec");
     this.watch = command.fullName().equals("watch");
     this.queued = !NEVER_QUEUED.contains(command.fullName());
-    this.shardCommand =
-        command.body() instanceof Body.Write || command.body() instanceof Body.Read;
+    this.shardCommand = command.body() instanceof Body.Write || command.body() instanceof Body.Read;
     // Redis skips a script here only to show it earlier, ahead of the commands it calls.
     this.monitored =
         command.runsScript()

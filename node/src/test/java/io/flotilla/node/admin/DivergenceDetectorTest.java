@@ -64,7 +64,8 @@ final class DivergenceDetectorTest {
 
     DetectorFixture(String node, Duration period) {
       ModelCluster.Process process = cluster.process(node);
-      detector = new DivergenceDetector(process, process, this, cluster.nodeClient, cluster.executor);
+      detector =
+          new DivergenceDetector(process, process, this, cluster.nodeClient, cluster.executor);
       FakeLog elsewhere = new FakeLog(new NodeId(node));
       MetadataClient client =
           new MetadataClient(

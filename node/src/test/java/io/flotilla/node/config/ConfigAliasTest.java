@@ -15,7 +15,8 @@ final class ConfigAliasTest {
 
   private static NodeConfig parse(String text, Map<String, String> environment)
       throws ConfigException {
-    return NodeConfig.parse("test.yaml", "node: {name: n1, directory: /data}\n" + text, environment);
+    return NodeConfig.parse(
+        "test.yaml", "node: {name: n1, directory: /data}\n" + text, environment);
   }
 
   private static int leaderWait(String text, Map<String, String> environment)
@@ -51,9 +52,12 @@ final class ConfigAliasTest {
 
   @Test
   void equalOrEmptyValueIsNoConflict() throws ConfigException {
-    assertThat(leaderWait("client: {park-millis: 3, leader-wait-millis: 3}", Map.of())).isEqualTo(3);
-    assertThat(leaderWait("client: {park-millis: 3, leader-wait-millis: ~}", Map.of())).isEqualTo(3);
-    assertThat(leaderWait("client: {park-millis: ~, leader-wait-millis: 3}", Map.of())).isEqualTo(3);
+    assertThat(leaderWait("client: {park-millis: 3, leader-wait-millis: 3}", Map.of()))
+        .isEqualTo(3);
+    assertThat(leaderWait("client: {park-millis: 3, leader-wait-millis: ~}", Map.of()))
+        .isEqualTo(3);
+    assertThat(leaderWait("client: {park-millis: ~, leader-wait-millis: 3}", Map.of()))
+        .isEqualTo(3);
   }
 
   @Test

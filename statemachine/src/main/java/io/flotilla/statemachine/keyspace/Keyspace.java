@@ -39,9 +39,9 @@ import org.jspecify.annotations.Nullable;
  * use memory and are included in walks, but are not counted, listed, expired, evicted or changed.
  *
  * <p>Invariants: {@code keys} is the sum of the visible tables' sizes, and {@code bytes} covers
- * exactly their entries and the hidden slots; a table is never empty; {@code onlyRanges} has the range of each
- * table that never split; an entry is in the heap exactly if it is {@link KeyEntry.Expiring}; every
- * key in a slot's table hashes to that slot.
+ * exactly their entries and the hidden slots; a table is never empty; {@code onlyRanges} has the
+ * range of each table that never split; an entry is in the heap exactly if it is {@link
+ * KeyEntry.Expiring}; every key in a slot's table hashes to that slot.
  *
  * <p>Confined to the shard loop.
  */

@@ -30,10 +30,7 @@ public final class KeyspaceStats {
     return changes;
   }
 
-  /**
-   * The number of keys that this replica has expired since it started or since {@link
-   * #reset}.
-   */
+  /** The number of keys that this replica has expired since it started or since {@link #reset}. */
   public long expired() {
     return expired;
   }

@@ -62,7 +62,11 @@ public final class KeyspaceWalk {
   private boolean done;
 
   KeyspaceWalk(
-      OpenWalks openWalks, int walkIndex, int number, @Nullable SlotTable[] tables, Visitor visitor) {
+      OpenWalks openWalks,
+      int walkIndex,
+      int number,
+      @Nullable SlotTable[] tables,
+      Visitor visitor) {
     this.openWalks = openWalks;
     this.walkIndex = walkIndex;
     this.number = number;

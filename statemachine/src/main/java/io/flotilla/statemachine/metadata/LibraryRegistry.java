@@ -41,7 +41,8 @@ final class LibraryRegistry {
     }
     if (request.getIfLibraryVersion() != 0
         && (current == null || request.getIfLibraryVersion() != current.getVersion())) {
-      return results.conflict("the library has changed since version " + request.getIfLibraryVersion());
+      return results.conflict(
+          "the library has changed since version " + request.getIfLibraryVersion());
     }
     if (current == null && byName.size() >= MetadataLimits.MAX_OBJECTS) {
       return results.conflict("too many libraries: " + byName.size() + " already exist");

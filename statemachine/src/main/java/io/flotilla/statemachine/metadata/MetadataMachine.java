@@ -128,16 +128,21 @@ public final class MetadataMachine {
       case BARRIER -> results.already();
       case CHECK -> check(index, entry.getCheck().getId());
       case FORM_CLUSTER -> form(index, entry.getFormCluster());
-      case REGISTER_NODE -> formed() ? nodes.register(index, entry.getRegisterNode(), featureLevel) : unformed();
-      case UPDATE_NODE -> formed() ? nodes.update(index, entry.getUpdateNode(), featureLevel) : unformed();
+      case REGISTER_NODE ->
+          formed() ? nodes.register(index, entry.getRegisterNode(), featureLevel) : unformed();
+      case UPDATE_NODE ->
+          formed() ? nodes.update(index, entry.getUpdateNode(), featureLevel) : unformed();
       case REPLACE_REPLICA ->
           formed() ? shards.replaceReplica(index, entry.getReplaceReplica()) : unformed();
       case CHANGE_METADATA_VOTER ->
           formed() ? nodes.changeVoter(index, entry.getChangeMetadataVoter()) : unformed();
-      case RETIRE_NODE -> formed() ? nodes.retire(index, entry.getRetireNode(), shards().values()) : unformed();
+      case RETIRE_NODE ->
+          formed() ? nodes.retire(index, entry.getRetireNode(), shards().values()) : unformed();
       case ADD_SHARD -> formed() ? shards.add(index, entry.getAddShard()) : unformed();
-      case RECORD_LEADER -> formed() ? shards.recordLeader(index, entry.getRecordLeader()) : unformed();
-      case PREFER_LEADERS -> formed() ? shards.preferLeaders(index, entry.getPreferLeaders()) : unformed();
+      case RECORD_LEADER ->
+          formed() ? shards.recordLeader(index, entry.getRecordLeader()) : unformed();
+      case PREFER_LEADERS ->
+          formed() ? shards.preferLeaders(index, entry.getPreferLeaders()) : unformed();
       case PUT_SETTING -> formed() ? settings.put(index, entry.getPutSetting()) : unformed();
       case RAISE_FEATURE_LEVEL ->
           formed() ? raiseLevel(index, entry.getRaiseFeatureLevel()) : unformed();

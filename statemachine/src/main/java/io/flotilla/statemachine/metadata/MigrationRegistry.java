@@ -47,12 +47,14 @@ final class MigrationRegistry {
               "migration " + request.getId() + " already exists with different slots or shards");
     }
     if (endedMigrations.contains(request.getId())) {
-      return results.conflict("migration " + request.getId() + " has ended; its id cannot be reused");
+      return results.conflict(
+          "migration " + request.getId() + " has ended; its id cannot be reused");
     }
     Shard from = shards.find(request.getFromShard());
     Shard to = shards.find(request.getToShard());
     if (from == null || to == null) {
-      return results.conflict("no shard " + (from == null ? request.getFromShard() : request.getToShard()));
+      return results.conflict(
+          "no shard " + (from == null ? request.getFromShard() : request.getToShard()));
     }
     if (from.getNumber() == to.getNumber() || request.getSlotsCount() == 0) {
       return results.invalid("a migration must move at least one slot to another shard");
@@ -60,7 +62,8 @@ final class MigrationRegistry {
     boolean[] named = new boolean[MetadataLimits.SLOTS];
     for (SlotRange range : request.getSlotsList()) {
       if (MetadataRules.isInvalidRange(range)) {
-        return results.invalid("invalid slot range: " + range.getFirst() + " to " + range.getLast());
+        return results.invalid(
+            "invalid slot range: " + range.getFirst() + " to " + range.getLast());
       }
       for (int slot = range.getFirst(); slot <= range.getLast(); slot++) {
         if (named[slot]) {
@@ -117,7 +120,8 @@ final class MigrationRegistry {
       return results.already();
     }
     if (existing.getPhase() != MigrationPhase.MIGRATION_PHASE_COPY) {
-      return results.conflict("migration " + request.getId() + " already has the opposite decision");
+      return results.conflict(
+          "migration " + request.getId() + " already has the opposite decision");
     }
     if (request.getCommit()) {
       shards.transferSlots(existing);
@@ -137,7 +141,8 @@ final class MigrationRegistry {
       return results.conflict("no migration " + request.getId() + " is in progress");
     }
     if (existing.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY) {
-      return results.conflict("migration " + request.getId() + " is neither committed nor aborted yet");
+      return results.conflict(
+          "migration " + request.getId() + " is neither committed nor aborted yet");
     }
     migrations.remove(request.getId());
     operations.ended(existing);
@@ -151,8 +156,7 @@ final class MigrationRegistry {
   /** Aborts the migrations of this operation that are still copying. */
   void abortUndecided(long operation) {
     migrations.replaceAll((id, batch) ->
-        batch.getOperation() == operation
-                && batch.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY
+        batch.getOperation() == operation && batch.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY
             ? batch.toBuilder().setPhase(MigrationPhase.MIGRATION_PHASE_ABORTED).build()
             : batch);
   }

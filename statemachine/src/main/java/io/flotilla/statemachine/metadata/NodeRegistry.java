@@ -53,7 +53,8 @@ final class NodeRegistry {
     if (existing != null) {
       return existing.toBuilder().setMetadataVoter(false).build().equals(node)
           ? results.already()
-          : results.conflict("node " + node.getId() + " is registered with other names or endpoints");
+          : results.conflict(
+              "node " + node.getId() + " is registered with other names or endpoints");
     }
     Optional<Operation> topologyChange = TopologySteps.running(operations.all());
     if (!node.getReplaces().isEmpty() && topologyChange.isPresent()) {
@@ -65,7 +66,8 @@ final class NodeRegistry {
     }
     for (Node other : nodes.values()) {
       if (!node.getReplaces().isEmpty() && other.getReplaces().equals(node.getReplaces())) {
-        return results.conflict("node " + other.getName() + " replaces " + node.getReplaces() + " already");
+        return results.conflict(
+            "node " + other.getName() + " replaces " + node.getReplaces() + " already");
       }
     }
     if (sameNameNode != null && !sameNameNode.equals(node.getReplaces())) {

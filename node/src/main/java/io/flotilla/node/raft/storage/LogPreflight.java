@@ -61,8 +61,7 @@ public final class LogPreflight {
    * @throws UntrustedDataException if the replica must not start
    */
   public static long inspect(GroupDirectory directory, int entryBytesMax) throws IOException {
-    return new LogPreflight(directory, entryBytesMax + SegmentBytes.ENTRY_ENVELOPE_BYTES)
-        .inspect();
+    return new LogPreflight(directory, entryBytesMax + SegmentBytes.ENTRY_ENVELOPE_BYTES).inspect();
   }
 
   private long inspect() throws IOException {

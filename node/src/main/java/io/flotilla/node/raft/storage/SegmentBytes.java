@@ -50,8 +50,7 @@ public final class SegmentBytes {
   private static final int POSITION_BYTES_MAX = 23;
 
   /** The largest record that a node may ever have written, whatever its settings were then. */
-  private static final int MAX_POSSIBLE_RECORD_BYTES =
-      MAX_ENTRY_BYTES + ENTRY_ENVELOPE_BYTES;
+  private static final int MAX_POSSIBLE_RECORD_BYTES = MAX_ENTRY_BYTES + ENTRY_ENVELOPE_BYTES;
 
   private final ByteBuffer bytes;
 

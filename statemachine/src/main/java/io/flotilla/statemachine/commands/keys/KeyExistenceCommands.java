@@ -24,15 +24,13 @@ final class KeyExistenceCommands {
     return List.of(
         write("DEL key [key ...]", KeyExistenceCommands::del)
             .summary("Removes keys and returns how many existed.")
-            .complexity(
-                "O(N) for N keys; values of any size are freed in the background")
+            .complexity("O(N) for N keys; values of any size are freed in the background")
             .keyFlags(RM, DELETE)
             .tips("request_policy:multi_shard", "response_policy:agg_sum"),
         write("UNLINK key [key ...]", KeyExistenceCommands::del)
             .summary("Removes keys and returns how many existed; in Flotilla, identical to DEL.")
             .since("4.0.0")
-            .complexity(
-                "O(N) for N keys; values of any size are freed in the background")
+            .complexity("O(N) for N keys; values of any size are freed in the background")
             .flags(FAST)
             .keyFlags(RM, DELETE)
             .tips("request_policy:multi_shard", "response_policy:agg_sum"),

@@ -112,7 +112,9 @@ public final class Budget {
     }
   }
 
-  /** Charges the {@linkplain #chargeOverhead overhead} of parsing {@code count} bytes one by one. */
+  /**
+   * Charges the {@linkplain #chargeOverhead overhead} of parsing {@code count} bytes one by one.
+   */
   public void chargeScan(long count) {
     chargeOverhead(count / SCANNED_BYTES_PER_STEP);
   }
