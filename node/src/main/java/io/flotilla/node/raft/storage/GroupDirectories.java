@@ -145,6 +145,8 @@ public final class GroupDirectories {
   }
 
   /**
+   * Refreshes or removes the vote backup of each group.
+   *
    * @param backupEnabled whether the transport backs up each vote before sending it
    */
   public void backUpVotes(boolean backupEnabled) throws IOException {

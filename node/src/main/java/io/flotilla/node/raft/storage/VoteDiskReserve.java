@@ -28,6 +28,8 @@ public final class VoteDiskReserve {
   }
 
   /**
+   * Checks that the disk has enough free space to store a vote.
+   *
    * @throws IOException if the disk is too full
    */
   public void require() throws IOException {

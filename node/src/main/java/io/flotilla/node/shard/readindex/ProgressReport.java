@@ -15,7 +15,7 @@ public record ProgressReport(boolean wantsResponse, Map<GroupId, Progress> repli
    * @param applied the index of its last applied entry
    * @param leads whether it is the leader and has applied everything that earlier leaders committed
    * @param caughtUp whether it has applied everything that was acknowledged before it was opened
-   * @param wantsHurry whether it should be notified of commits immediately
+   * @param wantsEagerCommits whether it should be notified of commits immediately
    */
   public record Progress(
       long applied, boolean leads, boolean caughtUp, boolean wantsEagerCommits) {}
