@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.MetadataClient;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.raft.RaftHost;
@@ -93,11 +94,11 @@ record ClusterMember(
         : replicaStatuses.stream().filter(s -> !s.group().equals(metadataId)).toList();
   }
 
-  /** Returns each shard's preferred leader in the view, if that replica has caught up. */
-  Map<GroupId, NodeId> preferredLeaders(ClusterView view) {
+  /** Returns each shard's preferred leader in the latest view, if that replica has caught up. */
+  Map<GroupId, NodeId> preferredLeaders(ClusterViews views) {
     Map<GroupId, NodeId> preferred = new HashMap<>();
     String moving = step().getMoveReplica().getShard();
-    for (ClusterView.Shard shard : view.shards()) {
+    for (ClusterView.Shard shard : views.get().shards()) {
       NodeId node = shard.preferredLeader();
       if (node != null
           && !shard.id().hex().equals(moving)

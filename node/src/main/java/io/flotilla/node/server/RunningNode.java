@@ -415,9 +415,7 @@ public final class RunningNode implements AutoCloseable {
     meters.shards(newMember, views.get());
     resources.push(
         new LeaderBalancer(
-            raft,
-            SettingsMapping.raftSettings(config),
-            () -> newMember.preferredLeaders(views.get())));
+            raft, SettingsMapping.raftSettings(config), () -> newMember.preferredLeaders(views)));
     shards.start();
     periodicTasks.start(newMember, scheduler);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
