@@ -120,7 +120,7 @@ public final class Main implements Callable<Integer> {
   private @Nullable Path earlier;
 
   @Option(
-      names = "--patience",
+      names = {"--test-timeout", "--patience"},
       paramLabel = "SECONDS",
       description = "Seconds without output after which a test counts as hung. Default: 900.",
       defaultValue = "900")
@@ -198,7 +198,7 @@ public final class Main implements Callable<Integer> {
     Score score = compare(unitResults, skips.and(inconclusive), version);
     write(unitResults, version, before, passingFile);
     if (update && score != null) {
-      writeScore(score, always, version);
+      writeScore(score, version);
     }
     System.out.println(
         "Exclusions in " + lists.resolve("skips.txt") + ": " + always.lines().size() + " lines");
@@ -377,14 +377,14 @@ public final class Main implements Callable<Integer> {
   }
 
   /** Saves the score and regenerates the reference page and the README summary. */
-  private void writeScore(Score score, SkipList skips, String version) {
+  private void writeScore(Score score, String version) {
     Path file = lists.resolve("score-" + version + ".json");
     Scores scores =
         (Files.exists(file) ? Scores.read(file) : new Scores(version, new TreeMap<>()))
             .with(shards, score);
     scores.write(file);
     Path page = lists.resolve("../../docs/reference/conformance.md").normalize();
-    scores.writePages(page, lists.resolve("../../README.md").normalize(), skips.lines().size());
+    scores.writePages(page, lists.resolve("../../README.md").normalize());
     System.out.println("Updated " + file + ", " + page + " and the README");
   }
 

@@ -89,9 +89,9 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
   }
 
   /** Regenerates the reference page and the README summary. */
-  void writePages(Path page, Path readme, int skipLines) {
+  void writePages(Path page, Path readme) {
     write(page, page());
-    write(readme, updateReadme(read("README", readme), skipLines));
+    write(readme, updateReadme(read("README", readme)));
   }
 
   private static String read(String what, Path file) {
@@ -111,7 +111,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
   }
 
   /** Returns the README with the text between the two markers regenerated. */
-  String updateReadme(String readme, int skipLines) {
+  String updateReadme(String readme) {
     int begin = readme.indexOf(BEGIN);
     int end = readme.indexOf(END);
     if (begin < 0 || end < begin) {
@@ -119,11 +119,11 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
     }
     return readme.substring(0, begin + BEGIN.length())
         + "\n"
-        + readmeSummary(skipLines)
+        + readmeSummary()
         + readme.substring(end);
   }
 
-  private String readmeSummary(int skipLines) {
+  private String readmeSummary() {
     StringBuilder text = new StringBuilder();
     Score one = byShards.get(1);
     if (one == null) {
@@ -140,10 +140,7 @@ record Scores(String version, SortedMap<Integer, Score> byShards) {
         .append(" are excluded for documented reasons, and ")
         .append(one.failed() == 0 ? "none fail" : one.failed() + " fail")
         .append(". ");
-    text.append("See the [exclusions by reason](docs/reference/conformance.md);\n")
-        .append("[skips.txt](bench/conformance/skips.txt) lists them in ")
-        .append(skipLines)
-        .append(" lines.\n");
+    text.append("See the [exclusions by reason](docs/reference/conformance.md).\n");
     return text.toString();
   }
 

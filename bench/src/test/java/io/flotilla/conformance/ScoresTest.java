@@ -45,12 +45,11 @@ final class ScoresTest {
   @Test
   void pageAndReadmeMatchScoreFile() throws IOException {
     Scores scores = Scores.read(SCORE);
-    SkipList skips = SkipList.read(LISTS.resolve("skips.txt"));
     String readme = Files.readString(ROOT.resolve("README.md"));
 
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance.md")))
         .isEqualTo(scores.page());
-    assertThat(readme).isEqualTo(scores.updateReadme(readme, skips.lines().size()));
+    assertThat(readme).isEqualTo(scores.updateReadme(readme));
   }
 
   @Test

@@ -66,6 +66,10 @@ final class TopologyChanges {
     }
   }
 
+  /**
+   * Starts a step, or returns why it cannot start. That text is stored in the operation, so
+   * rewording it, or a rejection of RegisterNode or AddShard, requires a new feature level.
+   */
   private @Nullable String enter(Step step, Operation.Builder operation) {
     return switch (step.getKindCase()) {
       case JOIN ->
