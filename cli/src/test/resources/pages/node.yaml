@@ -1,5 +1,5 @@
-# A node of a local cluster, written once by `flotilla up`; yours to change.
-# What can stand here: docs/reference/config.md
+# Local cluster node. Generated once by `flotilla up`; safe to edit.
+# Available settings: docs/reference/config.md
 node:
   name: 'n2'
   directory: '/srv/it''s here/n2/data'
