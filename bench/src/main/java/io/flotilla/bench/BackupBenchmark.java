@@ -44,6 +44,7 @@ final class BackupBenchmark implements Callable<Integer> {
   private static final String PEER = "redis-server";
 
   @Mixin private Options options = new Options();
+  @Mixin private Shrink shrink = new Shrink();
 
   @Override
   public Integer call() throws IOException {
@@ -69,7 +70,7 @@ final class BackupBenchmark implements Callable<Integer> {
 
   private void backUp(FlotillaTarget source, Path file, Report report) {
     source.awaitHealthy();
-    DATA.forEach(data -> data.fill(source.port(), data.elements(options.quick())));
+    DATA.forEach(data -> data.fill(source.port(), shrink.apply(data.elements(options.quick()))));
     source.snapshot(); // Keeps automatic snapshots out of the baseline.
     writeFor(source, options.rowWarmUp());
     reportWrites(report, source, "in_peace", writeFor(source, options.rowWarmUp()));

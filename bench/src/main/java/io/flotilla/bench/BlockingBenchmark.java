@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
@@ -47,7 +46,7 @@ final class BlockingBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException {
-    Report report = new Report("waiting", Map.of("rounds", Integer.toString(options.rounds())));
+    Report report = new Report("waiting", options.flags());
     try (Workspace workspace = new Workspace();
         FlotillaTarget ours = FlotillaTarget.start(workspace, 1);
         RedisTarget standalone = RedisTarget.aofAlways(workspace);

@@ -62,6 +62,7 @@ final class CommandGroupsBenchmark implements Callable<Integer> {
       System.out.println(aof.name() + ": " + aof.description());
       System.out.println(flotilla.name() + ": " + flotilla.description());
       flotilla.awaitHealthy();
+      warmUp(flotilla);
       for (int pipeline : pipelines) {
         for (CommandGroupLoad.Kind kind : CommandGroupLoad.Kind.values()) {
           measure(new CommandGroupLoad(kind, pipeline), flotilla, aof, report, table);
@@ -72,6 +73,16 @@ final class CommandGroupsBenchmark implements Callable<Integer> {
     Report.print(table);
     report.write(options.results());
     return 0;
+  }
+
+  /** Cycles through the commands, so that the first rows do not measure a cold JVM. */
+  private void warmUp(Target flotilla) {
+    CommandGroupLoad.Kind[] kinds = CommandGroupLoad.Kind.values();
+    long warm = System.nanoTime() + options.warmUp().toNanos();
+    for (int i = 0; System.nanoTime() < warm; i++) {
+      CommandGroupLoad load = new CommandGroupLoad(kinds[i % kinds.length], pipelines.getFirst());
+      run(flotilla, load, Duration.ofSeconds(1));
+    }
   }
 
   private void measure(

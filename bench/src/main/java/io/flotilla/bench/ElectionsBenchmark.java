@@ -17,6 +17,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 
 /**
  * Measures both sides of the election timeout trade-off: it must not fire when a leader is merely
@@ -36,9 +37,17 @@ final class ElectionsBenchmark implements Callable<Integer> {
 
   @Mixin private Options options = new Options();
 
+  @Option(
+      names = "--freezes",
+      paramLabel = "N",
+      description = "Number of times that a leader is stopped. Default: 10, or 2 with --quick.")
+  private int freezes;
+
   @Override
   public Integer call() {
     Report report = new Report("elections", options.flags());
+    int count = freezes > 0 ? freezes : options.quick() ? 2 : LEADER_FREEZES;
+    report.flag("freezes", count);
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, SHARDS)) {
       flotilla.awaitHealthy();
@@ -46,7 +55,7 @@ final class ElectionsBenchmark implements Callable<Integer> {
       overload(flotilla);
       report.addResult(flotilla.name(), "elections_while_overloaded", terms(flotilla) - before);
       List<Double> gaps = new ArrayList<>();
-      for (int i = 0; i < (options.quick() ? 2 : LEADER_FREEZES); i++) {
+      for (int i = 0; i < count; i++) {
         flotilla.awaitHealthy();
         gaps.add(freezeLeader(flotilla, i % SHARDS));
       }

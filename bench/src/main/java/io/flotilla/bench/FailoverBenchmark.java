@@ -52,6 +52,8 @@ public final class FailoverBenchmark implements Callable<Integer> {
   public Integer call() {
     int count = kills > 0 ? kills : options.quick() ? 3 : 50;
     Report report = new Report("failover", options.flags());
+    report.flag("kills", count);
+    report.flag("writers", WRITERS);
     List<Double> gaps = new ArrayList<>();
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, SHARDS)) {

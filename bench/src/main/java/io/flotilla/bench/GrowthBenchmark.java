@@ -44,6 +44,14 @@ final class GrowthBenchmark implements Callable<Integer> {
           "Measure only the write latency added by snapshots of a shard with this many keys.")
   private int snapshotsOf;
 
+  @Option(
+      names = "--keys",
+      paramLabel = "LIST",
+      split = ",",
+      description =
+          "Key counts, separated by commas. Default: the powers of ten from 10^4 to 10^7.")
+  private List<Integer> keyCounts = new ArrayList<>();
+
   @Override
   public Integer call() {
     Report report = new Report("growth", options.flags());
@@ -92,10 +100,7 @@ final class GrowthBenchmark implements Callable<Integer> {
       Report report,
       List<List<String>> table,
       List<List<String>> snapshotTable) {
-    List<Integer> sizes =
-        options.quick()
-            ? List.of(10_000, 100_000)
-            : List.of(10_000, 100_000, 1_000_000, 10_000_000);
+    List<Integer> sizes = sizes();
     LoadRunner runner = new LoadRunner();
     try (FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
       flotilla.awaitHealthy();
@@ -124,6 +129,16 @@ final class GrowthBenchmark implements Callable<Integer> {
         snapshots(runner, flotilla, size, report, snapshotTable);
       }
     }
+  }
+
+  /** Returns the key counts in ascending order, because each step adds to the previous one. */
+  private List<Integer> sizes() {
+    if (!keyCounts.isEmpty()) {
+      return keyCounts.stream().distinct().sorted().toList();
+    }
+    return options.quick()
+        ? List.of(10_000, 100_000)
+        : List.of(10_000, 100_000, 1_000_000, 10_000_000);
   }
 
   private static List<Load> loads(int keys) {

@@ -25,9 +25,11 @@ final class IdleBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    Duration settle = Duration.ofSeconds(options.quick() ? 10 : 30);
-    Duration watch = Duration.ofSeconds(options.quick() ? 10 : 60);
+    Duration settle = options.warmUpOr(Duration.ofSeconds(options.quick() ? 10 : 30));
+    Duration watch = options.measureOr(Duration.ofSeconds(options.quick() ? 10 : 60));
     Report report = new Report("idle", options.flags());
+    report.flag("seconds of warm-up", settle.toSeconds());
+    report.flag("seconds per measurement", watch.toMillis() / 1e3);
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, SHARDS)) {
       flotilla.awaitHealthy();

@@ -70,6 +70,7 @@ final class LuaBenchmark implements Callable<Integer> {
   @Override
   public Integer call() {
     Report report = new Report("lua", options.flags());
+    report.flag("rounds", rounds());
     List<List<String>> table = new ArrayList<>();
     table.add(List.of("script", "ours, ms", "redis-server, ms", "ratio", "at most", "ns a step"));
     try (Workspace workspace = new Workspace();
@@ -83,6 +84,10 @@ final class LuaBenchmark implements Callable<Integer> {
     return 0;
   }
 
+  private int rounds() {
+    return options.roundsOr(options.quick() ? QUICK_ROUNDS : ROUNDS);
+  }
+
   private List<String> measure(Script script, RedisTarget redis, ObjectNode row) {
     LuaEngine engine = new LuaEngine(List.of());
     FunctionCode code =
@@ -91,7 +96,7 @@ final class LuaBenchmark implements Callable<Integer> {
     double ours = Double.MAX_VALUE;
     double theirs = Double.MAX_VALUE;
     long steps = 0;
-    for (int i = 0; i < (options.quick() ? QUICK_ROUNDS : ROUNDS); i++) {
+    for (int i = 0; i < rounds(); i++) {
       Budget budget = new Budget(Long.MAX_VALUE / 2, 1L << 30);
       long startNanos = threads.getCurrentThreadCpuTime();
       Interpreter call = engine.start(budget, new NoCommands());

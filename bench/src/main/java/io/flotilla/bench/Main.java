@@ -12,6 +12,7 @@ import picocli.CommandLine.Mixin;
     description = "Benchmark Flotilla against redis-server on this host, in the same run.",
     mixinStandardHelpOptions = true,
     subcommands = {
+      AllBenchmarks.class,
       AgainstBenchmark.class,
       FailoverBenchmark.class,
       ElectionsBenchmark.class,

@@ -19,8 +19,26 @@ final class Options {
       paramLabel = "N",
       description =
           "Rounds per measurement, alternating between targets. The median is reported."
-              + " Default: 3.")
+              + " Default: 3 in most benchmarks.")
   private int rounds;
+
+  @Option(
+      names = "--seconds",
+      paramLabel = "S",
+      description = "Duration of one measurement. Default: 5 in most benchmarks.")
+  private double measureSeconds;
+
+  @Option(
+      names = "--warm-up",
+      paramLabel = "S",
+      description = "Seconds of load before the first measurement. Default: 60 in most benchmarks.")
+  private int warmUpSeconds;
+
+  @Option(
+      names = "--row-warm-up",
+      paramLabel = "S",
+      description = "Seconds of a row's own load before that row is measured. Default: 15.")
+  private int rowWarmUpSeconds;
 
   @Option(
       names = "--results",
@@ -34,7 +52,12 @@ final class Options {
   }
 
   int rounds() {
-    return rounds > 0 ? rounds : quick ? 1 : 3;
+    return roundsOr(quick ? 1 : 3);
+  }
+
+  /** Returns {@code --rounds}, or a benchmark's own default. */
+  int roundsOr(int fallback) {
+    return rounds > 0 ? rounds : fallback;
   }
 
   Path results() {
@@ -43,12 +66,24 @@ final class Options {
 
   /** Approximate duration of one measurement. */
   Duration measure() {
-    return quick ? Duration.ofMillis(1500) : Duration.ofSeconds(5);
+    return measureOr(quick ? Duration.ofMillis(1500) : Duration.ofSeconds(5));
+  }
+
+  /** Returns {@code --seconds}, or a benchmark's own default. */
+  Duration measureOr(Duration fallback) {
+    return measureSeconds > 0
+        ? Duration.ofMillis((long) Math.ceil(measureSeconds * 1000))
+        : fallback;
   }
 
   /** JVM warm-up time, cycling through all loads, before the first measurement. */
   Duration warmUp() {
-    return quick ? Duration.ofSeconds(15) : Duration.ofSeconds(60);
+    return warmUpOr(quick ? Duration.ofSeconds(15) : Duration.ofSeconds(60));
+  }
+
+  /** Returns {@code --warm-up}, or a benchmark's own default. */
+  Duration warmUpOr(Duration fallback) {
+    return warmUpSeconds > 0 ? Duration.ofSeconds(warmUpSeconds) : fallback;
   }
 
   /**
@@ -57,7 +92,7 @@ final class Options {
    * row would measure the compiler.
    */
   Duration rowWarmUp() {
-    return quick ? Duration.ofSeconds(2) : Duration.ofSeconds(15);
+    return Duration.ofSeconds(rowWarmUpSeconds > 0 ? rowWarmUpSeconds : quick ? 2 : 15);
   }
 
   Map<String, String> flags() {

@@ -34,6 +34,7 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     Report report = new Report("replica-lag", options.flags());
+    report.flag("samples", samples());
     try (Workspace workspace = new Workspace();
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1);
         RedisTarget redis = RedisTarget.aofAlways(workspace);
@@ -47,9 +48,13 @@ final class ReplicaLagBenchmark implements Callable<Integer> {
     return 0;
   }
 
+  private int samples() {
+    return options.quick() ? 100 : 1000;
+  }
+
   private void measure(Report report, Target target, int replicaPort, int replicas)
       throws IOException {
-    int samples = options.quick() ? 100 : 1000;
+    int samples = samples();
     try (RespConnection master = new RespConnection(target.port(), TIMEOUT);
         RespConnection replica = new RespConnection(replicaPort, TIMEOUT)) {
       replica.call("READONLY"); // standalone Redis rejects this and does not need it

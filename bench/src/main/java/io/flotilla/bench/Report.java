@@ -28,6 +28,7 @@ public final class Report {
 
   private final String benchmark;
   private final ObjectNode root = JsonNodeFactory.instance.objectNode();
+  private final ObjectNode flagsNode;
   private final ArrayNode rows;
 
   Report(String benchmark, Map<String, String> flags) {
@@ -36,13 +37,19 @@ public final class Report {
     ObjectNode machine = root.putObject("machine");
     Map<String, String> hostInfo = HostInfo.properties();
     hostInfo.forEach(machine::put);
-    ObjectNode flagsNode = root.putObject("flags");
+    flagsNode = root.putObject("flags");
     flags.forEach(flagsNode::put);
     rows = root.putArray("rows");
     System.out.println("# " + benchmark + "\n");
     hostInfo.forEach((name, value) -> System.out.println(name + ": " + value));
     flags.forEach((name, value) -> System.out.println(name + ": " + value));
     System.out.println();
+  }
+
+  /** Prints a parameter of the method and records it in {@code flags}, replacing a default. */
+  void flag(String name, Object value) {
+    flagsNode.put(name, value.toString());
+    System.out.println(name + ": " + value);
   }
 
   /** Adds a row to the JSON file. */
@@ -73,12 +80,17 @@ public final class Report {
   void write(Path directory) {
     try {
       Files.createDirectories(directory);
-      Path file = directory.resolve(benchmark + "-" + TIMESTAMP.format(Instant.now()) + ".json");
+      Path file = newFile(directory, benchmark);
       Files.writeString(file, root.toPrettyString() + "\n", StandardCharsets.UTF_8);
       System.out.println("Results written to " + file);
     } catch (IOException e) {
       throw new BenchException("cannot write the results: " + e, e);
     }
+  }
+
+  /** Returns a file name made of the benchmark's name and the current time. */
+  static Path newFile(Path directory, String benchmark) {
+    return directory.resolve(benchmark + "-" + TIMESTAMP.format(Instant.now()) + ".json");
   }
 
   static String rate(double perSecond) {

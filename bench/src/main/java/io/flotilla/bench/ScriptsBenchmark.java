@@ -44,8 +44,8 @@ final class ScriptsBenchmark implements Callable<Integer> {
       rates.add(CommandGroupLoad.run(target, args, pipeline, requests).perSecond());
     }
 
-    double median() {
-      return Report.median(rates.subList(Math.max(0, rates.size() - ROUNDS), rates.size()));
+    double median(int rounds) {
+      return Report.median(rates.subList(Math.max(0, rates.size() - rounds), rates.size()));
     }
   }
 
@@ -54,6 +54,7 @@ final class ScriptsBenchmark implements Callable<Integer> {
   @Override
   public Integer call() throws IOException {
     Report report = new Report("scripts", options.flags());
+    report.flag("rounds", rounds());
     try (Workspace workspace = new Workspace();
         Target aof = RedisTarget.aofAlways(workspace);
         FlotillaTarget flotilla = FlotillaTarget.start(workspace, 1)) {
@@ -65,6 +66,10 @@ final class ScriptsBenchmark implements Callable<Integer> {
     RunawayScripts.measure(report);
     report.write(options.results());
     return 0;
+  }
+
+  private int rounds() {
+    return options.roundsOr(options.quick() ? 1 : ROUNDS);
   }
 
   private void limiter(Target flotilla, Target aof, int pipeline, Report report)
@@ -84,14 +89,18 @@ final class ScriptsBenchmark implements Callable<Integer> {
           .forEach(each -> each.run(pipeline));
     }
     theirs.run(pipeline);
-    for (int round = 0; round < (options.quick() ? 1 : ROUNDS); round++) {
+    int rounds = rounds();
+    for (int round = 0; round < rounds; round++) {
       all.forEach(each -> each.run(pipeline));
     }
     String load = "P=" + pipeline + "_";
     all.forEach(each ->
-        report.addResult(each.target().name(), load + each.name() + "_per_second", each.median()));
-    report.addResult(flotilla.name(), load + "evalsha_over_redis", ours.median() / theirs.median());
-    report.addResult(flotilla.name(), load + "evalsha_over_set", ours.median() / set.median());
+        report.addResult(
+            each.target().name(), load + each.name() + "_per_second", each.median(rounds)));
+    report.addResult(
+        flotilla.name(), load + "evalsha_over_redis", ours.median(rounds) / theirs.median(rounds));
+    report.addResult(
+        flotilla.name(), load + "evalsha_over_set", ours.median(rounds) / set.median(rounds));
   }
 
   /** Loads the rate limiter as a function and as a script. Returns the script's SHA1 digest. */

@@ -39,6 +39,7 @@ final class SlotMoveBenchmark implements Callable<Integer> {
   private static final Duration TIMEOUT = Duration.ofMinutes(20);
 
   @Mixin private Options options = new Options();
+  @Mixin private Shrink shrink = new Shrink();
 
   /** A hash tag for each slot. */
   private final String[] tags = new String[HashSlot.COUNT];
@@ -49,6 +50,10 @@ final class SlotMoveBenchmark implements Callable<Integer> {
       tags[HashSlot.of(Ascii.bytes("" + tag))] = "{" + tag + "}";
     }
     Report report = new Report("moves", options.flags());
+    report.flag("slots", slots());
+    report.flag("small keys", elements() / 10);
+    report.flag("members", elements());
+    report.flag("large keys", elements());
     try (Workspace workspace = new Workspace()) {
       try (FlotillaTarget ours = FlotillaTarget.start(workspace, 3)) {
         ours.awaitHealthy();
@@ -68,6 +73,15 @@ final class SlotMoveBenchmark implements Callable<Integer> {
     }
     report.write(options.results());
     return 0;
+  }
+
+  private int slots() {
+    return shrink.apply(SLOTS);
+  }
+
+  /** Returns the number of members of the hot sorted set, which is also that of 1 KB values. */
+  private int elements() {
+    return shrink.apply(options.quick() ? 10_000 : 1_000_000);
   }
 
   /** redis-cli moves the lowest slots of the source. */
@@ -102,36 +116,39 @@ final class SlotMoveBenchmark implements Callable<Integer> {
       BiConsumer<Integer, Integer> mover,
       Report report)
       throws IOException {
-    int million = options.quick() ? 10_000 : 1_000_000;
+    int elements = elements();
+    int slots = slots();
     Supplier<String[]> anywhere =
         () -> new String[] {"SET", tags[randomBelow(HashSlot.COUNT)] + randomBelow(10), VALUE};
     fill(
         portOfShard.applyAsInt(0),
-        million / 10,
-        i -> new String[] {"SET", tags[i % SLOTS] + i / SLOTS, VALUE});
+        elements / 10,
+        i -> new String[] {"SET", tags[i % slots] + i / slots, VALUE});
     try (RedirectFollowingLoad load = new RedirectFollowingLoad(target.port(), anywhere)) {
       Workspace.pause(options.rowWarmUp().multipliedBy(2));
       for (int move = 1; move <= 4; move++) {
-        measureMove(report, target, "small_keys_move_" + move, load, mover, SLOTS, move % 2);
+        measureMove(report, target, "small_keys_move_" + move, load, mover, slots, move % 2);
       }
     }
     String hot = tags[0] + "hot";
     fill(
-        portOfShard.applyAsInt(0), million, i -> new String[] {"ZADD", hot, "" + i, "member:" + i});
+        portOfShard.applyAsInt(0),
+        elements,
+        i -> new String[] {"ZADD", hot, "" + i, "member:" + i});
     try (RedirectFollowingLoad load =
         new RedirectFollowingLoad(
             target.port(),
-            () -> new String[] {"ZINCRBY", hot, "1", "member:" + randomBelow(million)})) {
+            () -> new String[] {"ZINCRBY", hot, "1", "member:" + randomBelow(elements)})) {
       measureMove(report, target, "hot_sorted_set_there", load, mover, 1, 1);
       measureMove(report, target, "hot_sorted_set_back", load, mover, 1, 0);
     }
     String kilobyte = "v".repeat(1000);
     fill(
         portOfShard.applyAsInt(0),
-        million,
-        i -> new String[] {"SET", tags[i % SLOTS] + "large:" + i, kilobyte});
+        elements,
+        i -> new String[] {"SET", tags[i % slots] + "large:" + i, kilobyte});
     try (RedirectFollowingLoad load = new RedirectFollowingLoad(target.port(), anywhere)) {
-      measureMove(report, target, "gigabyte", load, mover, SLOTS, 1);
+      measureMove(report, target, "large_keys", load, mover, slots, 1);
     }
   }
 

@@ -41,14 +41,9 @@ final class TlsBenchmark implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    Report report =
-        new Report(
-            "tls",
-            Map.of(
-                "rounds",
-                Integer.toString(options.rounds()),
-                "milliseconds per measurement",
-                Long.toString(round().toMillis())));
+    Report report = new Report("tls", Map.of("rounds", Integer.toString(options.rounds())));
+    report.flag("seconds per measurement", round().toMillis() / 1e3);
+    report.flag("seconds of warm-up", warmUp().toSeconds());
     try (Workspace workspace = new Workspace()) {
       Path files = workspace.directory("tls");
       String openssl =
@@ -88,7 +83,7 @@ final class TlsBenchmark implements Callable<Integer> {
       LoadRunner.fill(redis, KEYS);
       for (Target jvm : List.of(plain, overTls)) {
         LoadRunner.fill(jvm, KEYS);
-        runner.warmUp(jvm, LOADS, Duration.ofSeconds(options.quick() ? 1 : 18));
+        runner.warmUp(jvm, LOADS, warmUp());
       }
       compare(
           runner,
@@ -148,7 +143,11 @@ final class TlsBenchmark implements Callable<Integer> {
   }
 
   private Duration round() {
-    return Duration.ofMillis(options.quick() ? 300 : 1500);
+    return options.measureOr(Duration.ofMillis(options.quick() ? 300 : 1500));
+  }
+
+  private Duration warmUp() {
+    return options.warmUpOr(Duration.ofSeconds(options.quick() ? 1 : 18));
   }
 
   /** A view of a server that is loaded over TLS. */

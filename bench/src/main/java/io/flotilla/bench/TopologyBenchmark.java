@@ -16,6 +16,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectMapper;
 
@@ -30,6 +31,13 @@ final class TopologyBenchmark implements Callable<Integer> {
   private static final int REBUILD_AFTER_SECONDS = 5;
 
   @Mixin private Options options = new Options();
+  @Mixin private Shrink shrink = new Shrink();
+
+  @Option(
+      names = "--transfers",
+      paramLabel = "N",
+      description = "Number of leadership transfers. Default: 100, or 6 with --quick.")
+  private int transfers;
 
   @Override
   public Integer call() throws IOException {
@@ -55,12 +63,14 @@ final class TopologyBenchmark implements Callable<Integer> {
 
   /** The gap is the longest wait seen by any client. All clients write the same key. */
   private void transfer(FlotillaTarget cluster, Report report) {
+    int count = transfers > 0 ? transfers : options.quick() ? 6 : 100;
+    report.flag("transfers", count);
     String key = FailoverBenchmark.keyOfSlot(0);
     List<RedirectFollowingLoad.Stats> all = new ArrayList<>();
     try (RedirectFollowingLoad load =
         new RedirectFollowingLoad(cluster.port(), () -> new String[] {"INCR", key})) {
       Workspace.pause(options.measure());
-      for (int i = 1; i <= (options.quick() ? 6 : 100); i++) {
+      for (int i = 1; i <= count; i++) {
         int to = i % cluster.nodes();
         all.add(
             load.measureDuring(
@@ -100,7 +110,7 @@ final class TopologyBenchmark implements Callable<Integer> {
               .iterator();
       SlotMoveBenchmark.fill(
           cluster.clientPort(cluster.leaderOf(shard.getNumber())),
-          (options.quick() ? 10_000 : 1_000_000) / SHARDS,
+          shrink.apply(options.quick() ? 10_000 : 1_000_000) / SHARDS,
           i -> new String[] {"SET", keys.next(), kilobyte});
     }
     cluster.snapshot();

@@ -38,6 +38,9 @@ final class ValuesBenchmark implements Callable<Integer> {
   /** Above this value size the disk is the bottleneck, whichever server replicates. */
   private static final int MAX_REPLICATED_VALUE_BYTES = 10_000;
 
+  /** Requests per second of {@code --seconds} in the comparison with replicated Redis. */
+  private static final int REPLICATED_REQUESTS_PER_SECOND = 8_000;
+
   private static final double NEARLY_WARM = 0.8;
 
   private static final int SECTOR_BYTES = 512;
@@ -104,7 +107,7 @@ final class ValuesBenchmark implements Callable<Integer> {
   /** Returns the rates of consecutive measurements over the given time. */
   private List<Double> smallValues(Target target, Duration time) throws IOException {
     List<Double> rates = new ArrayList<>();
-    for (long i = 0; i < time.dividedBy(options.measure()); i++) {
+    for (long i = 0; i < Math.max(1, time.dividedBy(options.measure())); i++) {
       rates.add(measure(target, Load.VALUE_BYTES, options.measure()).perSecond());
     }
     return rates;
@@ -134,8 +137,9 @@ final class ValuesBenchmark implements Callable<Integer> {
   /**
    * Uses the built-in load generator for both servers, because redis-benchmark cannot send WAIT.
    */
-  private static double perSecond(Target target, Load.Kind kind, int size) {
-    return PipelineLoad.run(target, load(kind, size), 2L * RUN_REQUESTS).perSecond();
+  private double perSecond(Target target, Load.Kind kind, int size) {
+    long requests = REPLICATED_REQUESTS_PER_SECOND * options.measure().toMillis() / 1000;
+    return PipelineLoad.run(target, load(kind, size), requests).perSecond();
   }
 
   private static Load load(Load.Kind kind, int size) {
