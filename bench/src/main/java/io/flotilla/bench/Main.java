@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import io.flotilla.bench.publish.PublishCommand;
 import io.flotilla.bench.server.BenchException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -13,6 +14,7 @@ import picocli.CommandLine.Mixin;
     mixinStandardHelpOptions = true,
     subcommands = {
       AllBenchmarks.class,
+      PublishCommand.class,
       AgainstBenchmark.class,
       FailoverBenchmark.class,
       ElectionsBenchmark.class,

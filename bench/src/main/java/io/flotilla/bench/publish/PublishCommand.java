@@ -1,0 +1,54 @@
+package io.flotilla.bench.publish;
+
+import io.flotilla.bench.server.BenchException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+import tools.jackson.core.JacksonException;
+
+/** Copies a run's JSON file into the source tree and regenerates the pages that show it. */
+@Command(
+    name = "publish",
+    description = "Write the results of `bin/bench all` to the performance page and the README.")
+public final class PublishCommand implements Callable<Integer> {
+  /** The published run, relative to the repository's root. */
+  static final String PUBLISHED = "bench/performance.json";
+
+  @Parameters(
+      paramLabel = "FILE",
+      description = "The JSON file of `bin/bench all`, relative to the repository's root.")
+  private Path file = Path.of(PUBLISHED);
+
+  PublishCommand() {}
+
+  /** Relies on bin/bench running in the root of the source tree. */
+  @Override
+  public Integer call() {
+    publish(file, Path.of(""));
+    System.out.println("Updated " + PUBLISHED + " and the pages generated from it.");
+    return 0;
+  }
+
+  /** Renders all pages before it writes any file, so that an incomplete run changes nothing. */
+  static void publish(Path file, Path root) {
+    try {
+      String json = Files.readString(file);
+      Run run = Run.parse(json);
+      Map<String, String> files = new LinkedHashMap<>();
+      files.put(PUBLISHED, json);
+      for (Page page : Tables.PAGES) {
+        files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
+      }
+      for (Map.Entry<String, String> each : files.entrySet()) {
+        Files.writeString(root.resolve(each.getKey()), each.getValue());
+      }
+    } catch (IOException | JacksonException e) {
+      throw new BenchException("cannot publish " + file + ": " + e, e);
+    }
+  }
+}
