@@ -127,16 +127,16 @@ public final class Main {
       return code;
     } catch (StartupException e) {
       if (running.isStopping()) {
-        log.info("node stopped during startup: {}", e.getMessage());
+        log.info("node stopped during startup: cause={}", e.getMessage());
         return NodeExitCode.STOPPED;
       }
-      log.error("node failed to start: {}", e.getMessage());
+      log.error("node failed to start, exiting: cause={}", e.getMessage());
       System.err.println("flotilla: " + e.getMessage());
       return e.exitCode();
     } catch (InterruptedException e) {
       return NodeExitCode.STOPPED;
     } catch (RuntimeException | Error e) { // threads already started would keep the process alive
-      log.error("node failed to start", e);
+      log.error("node failed to start after an unexpected error, exiting", e);
       System.err.println("flotilla: node failed to start: " + e);
       return NodeExitCode.HALTED;
     }

@@ -257,7 +257,7 @@ final class FileCorruption {
       case SERVES -> {
         // Check the node's log, because a file set aside is deleted when the leader sends a
         // snapshot.
-        String named = file.getFileName() + ": ";
+        String named = file.getFileName() + " cause=";
         if (context
             .cluster()
             .log(node)

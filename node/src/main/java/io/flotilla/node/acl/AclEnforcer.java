@@ -112,7 +112,7 @@ public final class AclEnforcer implements NodeFeature, Authenticator, RequestGat
     if (failedLoginThrottle.isDue(
         session.context().nanoTime())) { // an unknown username may be a mistyped password
       log.warn(
-          "authentication failed: client={} user={} total={}",
+          "client authentication failed: client={} user={} totalFailures={}",
           session.connection().remote(),
           account == null ? "(unknown)" : Printable.quoted(user),
           denials.count(Denial.Reason.AUTH));

@@ -81,7 +81,11 @@ public final class NodeUsers {
     try {
       return AclUser.parse(user.getRules());
     } catch (AclRuleException e) {
-      log.error("cannot parse ACL rules, user disabled: cause={}", e.getMessage());
+      log.error(
+          "cannot parse a user's stored ACL rules, so the user is disabled: user={}"
+              + " cause={}. Redefine it with ACL SETUSER",
+          user.getName(),
+          e.getMessage());
       return AclUser.newUser(user.getName());
     }
   }
@@ -169,7 +173,10 @@ public final class NodeUsers {
       dirty = false;
       enforcedVersion = state.getVersion();
     } catch (IOException e) {
-      log.error("ACL users are enforced but could not be persisted for the next start", e);
+      log.error(
+          "cannot save ACL users to disk, retrying; they are enforced now, but a restart"
+              + " would begin with the previous rules. Check the data directory's disk",
+          e);
     }
   }
 }

@@ -148,7 +148,11 @@ public final class ClusterBackup {
         return snapshot;
       } catch (IOException e) {
         retryReason = String.valueOf(e.getMessage());
-        log.info("backup snapshot attempt failed: cause={}", retryReason);
+        log.info(
+            "cannot snapshot all shards for a backup: attempt={} maxAttempts={} cause={}",
+            attempt + 1,
+            MAX_ATTEMPTS,
+            retryReason);
         if (attempt == MAX_ATTEMPTS - 1 || Thread.currentThread().isInterrupted()) {
           throw new BackupException(
               false, "could not take a snapshot of all shards: " + retryReason, e);

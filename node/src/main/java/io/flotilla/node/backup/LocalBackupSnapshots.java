@@ -250,7 +250,8 @@ public final class LocalBackupSnapshots implements AutoCloseable {
             pinned.close();
           } catch (IOException e) {
             log.warn(
-                "cannot delete backup snapshot, it remains until the next start: group={}",
+                "cannot delete a backup's snapshot, which uses disk space until the next"
+                    + " start: group={}",
                 group,
                 e);
           }
@@ -269,7 +270,10 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       }
       if (idle) {
         log.warn(
-            "releasing idle backup snapshot: group={} idle={}", snapshotKey.group, IDLE_TIMEOUT);
+            "releasing a snapshot that its backup stopped reading: group={} idleSeconds={}."
+                + " If that backup did not finish, run it again",
+            snapshotKey.group,
+            IDLE_TIMEOUT.toSeconds());
         release(snapshotKey.group, snapshotKey.snapshotId);
       }
     });

@@ -7,6 +7,7 @@ import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.Function;
@@ -93,7 +94,11 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
     } catch (CommandException rejected) {
       return rejected.reply();
     } catch (RuntimeException e) {
-      log.error("cluster-wide command failed", e);
+      log.error(
+          "cluster-wide command failed unexpectedly and may or may not have taken effect;"
+              + " the client receives TIMEOUT: command={}",
+          new String(argv[0], StandardCharsets.US_ASCII),
+          e);
       return Reply.error("TIMEOUT outcome unknown: see the node's log");
     }
   }

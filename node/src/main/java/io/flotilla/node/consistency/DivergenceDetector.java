@@ -159,7 +159,10 @@ public final class DivergenceDetector {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // The node is shutting down.
     } catch (RuntimeException e) {
-      log.warn("consistency check failed, will retry later", e);
+      log.warn(
+          "cannot complete the comparison of replica digests, retrying at the next"
+              + " consistency check",
+          e);
     } finally {
       checking.set(false);
     }
@@ -206,13 +209,14 @@ public final class DivergenceDetector {
     counts(group).count(outcome, at.index(), System.currentTimeMillis());
     if (outcome == Outcome.DISAGREED) {
       log.error(
-          "shard {}, group {}: replicas disagree at index {}: {}. Outvoted by a majority: {}. See"
+          "replicas disagree at index {}, so their data differs: shard={} group={}"
+              + " digests=[{}] differingFromMajority={}. See"
               + " docs/troubleshooting.md#replicas-diverge",
+          at.index(),
           shard,
           group,
-          at.index(),
           describe(responses),
-          comparison.outvoted().isEmpty() ? "none" : comparison.outvoted());
+          comparison.outvoted().isEmpty() ? "undetermined" : comparison.outvoted());
     } else {
       log.debug(
           "shard {}, group {}: CHECK at index {}: {}: {}",
@@ -243,7 +247,9 @@ public final class DivergenceDetector {
                         .build());
       } catch (StatusRuntimeException e) {
         log.error(
-            "group {}: cannot notify node {} that it is outvoted: {}",
+            "cannot notify a node that its replica's data differs from the majority's; it"
+                + " keeps running until a later consistency check reaches it: group={} node={}"
+                + " cause={}",
             group,
             suspect.getName(),
             RpcErrors.describe(e.getStatus()));
@@ -262,7 +268,11 @@ public final class DivergenceDetector {
         Thread.currentThread().interrupt(); // The node is shutting down.
       } catch (RuntimeException e) {
         log.error(
-            "cannot verify suspected replica, continuing: group={} index={}", group, index, e);
+            "cannot verify a report that this replica's data differs from the majority's;"
+                + " the node keeps running: group={} index={}. Run `flotilla verify`",
+            group,
+            index,
+            e);
       }
     });
   }
@@ -286,7 +296,9 @@ public final class DivergenceDetector {
       own = checks.digest(group, checkId, OWN_TIMEOUT);
     } catch (AdminException e) {
       log.warn(
-          "suspected replica has no digest: group={} index={} cause={}",
+          "cannot verify a report that this replica's data differs from the majority's,"
+              + " because it has no digest for that index; the node keeps running: group={}"
+              + " index={} cause={}. Run `flotilla verify`",
           group,
           index,
           e.getMessage());
@@ -315,13 +327,25 @@ public final class DivergenceDetector {
       stopBlocker = host.stopBlocker();
     }
     if (stopBlocker != null) {
-      log.error("{}. The replica is suspected but keeps running because {}", summary, stopBlocker);
+      log.error(
+          "this replica's data may differ from the majority's, but the node keeps running"
+              + " because {}: group={} index={} digest={} otherDigests=[{}]. See"
+              + " docs/troubleshooting.md#replicas-diverge",
+          stopBlocker,
+          group,
+          index,
+          own.hex(),
+          describe(responses));
       return;
     }
     log.error(
-        "{}. The replica diverged from the majority: stopping this node and retaining"
-            + " its data",
-        summary);
+        "this replica's data diverged from the majority's, stopping the node and keeping its"
+            + " files: group={} index={} digest={} otherDigests=[{}]. Replace the node; see"
+            + " docs/troubleshooting.md#replicas-diverge",
+        group,
+        index,
+        own.hex(),
+        describe(responses));
     host.stop(group, comparison.opposingMajority(self), summary);
   }
 

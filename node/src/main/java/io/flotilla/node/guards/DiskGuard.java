@@ -52,11 +52,12 @@ public final class DiskGuard {
         used >= criticalPercent || (critical && used >= criticalPercent - HYSTERESIS_PERCENT);
     if (nowFull != full || nowCritical != critical) {
       log.warn(
-          "disk usage state changed: directory={} used={}% writes={} leaderships={}",
+          "disk usage crossed a threshold: directory={} used={}% writes={} leaderships={}{}",
           directory,
           Math.round(used),
           nowFull ? "rejected" : "accepted",
-          nowCritical ? "released" : "kept");
+          nowCritical ? "transferred" : "kept",
+          nowFull || nowCritical ? ". Free disk space or enlarge the volume" : "");
     }
     full = nowFull;
     critical = nowCritical;

@@ -233,8 +233,8 @@ public final class MaxmemoryLimit implements MemoryQuotas {
     if (max < maxBytes && warnedMaxBytes != maxBytes) {
       warnedMaxBytes = maxBytes;
       log.warn(
-          "maxmemory is {} MiB, but keys are evicted above {} MiB: the heap (-Xmx) is too"
-              + " small for more",
+          "the heap is too small for maxmemory, so keys are evicted at a lower limit:"
+              + " maxmemoryMiB={} limitMiB={}. Raise -Xmx or lower maxmemory",
           maxBytes >> 20,
           max >> 20);
     }

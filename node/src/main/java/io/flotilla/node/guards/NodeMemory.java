@@ -220,18 +220,18 @@ public final class NodeMemory {
 
   private void logState() {
     if (!loggedFull) {
-      log.info("writes are accepted again");
+      log.info("heap space is available, writes are accepted again");
     } else if (guard.isFull() || limit.freeHeapBytes() == 0) {
       log.warn(
-          "rejecting writes with OOM: the heap of {} MiB (-Xmx) holds {} MiB of data, and"
-              + " the last garbage collection left {} MiB in use",
+          "rejecting writes with OOM because the heap is full: heapMiB={} dataMiB={}"
+              + " usedAfterGcMiB={}. Delete keys or raise -Xmx",
           heap.maxBytes() >> 20,
           limit.usedBytes() >> 20,
           guard.liveBytes() >> 20);
     } else {
       log.warn(
-          "rejecting writes with OOM: the heap (-Xmx) is full on a follower of a shard"
-              + " that this node leads");
+          "rejecting writes with OOM because the heap is full on a follower of a shard that"
+              + " this node leads. Delete keys or raise -Xmx on the follower");
     }
   }
 

@@ -169,7 +169,7 @@ public final class ClusterJoin implements AutoCloseable {
     if (rejection != null) {
       if (!rejection.equals(state)) {
         state = rejection;
-        log.warn("node {} cannot join the cluster: {}", self.getName(), rejection);
+        log.warn("this node cannot join the cluster: node={} cause={}", self.getName(), rejection);
       }
       return;
     }
@@ -310,7 +310,8 @@ public final class ClusterJoin implements AutoCloseable {
       }
       directory.join(plan);
       log.info(
-          "node {} ({}) joined cluster {} as an initial member: nodes={} shards={}",
+          "joined the cluster as an initial member: node={} id={} cluster={} nodes={}"
+              + " shards={}",
           self.getName(),
           self.getId(),
           plan.getCluster().getClusterId(),
@@ -326,7 +327,10 @@ public final class ClusterJoin implements AutoCloseable {
   private void setState(String newState) {
     if (!newState.equals(state)) {
       state = newState;
-      log.info("node {} has not joined a cluster yet: {}", self.getName(), newState);
+      log.info(
+          "this node has not joined a cluster yet: node={} reason={}",
+          self.getName(),
+          newState);
     }
   }
 
@@ -377,7 +381,10 @@ public final class ClusterJoin implements AutoCloseable {
       }
       if (!missing.isEmpty() && deadline - System.nanoTime() <= 0) {
         log.info(
-            "node {}: some nodes did not create their replicas within {}", self.getName(), timeout);
+            "some initial members have not created their replicas in time, continuing"
+                + " startup: node={} timeoutSeconds={}",
+            self.getName(),
+            timeout.toSeconds());
         return;
       }
     }
@@ -501,7 +508,7 @@ public final class ClusterJoin implements AutoCloseable {
           request.getFeatureLevel(),
           request.getSmallEntries());
       log.info(
-          "node {} ({}) was added to cluster {}",
+          "this node was added to the cluster: node={} id={} cluster={}",
           self.getName(),
           self.getId(),
           request.getClusterId());

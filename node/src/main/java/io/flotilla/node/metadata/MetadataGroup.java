@@ -162,7 +162,7 @@ public final class MetadataGroup implements ReplicatedMachine {
       publish();
       if (machine.epoch() != epochBefore) {
         log.info(
-            "cluster epoch changed to {} (was {}) at metadata entry {}",
+            "cluster epoch changed: epoch={} previousEpoch={} metadataLogIndex={}",
             machine.epoch(),
             epochBefore,
             index);
@@ -184,7 +184,10 @@ public final class MetadataGroup implements ReplicatedMachine {
       return;
     }
     if (selfIsLeader) {
-      log.info("node {} leads the metadata group at term {}", raft.self().brief(), leader.term());
+      log.info(
+          "this node became leader of the metadata group: node={} term={}",
+          raft.self().brief(),
+          leader.term());
       hints.confirmed(group, leader);
     } else {
       hints.offer(group, leader);

@@ -142,13 +142,20 @@ public final class MetadataLeaderTasks {
     switch (outcome) {
       case MetadataGroup.Outcome.Decided d -> {
         needsBarrier = false;
-        log.info("metadata change {} completed: {}", changeType, d.result());
+        log.info("cluster metadata change completed: change={} result={}", changeType, d.result());
       }
       case MetadataGroup.Outcome.NotDone n ->
-          log.info("metadata change {} rejected: {}", changeType, n.reason());
+          log.info(
+              "cluster metadata change was rejected: change={} cause={}",
+              changeType,
+              n.reason());
       case MetadataGroup.Outcome.Unknown u -> {
         needsBarrier = true;
-        log.info("metadata change {} has an unknown outcome: {}", changeType, u.reason());
+        log.info(
+            "cluster metadata change may or may not have committed, rechecking the metadata:"
+                + " change={} cause={}",
+            changeType,
+            u.reason());
       }
     }
   }
@@ -165,7 +172,10 @@ public final class MetadataLeaderTasks {
           || nowNanos - s.changedSinceNanos >= (s.usable ? GONE_AFTER : BACK_AFTER).toNanos()) {
         s.usable = usableNow;
         s.changedSinceNanos = -1;
-        log.info("node {} is now considered {}", node.getName(), usableNow ? "usable" : "gone");
+        log.info(
+            "{}: node={}",
+            usableNow ? "node is reachable and not draining, so it can be a preferred leader again" : "node is unreachable or draining, so its shards get other preferred leaders",
+            node.getName());
       }
     }
   }

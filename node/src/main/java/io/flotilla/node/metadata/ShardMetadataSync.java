@@ -99,7 +99,11 @@ public final class ShardMetadataSync {
       SyncPoint now = new SyncPoint(leader == null ? -1 : leader.term(), state.getVersion());
       SyncAttempt before = inFlight.get(group);
       if (before != null && nowNanos - before.sinceNanos >= SYNC_TIMEOUT.toNanos()) {
-        log.info("metadata sync timed out: group={} timeout={}", group, SYNC_TIMEOUT);
+        log.info(
+            "timed out copying cluster metadata into a shard's log, retrying: group={}"
+                + " timeoutSeconds={}",
+            group,
+            SYNC_TIMEOUT.toSeconds());
         inFlight.remove(group, before);
         before = null;
       }
@@ -128,7 +132,8 @@ public final class ShardMetadataSync {
               for (Update update :
                   shard == null ? List.<Update>of() : updates(state, shard, shardState)) {
                 log.info(
-                    "syncing metadata: shard={} group={} entry={}",
+                    "copying cluster metadata into a shard's log: shard={} group={}"
+                        + " change={}",
                     shard == null ? -1 : shard.getNumber(),
                     group,
                     update.description());
@@ -139,7 +144,10 @@ public final class ShardMetadataSync {
             .whenComplete((done, e) -> {
               if (e != null) {
                 log.info(
-                    "metadata sync failed, retrying: group={} cause={}", group, String.valueOf(e));
+                    "cannot copy cluster metadata into a shard's log, retrying: group={}"
+                        + " cause={}",
+                    group,
+                    String.valueOf(e));
               } else if (attempt.equals(inFlight.get(group))) {
                 synced.put(group, attempt.target);
               }
@@ -162,7 +170,7 @@ public final class ShardMetadataSync {
     List<Update> updates = new ArrayList<>();
     if (!shardState.begun()) {
       SipHash hash = new SipHash(state.getHashKey0(), state.getHashKey1());
-      updates.add(new Update("genesis", timestamp -> new LogEntry.Genesis(timestamp, hash)));
+      updates.add(new Update("shard initialization", timestamp -> new LogEntry.Genesis(timestamp, hash)));
     }
     if (state.getFeatureLevel() > shardState.featureLevel()) {
       int level = state.getFeatureLevel();
@@ -192,7 +200,7 @@ public final class ShardMetadataSync {
     List<LogEntry.SlotRange> missing = missing(state, shard, shardState.owned());
     if (!missing.isEmpty()) {
       int slots = missing.stream().mapToInt(r -> r.last() - r.first() + 1).sum();
-      updates.add(new Update(slots + " slots", timestamp -> new LogEntry.Own(timestamp, missing)));
+      updates.add(new Update("ownership of " + slots + " slots", timestamp -> new LogEntry.Own(timestamp, missing)));
     }
     return updates;
   }

@@ -231,7 +231,7 @@ final class SlotMover {
       });
     }
     log.info(
-        "migration batch failed: slots={} cause={}",
+        "cannot migrate a batch of slots, aborting the batch: slots={} cause={}",
         SlotRanges.slots(batch.getSlotsList()),
         reason);
     abort(batch, reason);
@@ -317,7 +317,8 @@ final class SlotMover {
     } while (!copy.getSealed());
     if (!isComplete.test(copy)) {
       log.warn(
-          "copy of slots {} differs from the source, aborting the batch",
+          "the target shard's copy of migrating slots differs from the source, aborting the"
+              + " batch; the source keeps the data: slots={}",
           SlotRanges.slots(batch.getSlotsList()));
       throw new SlotExport.ExportFailedException("the copy differs from the slots");
     }

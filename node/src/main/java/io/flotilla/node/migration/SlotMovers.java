@@ -104,7 +104,7 @@ public final class SlotMovers {
           more = mover.advance();
         }
       } catch (RuntimeException e) {
-        log.error("slot migration failed, retrying: replica={}", replica, e);
+        log.error("slot migration failed unexpectedly, retrying: source={}", replica, e);
         sleep(BACKUP_PAUSE);
       } finally {
         running.set(false);

@@ -56,7 +56,10 @@ public final class AddressGossipFrames {
       NodeId node = new NodeId(each.getNodeId());
       NodeAddresses addresses = addresses(each);
       if (addresses == null) {
-        log.warn("node {} sent an invalid address for node {}", from.brief(), node.brief());
+        log.warn(
+            "ignoring an invalid node address received by gossip: sender={} node={}",
+            from.brief(),
+            node.brief());
       } else if (node.equals(from)) {
         addressBook.announced(node, addresses);
       } else {

@@ -216,7 +216,10 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     } else if (root instanceof MalformedFrameException) {
       onError(String.valueOf(root.getMessage()));
     } else {
-      log.error("cannot process frame from {}; closing the connection", this, root);
+      log.error(
+          "cannot process a message from a peer, closing the connection: peer={}",
+          this,
+          root);
       onError("cannot process frame: " + root);
     }
     var unused = ctx.close();

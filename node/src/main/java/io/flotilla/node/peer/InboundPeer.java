@@ -100,7 +100,7 @@ final class InboundPeer extends FrameChannel {
   private void reject(String reason) {
     mesh().counters().rejected();
     if (mesh().shouldLog(reason)) {
-      log.warn("rejected peer at {}: {}", remoteAddress, reason);
+      log.warn("rejected a connection from a peer: address={} cause={}", remoteAddress, reason);
     }
     sendAndClose(FrameKind.REFUSED, Handshake.rejected(reason));
   }
@@ -117,7 +117,7 @@ final class InboundPeer extends FrameChannel {
 
   @Override
   void onError(String reason) {
-    log.info("closing connection from {}: {}", this, reason);
+    log.info("closing a connection from a peer: peer={} cause={}", this, reason);
   }
 
   @Override

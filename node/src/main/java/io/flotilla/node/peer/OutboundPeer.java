@@ -202,7 +202,11 @@ final class OutboundPeer {
     backoffMillis = MIN_BACKOFF_MILLIS;
     downLogged = false;
     mesh.counters().connected();
-    log.info("{} to node {} at {} is up", mesh.linkName(), peer.brief(), hostAndPort());
+    log.info(
+        "{} to a peer is up: node={} address={}",
+        mesh.linkName(),
+        peer.brief(),
+        hostAndPort());
     mesh.linkIsUp(peer);
   }
 
@@ -224,7 +228,11 @@ final class OutboundPeer {
     if (!downLogged && !mesh.isClosed()) {
       downLogged = true;
       log.info(
-          "{} to node {} at {} is down: {}", mesh.linkName(), peer.brief(), hostAndPort(), reason);
+          "{} to a peer is down: node={} address={} cause={}",
+          mesh.linkName(),
+          peer.brief(),
+          hostAndPort(),
+          reason);
     }
     if (connectFailed) {
       addressIndex = (addressIndex + 1) % addresses.size();

@@ -150,7 +150,7 @@ public final class PeerMesh implements AutoCloseable {
           bound.cause());
     }
     listener = bound.channel();
-    log.info("listening for peers on {}", bound.channel().localAddress());
+    log.info("listening for peers: address={}", bound.channel().localAddress());
   }
 
   /**

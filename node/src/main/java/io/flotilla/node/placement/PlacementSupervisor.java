@@ -197,7 +197,10 @@ public final class PlacementSupervisor {
     } catch (MoveException e) {
       if (!e.reason().equals(lastRejection)) {
         lastRejection = e.reason();
-        log.warn("cannot plan an automatic repair or rebalance: {}", e.getMessage());
+        log.warn(
+            "cannot plan an automatic repair or rebalance; replicas stay where they are"
+                + " until a retry succeeds: cause={}",
+            e.getMessage());
       }
       return Reshaping.newBuilder();
     }
@@ -208,7 +211,10 @@ public final class PlacementSupervisor {
       return false;
     }
     Operation started = metadata.begin(plan.build());
-    log.info("started automatic operation {}: {}", started.getNumber(), plan.getWhat());
+    log.info(
+        "started an automatic repair or rebalance: operation={} plan={}",
+        started.getNumber(),
+        plan.getWhat());
     lastRejection = "";
     return true;
   }

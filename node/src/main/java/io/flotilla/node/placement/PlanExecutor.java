@@ -82,7 +82,11 @@ public final class PlanExecutor {
     } catch (MoveException e) {
       String reason = String.valueOf(e.getMessage());
       if (!reason.equals(operation.getNote()) && groups.leaderView(leaderView.group()) != null) {
-        log.info("operation {}: {}: {}", operation.getNumber(), step.getWhat(), reason);
+        log.info(
+            "topology change step cannot finish yet, retrying: operation={} step={} cause={}",
+            operation.getNumber(),
+            step.getWhat(),
+            reason);
         metadata.endStep(end.setSetback(reason));
       }
     }

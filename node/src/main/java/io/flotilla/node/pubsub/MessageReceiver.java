@@ -69,7 +69,8 @@ public final class MessageReceiver {
     long number = body.getLong();
     if (body.get() != 0) {
       log.warn(
-          "Pub/Sub messages lost after a long disconnect, closing all subscriptions: node={}",
+          "Pub/Sub messages from a peer were lost during a long disconnect, closing all"
+              + " subscriptions; clients must resubscribe: peer={}",
           from.brief());
       broker.onMessagesLost();
     }

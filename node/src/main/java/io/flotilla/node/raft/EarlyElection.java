@@ -72,7 +72,10 @@ final class EarlyElection implements Runnable {
       Thread.currentThread().interrupt();
     } catch (IOException e) {
       log.warn(
-          "group {}: early election failed; waiting for the election timeout", replica.group(), e);
+          "cannot start an election right after the leader's connection closed, waiting for"
+              + " the election timeout instead: group={}",
+          replica.group(),
+          e);
     }
   }
 

@@ -201,7 +201,8 @@ final class GroupChanges {
         .exceptionally(e -> {
           if (e instanceof TimeoutException) {
             log.error(
-                "group {}: Ratis did not close the replica within {} s; no longer waiting",
+                "Ratis did not close a replica in time, continuing without waiting for it:"
+                    + " group={} timeoutSeconds={}",
                 group,
                 CLOSE_TIMEOUT.toSeconds());
             return null;
@@ -288,7 +289,7 @@ final class GroupChanges {
                     && f.silentMillis() <= settings.electionTimeoutMax().toMillis())
             .max(Comparator.comparingLong(GroupStatus.Follower::matched))
             .map(GroupStatus.Follower::node);
-    log.info("group {}: changing leader before adding members", replica.group());
+    log.info("changing the leader before adding members: group={}", replica.group());
     if (next.isPresent()) {
       transferLeadership(replica.group(), next.get()).join();
     } else {

@@ -29,7 +29,10 @@ public interface Halt {
   static Halt ofProcess() {
     Logger log = LoggerFactory.getLogger(Halt.class);
     return (reason, cause) -> {
-      log.error("halting this node: {}", reason, cause);
+      log.error(
+          "halting this node: {}. Restart it; see docs/troubleshooting.md#a-node-exits",
+          reason,
+          cause);
       System.err.println("flotilla: halting this node: " + reason);
       Runtime.getRuntime().halt(EXIT_STATUS);
     };

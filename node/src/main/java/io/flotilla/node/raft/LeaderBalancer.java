@@ -120,7 +120,7 @@ public final class LeaderBalancer implements AutoCloseable {
       }
       plan.next(wanted, led, nowMillis()).ifPresent(this::startTransfer);
     } catch (RuntimeException e) {
-      log.error("the leader balancer of node {} failed", host.self().brief(), e);
+      log.error("leader balancing failed unexpectedly, retrying: node={}", host.self().brief(), e);
     }
   }
 
@@ -130,14 +130,18 @@ public final class LeaderBalancer implements AutoCloseable {
 
   private void startTransfer(Transfer transfer) {
     log.info(
-        "group {}: transferring leadership to preferred leader {}",
+        "transferring leadership to the preferred leader: group={} target={}",
         transfer.group,
         transfer.to.brief());
     host.counters().balancingTransfers.increment();
     var unused =
         host.transferLeadership(transfer.group, transfer.to)
             .exceptionally(e -> {
-              log.info("group {}: leadership transfer failed: {}", transfer.group, e.getMessage());
+              log.info(
+                  "cannot transfer leadership to the preferred leader, retrying later:"
+                      + " group={} cause={}",
+                  transfer.group,
+                  e.getMessage());
               plan.failed(transfer.group, nowMillis());
               return null;
             });

@@ -206,7 +206,7 @@ public final class RaftHost implements AutoCloseable {
           node -> replicas.values().forEach(replica -> EarlyElection.maybeStart(replica, node)));
     }
     backgroundExecutor.execute(this::finishRemovals);
-    log.info("node {}: {} groups open", self.brief(), replicas.size());
+    log.info("opened the Raft groups: node={} groups={}", self.brief(), replicas.size());
   }
 
   /** Deletes the files of removed groups; takes time proportional to their size. */
@@ -214,7 +214,11 @@ public final class RaftHost implements AutoCloseable {
     try {
       directories.finishRemovals();
     } catch (IOException e) {
-      log.warn("node {}: cannot delete the files of removed groups yet", self.brief(), e);
+      log.warn(
+          "cannot delete the files of removed replicas, retrying at the next removal or"
+              + " start: node={}",
+          self.brief(),
+          e);
     }
   }
 
@@ -556,7 +560,11 @@ public final class RaftHost implements AutoCloseable {
         reported.join();
       } catch (CompletionException e) {
         // The snapshot is intact and the next report covers it; only the purge is delayed.
-        log.warn("group {}: failed to report a snapshot to Ratis", replica.group(), e.getCause());
+        log.warn(
+            "cannot report a new snapshot to Ratis; the snapshot is intact, but log"
+                + " compaction waits for the next one: group={}",
+            replica.group(),
+            e.getCause());
       }
       deleteObsolete(replica);
     }
@@ -580,7 +588,11 @@ public final class RaftHost implements AutoCloseable {
       try {
         directories.of(replica.group()).fileDeleter().linkUpTo(lastObsolete);
       } catch (IOException e) {
-        log.warn("group {}: cannot hard-link obsolete log segments", replica.group(), e);
+        log.warn(
+            "cannot hard-link compacted log segments for background deletion; Ratis deletes"
+                + " them directly, which may briefly delay writes: group={}",
+            replica.group(),
+            e);
       }
     }
 
@@ -596,7 +608,11 @@ public final class RaftHost implements AutoCloseable {
                 () -> closing || replica.isClosing(),
                 Thread::sleep);
       } catch (IOException e) {
-        log.warn("group {}: cannot delete obsolete files yet", replica.group(), e);
+        log.warn(
+            "cannot delete old snapshots or compacted log segments, retrying after the next"
+                + " snapshot: group={}",
+            replica.group(),
+            e);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -613,11 +629,17 @@ public final class RaftHost implements AutoCloseable {
         return;
       }
       log.info(
-          "group {}: stepping down in term {}: {}", replica.group(), replica.currentTerm(), reason);
+          "stepping down as leader: group={} term={} reason={}",
+          replica.group(),
+          replica.currentTerm(),
+          reason);
       CompletableFuture<Void> down = RaftHost.this.stepDown(replica.group());
       var unused =
           down.exceptionally(e -> {
-            log.warn("group {}: could not step down", replica.group(), e);
+            log.warn(
+                "cannot step down as leader, retrying while the reason persists: group={}",
+                replica.group(),
+                e);
             return null;
           });
     }
@@ -647,7 +669,7 @@ public final class RaftHost implements AutoCloseable {
     replicas.values().forEach(Replica::close);
     backgroundExecutor.shutdown();
     awaitQuietly(backgroundExecutor, SNAPSHOT_CLOSE_WAIT);
-    log.info("node {}: closed", self.brief());
+    log.info("closed the Raft server: node={}", self.brief());
   }
 
   /**
@@ -661,7 +683,11 @@ public final class RaftHost implements AutoCloseable {
               try {
                 server.close();
               } catch (IOException e) {
-                log.warn("node {}: failed to close Ratis", self.brief(), e);
+                log.warn(
+                    "cannot close Ratis cleanly, continuing shutdown; acknowledged writes"
+                        + " are on disk: node={}",
+                    self.brief(),
+                    e);
               }
             },
             "flotilla-raft-close-" + self.brief());
@@ -672,7 +698,8 @@ public final class RaftHost implements AutoCloseable {
         return true;
       }
       log.error(
-          "node {}: Ratis did not close within {} s; no longer waiting",
+          "Ratis did not close in time, continuing shutdown; acknowledged writes are on"
+              + " disk: node={} timeoutSeconds={}",
           self.brief(),
           RATIS_CLOSE_WAIT.toSeconds());
     } catch (InterruptedException e) {

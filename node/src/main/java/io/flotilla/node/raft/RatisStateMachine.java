@@ -132,7 +132,11 @@ final class RatisStateMachine extends BaseStateMachine
     try {
       directory.fileDeleter().linkAll(files.directory());
     } catch (IOException e) {
-      log.warn("group {}: cannot hard-link the snapshots being replaced", directory.group(), e);
+      log.warn(
+          "cannot hard-link old snapshots for background deletion; Ratis deletes them"
+              + " directly, which may delay installing the leader's snapshot: group={}",
+          directory.group(),
+          e);
     }
     files.beginInstall();
     getLifeCycle().transition(LifeCycle.State.PAUSED);
@@ -236,7 +240,7 @@ final class RatisStateMachine extends BaseStateMachine
 
   @Override
   public void notifyLogFailed(@Nullable Throwable cause, @Nullable LogEntryProto entry) {
-    replica.haltNode("its log cannot be written", cause);
+    replica.haltNode("the Raft log cannot be written", cause);
   }
 
   @Override
@@ -255,7 +259,7 @@ final class RatisStateMachine extends BaseStateMachine
       directory.marker().lowerTo(index - 1);
       return CompletableFuture.completedFuture(null);
     } catch (UncheckedIOException e) {
-      replica.haltNode("its durability marker cannot be written", e);
+      replica.haltNode("the last fsynced log index cannot be recorded on disk", e);
       throw e;
     }
   }

@@ -257,7 +257,11 @@ final class Replica implements ShardLog {
       case ServerNotReadyException e -> Rejection.CLOSED;
       case AlreadyClosedException e -> Rejection.CLOSED;
       case null, default -> {
-        log.warn("group {}: proposal failed before it was appended", group, error);
+        log.warn(
+            "rejected a proposal after an unexpected error; it was not appended to the log"
+                + " and has no effect: group={}",
+            group,
+            error);
         yield Rejection.CLOSED;
       }
     };
@@ -350,14 +354,14 @@ final class Replica implements ShardLog {
           own == null ? null : own.proposal);
     } catch (Throwable t) {
       haltNode(
-          "its state machine threw at entry "
+          "the state machine threw at entry "
               + group
               + "/"
               + entry.getTerm()
               + "/"
               + entry.getIndex()
-              + ": its data is left unchanged. If every replica halts here, see"
-              + " docs/troubleshooting.md#every-replica-halts-at-the-same-entry",
+              + ": stored data is unchanged (if every replica halts here, see"
+              + " docs/troubleshooting.md#every-replica-halts-at-the-same-entry)",
           t);
       return;
     }
@@ -380,7 +384,7 @@ final class Replica implements ShardLog {
       machine.pass(term, index);
     } catch (Throwable t) {
       haltNode(
-          "its state machine threw while advancing past entry " + index + " of term " + term, t);
+          "the state machine threw while advancing past entry " + index + " of term " + term, t);
       return;
     }
     passed(term, index);
@@ -517,7 +521,7 @@ final class Replica implements ShardLog {
     try {
       machine.leaderChanged(now, leading);
     } catch (Throwable t) {
-      haltNode("its state machine threw when notified of leader " + now, t);
+      haltNode("the state machine threw when notified of leader " + now, t);
     }
   }
 
@@ -677,7 +681,7 @@ final class Replica implements ShardLog {
 
   /** Called when this node was removed from the group; Ratis has closed the division. */
   void memberRemoved() {
-    log.info("group {}: this node is no longer a member", group);
+    log.info("this node was removed from a Raft group: group={}", group);
     removed = true;
     closing = true;
   }
@@ -706,15 +710,19 @@ final class Replica implements ShardLog {
   void haltNode(String reason, @Nullable Throwable cause) {
     halted = true;
     loop.stop();
-    halt.halt("group " + group + ": " + reason, cause);
+    halt.halt(reason + ": group=" + group, cause);
   }
 
   private void taskFailed(Throwable t) {
     if (t instanceof Error) {
-      haltNode("a task on its loop threw", t);
+      haltNode("a fatal JVM error occurred on the state machine thread", t);
     } else {
       counters.loopTaskFailures.increment();
-      log.error("group {}: a task on the loop threw", group, t);
+      log.error(
+          "a task on a replica's state machine thread failed unexpectedly; the replica keeps"
+              + " running: group={}. Report this as a bug",
+          group,
+          t);
     }
   }
 }

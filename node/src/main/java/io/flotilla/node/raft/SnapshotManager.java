@@ -215,7 +215,7 @@ final class SnapshotManager {
       snapshot = replica.beginSnapshot();
     } catch (Throwable t) {
       replica.haltNode(
-          "its state machine threw while starting a snapshot at entry " + now.index(), t);
+          "the state machine threw while starting a snapshot at entry " + now.index(), t);
       return;
     }
     running = true;
@@ -263,7 +263,7 @@ final class SnapshotManager {
           pin(schedule, written);
         }
         log.info(
-            "group {}: snapshot at entry {} of term {}, {} bytes in {} ms",
+            "wrote a snapshot: group={} index={} term={} bytes={} millis={}",
             replica.group(),
             written.index(),
             written.term(),
@@ -276,11 +276,15 @@ final class SnapshotManager {
         counters.snapshotsFailed.increment();
         counters.lastSnapshotFailed = true;
         log.error(
-            "group {}: failed to write snapshot at {}", replica.group(), snapshot.position(), e);
+            "cannot write a snapshot, retrying when the log has grown; the previous snapshot"
+                + " and the log are intact: group={} position={}. Check the data directory's disk",
+            replica.group(),
+            snapshot.position(),
+            e);
       }
       failure = e;
     } catch (Error e) {
-      replica.haltNode("writing a snapshot threw", e);
+      replica.haltNode("a fatal JVM error occurred while writing a snapshot", e);
       failure = e;
     } finally {
       counters.snapshotsInProgress.decrement();

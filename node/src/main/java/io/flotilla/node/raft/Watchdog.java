@@ -149,14 +149,18 @@ final class Watchdog implements AutoCloseable {
         known.keySet().retainAll(host.replicas());
       }
     } catch (RuntimeException e) {
-      log.error("the watchdog of node {} failed", host.self().brief(), e);
+      log.error(
+          "the watchdog's check for stalled Raft groups failed unexpectedly, retrying:"
+              + " node={}",
+          host.self().brief(),
+          e);
     }
   }
 
   private void checkServer() {
     LifeCycle.State state = host.serverState();
     if (!host.isClosing() && isClosedOrFailed(state)) {
-      host.halt().halt("Ratis has closed its server (" + state + ")", null);
+      host.halt().halt("Ratis closed the Raft server unexpectedly (state " + state + ")", null);
     }
   }
 
@@ -174,14 +178,14 @@ final class Watchdog implements AutoCloseable {
       CloseTimer timer =
           closeTimers.computeIfAbsent(replica, r -> new CloseTimer(draining, nowMillis));
       if (timer.isOverdue(draining, nowMillis)) {
-        replica.haltNode("Ratis has closed it (" + state + ")", null);
+        replica.haltNode("Ratis closed the replica unexpectedly (state " + state + ")", null);
       }
       return;
     }
     closeTimers.remove(replica);
     if (d.getStateMachine().getLifeCycleState() == LifeCycle.State.PAUSED) {
       if (elapsedMillis(pausedSince, replica) > PAUSED_MILLIS_MAX) {
-        replica.haltNode("a received snapshot was not installed in time", null);
+        replica.haltNode("the leader's snapshot was not installed in time", null);
       }
     } else {
       pausedSince.remove(replica);
@@ -257,7 +261,7 @@ final class Watchdog implements AutoCloseable {
       missingAppenderTicks.remove(replica);
     } else if (missingAppenderTicks.merge(replica, 1, Integer::sum) == 2) {
       host.counters().watchdogStepDowns.increment();
-      replica.stepDown("it no longer replicates to " + withoutAppender);
+      replica.stepDown("the leader no longer replicates to " + withoutAppender);
     }
   }
 
@@ -293,7 +297,7 @@ final class Watchdog implements AutoCloseable {
     int times = before != null && before.term == term ? before.times + 1 : 1;
     if (times > MAX_STEP_DOWNS) {
       replica.haltNode(
-          "it leads term "
+          "this replica leads term "
               + term
               + ", commits nothing that a quorum has stored, and does not step down",
           null);
@@ -302,7 +306,7 @@ final class Watchdog implements AutoCloseable {
     stepDownRequests.put(replica, new StepDownRequests(term, times));
     host.counters().watchdogStepDowns.increment();
     replica.stepDown(
-        "it has not committed entry "
+        "the leader has not committed entry "
             + quorumIndex
             + ", which it and a quorum have stored, for "
             + stallMillisMax
@@ -361,10 +365,14 @@ final class Watchdog implements AutoCloseable {
       host.marker(replica).raiseTo(raftLog::getFlushIndex, term);
     } catch (IOException e) {
       if (!replica.isClosing()) {
-        replica.haltNode("its durability marker cannot be written", e);
+        replica.haltNode("the last fsynced log index cannot be recorded on disk", e);
       }
     } catch (RuntimeException e) {
-      log.error("group {}: failed to raise the durability marker", replica.group(), e);
+      log.error(
+          "cannot record the last fsynced log index, which startup uses to detect a"
+              + " truncated log; the log is unaffected and the next update retries: group={}",
+          replica.group(),
+          e);
     }
   }
 
@@ -375,7 +383,10 @@ final class Watchdog implements AutoCloseable {
     try {
       if (!markerExecutor.awaitTermination(
           DurabilityMarker.REFRESH_MILLIS * 4, TimeUnit.MILLISECONDS)) {
-        log.warn("node {}: a durability marker is still being written", host.self().brief());
+        log.warn(
+            "timed out recording the last fsynced log index, continuing shutdown; the log is"
+                + " unaffected: node={}",
+            host.self().brief());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -35,11 +35,12 @@ public final class EntrySkippingMachine extends ForwardingMachine {
   public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
     if (skipped.contains(new LogPosition(term, index))) {
       log.warn(
-          "group {}: skipping entry {}/{}/{}, listed in raft.skip-entries",
-          group,
+          "skipping entry {}/{}/{} because raft.skip-entries lists it; its commands are not"
+              + " applied: group={}",
           group,
           term,
-          index);
+          index,
+          group);
       pass(term, index);
       if (own != null) {
         own.unknown("an operator configured this entry to be skipped");

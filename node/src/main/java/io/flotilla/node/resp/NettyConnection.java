@@ -189,7 +189,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         || cause.getCause() instanceof SSLException) {
       log.debug("client connection error: client={} cause={}", remote(), cause.toString());
     } else {
-      log.error("session failed, closing connection: client={}", remote(), cause);
+      log.error(
+          "unexpected error on a client connection, closing it; commands in flight may or"
+              + " may not take effect: client={}",
+          remote(),
+          cause);
     }
     var unused = ctx.close();
   }

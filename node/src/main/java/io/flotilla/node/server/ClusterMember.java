@@ -54,7 +54,8 @@ record ClusterMember(
             break;
           } catch (RuntimeException e) {
             log.info(
-                "leadership transfer failed: group={} target={} cause={}",
+                "cannot transfer leadership, trying the next voter if there is one: group={}"
+                    + " target={} cause={}",
                 group,
                 other.brief(),
                 e.getMessage());

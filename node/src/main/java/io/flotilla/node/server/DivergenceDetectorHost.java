@@ -105,7 +105,8 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
             member.raft().transferLeadership(group, to), ClusterMember.LEADERSHIP_TRANSFER_TIMEOUT);
       } catch (AdminException e) {
         log.warn(
-            "leadership transfer failed: group={} target={} cause={}",
+            "cannot transfer leadership away from this diverged replica, trying the next"
+                + " voter if there is one; the node stops either way: group={} target={} cause={}",
             group,
             to.brief(),
             e.getMessage());

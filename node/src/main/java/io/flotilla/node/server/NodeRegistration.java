@@ -51,7 +51,8 @@ final class NodeRegistration {
                       CHANGE_TIMEOUT)
                   .handle((result, e) -> {
                     log.info(
-                        "node {} updated its registration: {}",
+                        "{}: node={} result={}",
+                        e == null ? "submitted this node's addresses and drain state to the cluster metadata" : "cannot update this node's record in the cluster metadata, retrying",
                         self.getName(),
                         e == null ? result : e.getMessage());
                     return null;

@@ -30,7 +30,7 @@ final class NodeShutdown {
   void requestStop(String reason) {
     if (stopRequested.getCount()
         > 0) { // Process exit triggers the shutdown hook, which requests a stop again.
-      log.info("stopping node {}: {}", self.getName(), reason);
+      log.info("stopping this node: node={} reason={}", self.getName(), reason);
     }
     stopRequested.countDown();
   }
@@ -44,8 +44,8 @@ final class NodeShutdown {
   void retire() {
     if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.RETIRED)) {
       log.error(
-          "node {} ({}) has been replaced or removed and its id is retired permanently;"
-              + " stopping and leaving its data unchanged",
+          "this node was replaced or removed and its id is retired permanently, stopping"
+              + " with its data unchanged: node={} id={}. Remove it from its process supervisor",
           self.getName(),
           self.getId());
       requestStop("node has been replaced or removed");
@@ -58,7 +58,11 @@ final class NodeShutdown {
       try {
         directory.markDiverged(reason);
       } catch (IOException e) {
-        log.error("failed to mark the data directory as diverged", e);
+        log.error(
+            "cannot mark the data directory as diverged, so a restart could serve wrong"
+                + " data: node={}. Do not restart this node; replace it",
+            self.getName(),
+            e);
       }
       requestStop("a replica diverged from the majority");
     }

@@ -154,7 +154,10 @@ final class PeriodicTasks {
               try {
                 Object ignored = task.call();
               } catch (Exception e) {
-                log.error("periodic task failed, will run again: {}", description, e);
+                log.error(
+                    "periodic task failed, retrying at its next run: task={}",
+                    description,
+                    e);
               }
             },
             0,

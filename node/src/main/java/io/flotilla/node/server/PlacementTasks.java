@@ -41,7 +41,7 @@ final class PlacementTasks implements AutoCloseable {
         } catch (MetadataUnavailableException e) {
           log.debug("topology change is waiting for the metadata group", e);
         } catch (RuntimeException e) {
-          log.warn("topology change step failed, retrying", e);
+          log.warn("topology change step failed unexpectedly, retrying", e);
           sleep(SUPERVISOR_PERIOD);
         }
         sleep(period);

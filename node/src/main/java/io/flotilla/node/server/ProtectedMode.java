@@ -86,12 +86,15 @@ final class ProtectedMode implements RespServer.Sessions {
     boolean rejected = isOn.getAsBoolean();
     if (logThrottle.isDue(System.nanoTime())) {
       if (rejected) {
-        log.warn("rejected client {}: no password is set (protected mode)", connection.remote());
+        log.warn(
+            "rejected a remote client because protected mode is on and no password is set:"
+                + " client={}. Set client.password-file",
+            connection.remote());
       } else {
         log.warn(
-            "serving client {} without a password: anyone who can reach this port can read,"
-                + " write and stop this node. Set client.password-file, or run `flotilla config"
-                + " set protected-mode yes`",
+            "serving a remote client without a password, so anyone who can reach this port"
+                + " can read, write and stop this node: client={}. Set client.password-file, or"
+                + " run `flotilla config set protected-mode yes`",
             connection.remote());
       }
     }

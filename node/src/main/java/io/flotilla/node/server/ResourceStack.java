@@ -82,7 +82,7 @@ final class ResourceStack {
       try {
         resource.close();
       } catch (Exception e) {
-        log.warn("failed to close {}, continuing shutdown", resource, e);
+        log.warn("cannot close a resource, continuing shutdown: resource={}", resource, e);
       }
     }
   }

@@ -86,9 +86,9 @@ final class RunningMembership implements LocalMembership {
     ClusterMember m = access.member();
     state.setDraining(!undrain);
     log.info(
-        "node {} {}",
-        self.getName(),
-        undrain ? "accepts leaderships again" : "is transferring its leaderships");
+        "{}: node={}",
+        undrain ? "stopped draining, accepting leaderships again" : "draining this node, transferring its leaderships",
+        self.getName());
     return undrain ? 0 : m.transferLeaderships(peers::isAlive);
   }
 

@@ -434,10 +434,10 @@ public final class RunningNode implements AutoCloseable {
     awaitReady(newMember);
     state.markStarted();
     log.info(
-        "node {} ({}) serves clients on {}, startup took {} ms",
+        "node serves clients on {}: node={} id={} startupMillis={}",
+        config.of(ConfigKeys.LISTEN_CLIENT),
         self.getName(),
         self.getId(),
-        config.of(ConfigKeys.LISTEN_CLIENT),
         System.currentTimeMillis() - state.startedMillis());
   }
 
@@ -631,12 +631,15 @@ public final class RunningNode implements AutoCloseable {
     ClusterMember m = state.member();
     if (m != null) {
       int transferred = m.transferLeaderships(peers::isAlive);
-      log.info("node {}: transferred {} leaderships", self.getName(), transferred);
+      log.info(
+          "transferred leaderships before stopping: node={} count={}",
+          self.getName(),
+          transferred);
       clientServer.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));
     }
     resources.close();
     if (m != null) {
-      log.info("node {} has stopped", self.getName());
+      log.info("node has stopped: node={}", self.getName());
     }
   }
 }

@@ -79,14 +79,16 @@ final class StateMachineFactory implements MachineFactory {
       ApplyMarker marker = ApplyMarker.open(directory.applyMarkers(), group);
       String previousExit = marker.previousExit();
       if (previousExit != null) {
-        log.warn("group {}: {}", group, previousExit);
+        log.warn("{}", previousExit);
       }
       return new MarkingMachine(machine, marker);
     } catch (IOException e) {
       log.warn(
-          "cannot open apply marker, a crash will not be traceable to its entry: group={}"
+          "cannot open the file that records which log entry is being applied; data is"
+              + " unaffected, but a crash cannot be traced to its entry: group={} directory={}"
               + " cause={}",
           group,
+          directory.applyMarkers(),
           e.toString());
       return machine;
     }

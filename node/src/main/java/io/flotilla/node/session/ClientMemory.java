@@ -123,7 +123,8 @@ public final class ClientMemory {
       }
       Session session = each.account().session;
       log.warn(
-          "evicting client, total client memory exceeds maxmemory-clients: client={} bytes={}",
+          "disconnecting the client that uses the most memory because all clients together"
+              + " exceed maxmemory-clients: client={} bytes={}",
           session.connection().remote(),
           each.bytes());
       each.account().end();

@@ -30,8 +30,9 @@ final class CrossProtocolGuard {
   void warn(String remote, long nowNanos) {
     if (throttle.isDue(nowNanos)) {
       log.warn(
-          "HTTP request on the Redis client port, closing connection: client={}. A web"
-              + " page may be trying to send commands; set a password to prevent this",
+          "received an HTTP request on the Redis client port, closing the connection:"
+              + " client={}. A web page may be trying to send commands; set a password to prevent"
+              + " this",
           remote);
     }
   }

@@ -107,10 +107,11 @@ final class OutputLimits {
     disconnected = true;
     context.counters().outputLimitDisconnections.increment();
     log.warn(
-        "closing client, output limit exceeded: client={} unreadBytes={}{}",
+        "disconnecting a client whose unread replies exceed the output buffer limit:"
+            + " client={} unreadBytes={}{}",
         connection.remote(),
         output,
-        overNodeShare ? " (the unread replies of all clients exceed the heap allowance)" : "");
+        overNodeShare ? " (the limit is the heap share for all clients' replies)" : "");
     connection.abort();
   }
 

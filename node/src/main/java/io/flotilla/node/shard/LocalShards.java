@@ -208,8 +208,9 @@ public final class LocalShards implements AutoCloseable {
     int own = settings.entryBytesMax();
     if (bytes < own && bytes != peerMaxEntryBytes) {
       log.warn(
-          "max entry size differs between nodes, using the smallest: peerBytes={}"
-              + " localBytes={}. Set write.max-command-mebibytes to the same value on all nodes",
+          "the maximum log entry size differs between nodes, using the smallest:"
+              + " peerBytes={} localBytes={}. Set write.max-command-mebibytes to the same value on"
+              + " all nodes",
           bytes,
           own);
     }

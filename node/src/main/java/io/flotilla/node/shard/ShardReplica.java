@@ -131,8 +131,9 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
             node.clocks.wallMillis(),
             ahead ->
                 logger.warn(
-                    "leader time differs from the wall clock, slewing: group={} aheadMillis={}"
-                        + " (negative: behind). Check that the clocks of all nodes are synchronized",
+                    "the shard's clock for key expiration differs from the wall clock,"
+                        + " adjusting it gradually: group={} aheadMillis={} (negative: behind)."
+                        + " Check that the clocks of all nodes are synchronized",
                     log.group(),
                     ahead));
     this.backpressure =

@@ -57,14 +57,17 @@ final class Certificates {
         contexts = contextsOf(config, now);
         lastError = "";
         log.info(
-            "TLS files reloaded for new connections: certificate expires at {}",
+            "reloaded the TLS files for new connections: certificateExpires={}",
             contexts.expires());
       }
     } catch (ConfigException e) {
       String error = String.valueOf(e.getMessage());
       if (!error.equals(lastError)) {
         lastError = error;
-        log.warn("TLS reload failed, keeping the current certificates: cause={}", error);
+        log.warn(
+            "cannot reload the TLS files, keeping the current certificates until the files"
+                + " are fixed: cause={}",
+            error);
       }
     }
   }

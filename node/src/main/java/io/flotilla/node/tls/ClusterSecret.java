@@ -62,8 +62,8 @@ public final class ClusterSecret {
             && config.of(ConfigKeys.LISTEN_PEER).isLoopback();
     if (tokens.isEmpty() && !loopbackOnly && config.of(ConfigKeys.TLS_NODES) != TlsMode.REQUIRED) {
       log.warn(
-          "anyone who can reach the raft and peer ports can impersonate a node: set {},"
-              + " or bind them to loopback",
+          "nodes are not authenticated, so anyone who can reach the Raft and peer ports can"
+              + " impersonate one. Set {}, or bind those ports to loopback",
           ConfigKeys.ADMIN_TOKEN_FILE);
     }
     return new ClusterSecret(tokens, config.of(ConfigKeys.PEERS_AUTHENTICATION));
@@ -86,7 +86,7 @@ public final class ClusterSecret {
         && exists()
         && featureLevel >= MIN_FEATURE_LEVEL) {
       required = true;
-      log.info("peer authentication is now required");
+      log.info("peers must now authenticate with the admin token");
     }
   }
 
@@ -122,10 +122,11 @@ public final class ClusterSecret {
     long total = rejections.incrementAndGet();
     if (logThrottle.isDue(System.nanoTime())) {
       log.warn(
-          "rejected {}: no valid proof of the token in {} (total={})",
+          "rejected a peer that did not authenticate with the admin token: peer={}"
+              + " totalRejections={}. Check that {} holds the same token on all nodes",
           peer,
-          ConfigKeys.ADMIN_TOKEN_FILE,
-          total);
+          total,
+          ConfigKeys.ADMIN_TOKEN_FILE);
     }
   }
 

@@ -21,7 +21,8 @@ final class TlsRejections {
     long total = count.incrementAndGet();
     if (logThrottle.isDue(System.nanoTime())) {
       log.warn(
-          "connection rejected: remote={} local={} cause={} total={}",
+          "rejected a connection to a TLS port: remote={} local={} cause={}"
+              + " totalRejections={}. Check the remote side's TLS settings and certificates",
           socket.remoteAddress(),
           socket.localAddress(),
           reason,

@@ -344,7 +344,7 @@ class LeadershipTest {
     await("a halt")
         .until(() ->
             cluster.halts().stream()
-                .anyMatch(h -> h.contains(group.toString()) && h.contains("has closed it")));
+                .anyMatch(h -> h.contains(group.toString()) && h.contains("closed the replica")));
   }
 
   /** A closed log throws when queried, and the node's other groups must still be checked. */
@@ -360,7 +360,7 @@ class LeadershipTest {
       await("a halt")
           .until(() ->
               cluster.halts().stream()
-                  .anyMatch(h -> h.contains(group.toString()) && h.contains("has closed it")));
+                  .anyMatch(h -> h.contains(group.toString()) && h.contains("closed the replica")));
     } finally {
       watchdog.detachAppender(logged);
     }

@@ -129,8 +129,8 @@ public final class LogPreflight {
     }
     if (directory.voteBackup().restore()) {
       log.warn(
-          "group {}: {} was empty, probably because the disk was full; restored the last"
-              + " announced term and vote from the backup",
+          "restored the empty term and vote file from its backup; no vote sent to a peer is"
+              + " lost: group={} file={}. Check whether the disk is full",
           group,
           directory.voteFile());
     }
@@ -164,7 +164,10 @@ public final class LogPreflight {
     }
     if (!Files.exists(sm) && aside.size() == 1) {
       log.warn(
-          "group {}: restoring {} after an interrupted snapshot install", group, aside.getFirst());
+          "restoring the previous snapshots after an interrupted snapshot install; no action"
+              + " is needed: group={} directory={}",
+          group,
+          aside.getFirst());
       Files.move(aside.getFirst(), sm, StandardCopyOption.ATOMIC_MOVE);
       DurableFiles.syncDirectory(directory.root());
     } else if (Files.exists(sm)) {
@@ -209,7 +212,8 @@ public final class LogPreflight {
         }
         Path aside = newest.file().resolveSibling(newest.file().getFileName() + ".damaged");
         log.warn(
-            "group {}: {}: {}; set aside, recovering from the previous snapshot and the log",
+            "the newest snapshot is damaged; set aside as *.damaged, recovering from"
+                + " the previous snapshot and the log: group={} file={} cause={}. Check the disk",
             group,
             newest.file(),
             damage);
@@ -282,7 +286,8 @@ public final class LogPreflight {
     }
     for (Segment s : segments.subList(0, keepFrom)) {
       log.warn(
-          "group {}: deleting {} after an interrupted purge; the snapshot covers its entries",
+          "deleting a log segment left by an interrupted log compaction; the snapshot covers"
+              + " its entries: group={} file={}",
           group,
           s.file);
       Files.delete(s.file);
@@ -310,7 +315,10 @@ public final class LogPreflight {
       if (!b.startsWithHeader()) {
         if (last && s.open && next > mark.index() && b.isTornHeader()) {
           log.warn(
-              "group {}: deleting {}: it was being created when the process died", group, s.file);
+              "deleting a log segment that was being created when the process died; it holds"
+                  + " no entries: group={} file={}",
+              group,
+              s.file);
           Files.delete(s.file);
           DurableFiles.syncDirectory(directory.log());
           return s.first - 1;
@@ -360,9 +368,9 @@ public final class LogPreflight {
     }
     if (torn) {
       log.warn(
-          "group {}: truncating {} from {} to {} bytes: entry {} is torn, as after a"
-              + " crash or power loss before its fsync. The log is known to be durable up to"
-              + " entry {}. If there was no crash, check the disk",
+          "truncating the log at a partly written entry, as expected after a crash or power"
+              + " loss before its fsync: group={} file={} oldBytes={} newBytes={} index={}"
+              + " knownFsyncedIndex={}. If there was no crash, check the disk",
           group,
           s.file,
           size,
@@ -384,7 +392,8 @@ public final class LogPreflight {
   private void finishInterruptedTruncation(Segment s, long end) throws IOException {
     Path renamed = s.file.resolveSibling("log_" + s.first + "-" + end);
     log.warn(
-        "group {}: renaming {} to {}: the log was being truncated when the process died",
+        "renaming a log segment to finish a truncation that was interrupted when the process"
+            + " died; no action is needed: group={} file={} newName={}",
         group,
         s.file,
         renamed.getFileName());

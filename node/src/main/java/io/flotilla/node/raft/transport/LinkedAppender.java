@@ -356,7 +356,11 @@ public final class LinkedAppender extends LogAppenderBase {
             })
             .exceptionally(e -> {
               if (isRunning() && getServer().getInfo().isAlive()) {
-                log.error("{}: failed to process append response", this, e);
+                log.error(
+                    "cannot process a follower's AppendEntries response, so replication to"
+                        + " it may be delayed: appender={}",
+                    this,
+                    e);
               }
               return null;
             });
@@ -414,7 +418,7 @@ public final class LinkedAppender extends LogAppenderBase {
       errors = 0;
     }
     if (recovered) {
-      log.info("{}: follower is responding again", this);
+      log.info("follower is responding again: appender={}", this);
     }
   }
 
@@ -428,7 +432,8 @@ public final class LinkedAppender extends LogAppenderBase {
       getFollower().setNextIndex(getNextIndexForInconsistency(sent.firstIndex, followerNextIndex));
     }
     log.info(
-        "{}: follower's log ends before {}; resuming from {}",
+        "follower's log does not match the entries sent, resuming replication from another"
+            + " index: appender={} rejectedIndex={} nextIndex={}",
         this,
         sent.firstIndex,
         getFollower().getNextIndex());
@@ -454,7 +459,10 @@ public final class LinkedAppender extends LogAppenderBase {
     }
     if (first) {
       deferredFollowers.compareAgain();
-      log.info("{}: follower is not responding: {}", this, cause.getMessage());
+      log.info(
+          "follower is not responding, retrying: appender={} cause={}",
+          this,
+          cause.getMessage());
     }
     // Wake the appender thread: the retry has to wait, and the appending thread must not.
     super.notifyLogAppender();
@@ -577,7 +585,8 @@ public final class LinkedAppender extends LogAppenderBase {
     // An unreachable member is retried once a second.
     log.atLevel(retry ? Level.DEBUG : Level.INFO)
         .log(
-            "{}: sending snapshot {}: follower needs index {}, log starts at {}",
+            "sending a snapshot to a follower that the log cannot catch up: appender={}"
+                + " snapshot={} nextIndex={} logStartIndex={}",
             this,
             snapshot.getTermIndex(),
             getFollower().getNextIndex(),
@@ -595,7 +604,10 @@ public final class LinkedAppender extends LogAppenderBase {
         }
       }
       installed(snapshot.getIndex());
-      log.info("{}: follower installed snapshot {}", this, snapshot.getTermIndex());
+      log.info(
+          "follower installed the snapshot: appender={} snapshot={}",
+          this,
+          snapshot.getTermIndex());
     } catch (ExecutionException | InvalidProtocolBufferException e) {
       failed(transfer, e.getCause() == null ? e : e.getCause());
     } finally {
