@@ -393,7 +393,7 @@ final class CommandsTest {
     assertThat(execute("node", "stop", Examples.N2)).isEqualTo(0);
     assertThat(second.requests).hasSize(2);
     assertThat(execute("node", "undrain", "n9")).isEqualTo(ExitCode.REFUSED.number());
-    assertThat(err.toString()).contains("Unknown node n9. Nodes in this cluster: n1, n2, n3.");
+    assertThat(err.toString()).contains("Node n9 not found. Nodes in this cluster: n1, n2, n3.");
   }
 
   @Test

@@ -373,7 +373,8 @@ rpc.step(shard(shardId), again.build(), CUT_OVER_STEP_TIMEOUT);
                 "if (migratingKeys >= 0) {"),
             new Edit(
                 NODE + "migration/SlotMover.java",
-                "throw new SlotExport.ExportFailedException(\"the copy differs from the slots\");",
+                "throw new SlotExport.ExportFailedException(\"the copied slots differ"
+                    + " from the source\");",
                 "")),
         new SeededFault(
             "out-of-order-apply",

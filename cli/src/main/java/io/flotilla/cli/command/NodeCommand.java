@@ -55,9 +55,7 @@ public final class NodeCommand {
     throw new CliException(
         ExitCode.REFUSED,
         "unknown-node",
-        "Unknown node "
-            + node
-            + ". Nodes in this cluster: "
+        "Node " + node + " not found. Nodes in this cluster: "
             + String.join(", ", nodes.stream().map(NodeStatus::getName).toList())
             + ".");
   }

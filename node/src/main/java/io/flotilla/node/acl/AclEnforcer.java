@@ -139,7 +139,7 @@ public final class AclEnforcer implements NodeFeature, Authenticator, RequestGat
   public @Nullable Reply rejection(Session session, ClientRequest request) {
     if (users.areUnknown()
         && !ALLOWED_WHILE_JOINING.contains(request.entry().command().fullName())) {
-      return Reply.error("LOADING This node has not loaded the cluster's ACL users yet");
+      return Reply.error("LOADING This node has not loaded the cluster's ACL users yet; retry");
     }
     Login login = Login.of(session, users);
     Permissions permissions = login.permissions();

@@ -184,7 +184,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "unformed",
-          "node " + node.status().identity().getName() + " does not know its cluster yet");
+          "node " + node.status().identity().getName() + " has not joined a cluster or loaded its metadata yet");
     }
     return j;
   }
@@ -424,7 +424,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     throw new AdminException(
         Kind.UNAVAILABLE,
         "no-other-node",
-        "no other node responds, and a node cannot replace itself");
+        "no other node is responding, and a node cannot replace itself");
   }
 
   // Operations

@@ -103,7 +103,7 @@ final class ClusterSettings {
         .findFirst()
         .orElseThrow(() ->
             new AdminException(
-                Kind.NOT_FOUND, "unknown-setting", "unknown cluster setting \"" + name + "\""));
+                Kind.NOT_FOUND, "unknown-setting", "cluster setting \"" + name + "\" not found"));
   }
 
   private static String valueOf(LocalSettings.ClusterSetting setting, MetadataState state) {

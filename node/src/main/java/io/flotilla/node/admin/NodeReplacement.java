@@ -143,7 +143,7 @@ final class NodeReplacement {
     }
     if (state.get().getVersion() < result.version()) {
       throw new AdminException(
-          Kind.UNAVAILABLE, "behind", "this node lags behind the metadata group");
+          Kind.UNAVAILABLE, "behind", "this node is behind the metadata group; retry");
     }
   }
 
@@ -170,7 +170,7 @@ final class NodeReplacement {
 
   void run(ReplaceNodeRequest request) throws InterruptedException {
     if (request.getOldNode().isEmpty()) {
-      throw new AdminException(Kind.INVALID, "incomplete", "the node to replace is required");
+      throw new AdminException(Kind.INVALID, "incomplete", "missing argument: the name or id of the node to replace");
     }
     // Changes made by an earlier call may not have reached this node yet.
     change(MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()));
@@ -592,7 +592,7 @@ final class NodeReplacement {
                 new AdminException(
                     Kind.UNAVAILABLE,
                     "no-successor",
-                    "the old node is its leader, and no other voter responds"));
+                    "the old node is its leader, and no other voter is responding"));
     NodeRpcClient.remote(
         leaderView.leader().getName(),
         () ->
@@ -637,12 +637,12 @@ final class NodeReplacement {
     String reason = RpcErrors.reason(rejection);
     return switch (reason) {
       case CHANGE_IN_PROGRESS ->
-          new AdminException(Kind.OVERTAKEN, reason, "another membership change is in progress");
+          new AdminException(Kind.OVERTAKEN, reason, "another membership change is in progress; retry later");
       case "different-members" ->
           new AdminException(Kind.OVERTAKEN, reason, "its membership changed concurrently");
       case "new-member-too-slow" ->
           new AdminException(
-              Kind.FORBIDDEN_NOW, reason, "the new node does not respond or does not catch up");
+              Kind.FORBIDDEN_NOW, reason, "the new node is not responding or not catching up");
       case "not-leader" -> new AdminException(Kind.UNAVAILABLE, reason, "its leader changed");
       default -> rejection;
     };

@@ -219,7 +219,7 @@ final class ClusterSnapshot {
     for (Part part : parts) {
       if (!part.count.getDone()) {
         throw new IOException(
-            "shard " + part.shard.getNumber() + ": snapshot count did not complete");
+            "shard " + part.shard.getNumber() + ": counting the snapshot's keys did not complete");
       }
       for (SlotRange range : part.count.getOwnedList()) {
         int duplicate = seen.nextSetBit(range.getFirst());

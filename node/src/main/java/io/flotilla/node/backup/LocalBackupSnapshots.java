@@ -148,7 +148,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     try {
       PinnedSnapshot snapshot = pollPinned(tracked.scheduled);
       if (snapshot == null) {
-        throw new IOException("the backup snapshot has not been counted");
+        throw new IOException("the keys in the backup snapshot have not been counted yet");
       }
       SnapshotKeyReader[] readerRef = new SnapshotKeyReader[1];
       ChunkBuffer chunks =
@@ -182,7 +182,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   private TrackedSnapshot tracked(GroupId group, long snapshotId) throws IOException {
     TrackedSnapshot tracked = snapshots.get(new SnapshotKey(group, snapshotId));
     if (tracked == null) {
-      throw new IOException("this node has no such backup snapshot for group " + group);
+      throw new IOException("backup snapshot " + snapshotId + " of group " + group + " not found on this node");
     }
     return tracked;
   }
@@ -212,7 +212,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     try {
       Object unused = future.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
-      throw new IOException("the replica is lagging or stalled", e);
+      throw new IOException("this node's replica is lagging or stalled", e);
     } catch (ExecutionException e) {
       throw failed(e);
     } catch (InterruptedException e) {

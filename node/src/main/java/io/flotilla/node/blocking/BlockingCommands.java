@@ -40,8 +40,8 @@ public final class BlockingCommands implements NodeFeature {
 
   private static final Reply TOO_MANY_BLOCKED =
       Reply.error(
-          "TRYAGAIN too many clients are blocked on keys of this shard"
-              + " (client.waiting-mebibytes)");
+          "TRYAGAIN too many clients are blocked on keys of this shard; retry, or raise"
+              + " client.waiting-mebibytes");
 
   private final long maxWaitingBytes;
 

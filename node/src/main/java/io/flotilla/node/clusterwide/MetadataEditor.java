@@ -34,14 +34,14 @@ public final class MetadataEditor {
   public MetadataState latest(RetryBudget budget) {
     try {
       if (!awaitApplied(cluster.change(MetadataGroup.BARRIER, budget.remaining()), budget)) {
-        throw new CommandException("CLUSTERDOWN This node is behind the metadata group");
+        throw new CommandException("CLUSTERDOWN This node is behind the metadata group; retry");
       }
       return cluster.metadata();
     } catch (MetadataUnavailableException e) {
       throw new CommandException(
           cluster.metadata().getClusterId().isEmpty()
               ? "CLUSTERDOWN " + e.reason()
-              : "CLUSTERDOWN The metadata group is not responding");
+              : "CLUSTERDOWN The metadata group is not responding; see 'flotilla status'");
     }
   }
 

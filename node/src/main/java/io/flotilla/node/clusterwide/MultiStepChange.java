@@ -26,7 +26,7 @@ public final class MultiStepChange {
         throw e;
       }
       throw new CommandException(
-          "TIMEOUT outcome unknown: the command was only partially applied: " + e.reply().text());
+          "TIMEOUT partially applied: the rest of the command failed: " + e.reply().text());
     }
   }
 

@@ -190,7 +190,7 @@ public final class SlotMoveCommands implements NodeFeature {
           "TIMEOUT outcome unknown: the slot is still migrating; see 'flotilla operations'");
     }
     if (now.get().getState() != Operation.State.STATE_DONE) {
-      throw new CommandException("ERR the move has stopped; see 'flotilla operations'");
+      throw new CommandException("ERR the slot migration has stopped; see 'flotilla operations'");
     }
   }
 

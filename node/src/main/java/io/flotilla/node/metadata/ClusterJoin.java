@@ -494,7 +494,7 @@ public final class ClusterJoin implements AutoCloseable {
     }
     if (request.hasPlan()) {
       if (!hasSelf(request.getPlan())) {
-        throw new MetadataRpc.RejectedException("the plan does not include this node");
+        throw new MetadataRpc.RejectedException("the cluster formation plan does not include this node");
       }
       join(request.getPlan());
       return self;
@@ -552,7 +552,7 @@ public final class ClusterJoin implements AutoCloseable {
       for (InitialMember member : members) {
         Greeting greeting = greetings.get(member);
         if (greeting == null && !member.name().equals(self.getName())) {
-          throw new MetadataRpc.RejectedException("no node responds at " + member.admin());
+          throw new MetadataRpc.RejectedException("no node is responding at " + member.admin());
         }
         if (greeting != null && !greeting.getClusterId().isEmpty()) {
           throw new MetadataRpc.RejectedException(
@@ -573,9 +573,9 @@ public final class ClusterJoin implements AutoCloseable {
           rpc.adopt(admin(node), adoption(plan, node), GREETING_TIMEOUT).get();
         } catch (ExecutionException e) {
           throw new MetadataRpc.RejectedException(
-              "the cluster is planned, but "
+              "cluster formation has started, but "
                   + node.getName()
-                  + " did not accept the plan; run init again: "
+                  + " did not accept the formation plan; run init again: "
                   + e.getCause());
         }
       }

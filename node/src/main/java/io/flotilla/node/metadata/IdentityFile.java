@@ -75,9 +75,9 @@ final class IdentityFile {
         NAME
             + " "
             + problem
-            + ". The node cannot know how it has voted and must not start with this"
-            + " directory. Keep the directory, and give the node an empty one and a new id"
-            + " with \"flotilla node replace\"");
+            + ". Without it the node could vote twice in a term, so it must not use this"
+                + " directory. Move the directory aside, start the node with an empty data"
+                + " directory, and run \"flotilla node replace\"");
   }
 
   private static int crc(byte[] bytes, int length) {

@@ -69,7 +69,7 @@ public final class RetryBudget {
       throw new CommandException(
           "TIMEOUT outcome unknown: shard "
               + pending.getFirst().getNumber()
-              + " has not confirmed it; see 'flotilla status'");
+              + " has not confirmed the change; see 'flotilla status'");
     }
   }
 }

@@ -117,7 +117,7 @@ final class SlotMover {
     try {
       Optional<Migration> leftover = ownBatch();
       if (leftover.isPresent()) {
-        abort(leftover.get(), "its leader has changed");
+        abort(leftover.get(), "the source shard's leader has changed");
         return true;
       }
       return moveNext(rpc.metadata());
@@ -304,7 +304,7 @@ final class SlotMover {
                 .build(),
             CUT_OVER_STEP_TIMEOUT);
     if (!frozen.getTakesPart()) {
-      throw new MoveException("refused", "the shard has not frozen the slots");
+      throw new MoveException("refused", "the source shard has not paused writes to the migrating slots");
     }
     reached(Point.FROZEN, batch);
     return frozen;
@@ -320,7 +320,7 @@ final class SlotMover {
           "the target shard's copy of migrating slots differs from the source, aborting the"
               + " batch; the source keeps the data: slots={}",
           SlotRanges.slots(batch.getSlotsList()));
-      throw new SlotExport.ExportFailedException("the copy differs from the slots");
+      throw new SlotExport.ExportFailedException("the copied slots differ from the source");
     }
     reached(Point.SEALED, batch);
     decide(
@@ -335,7 +335,7 @@ final class SlotMover {
     checkUndecided(batch);
     MoveStanding destination = rpc.step(shard(batch.getToShard()), step, timeout);
     if (!destination.getTakesPart() || destination.getSequence() != step.getCopy().getSequence()) {
-      throw new MoveException("refused", "the destination was flushed or has not opened the batch");
+      throw new MoveException("refused", "the destination shard was flushed or has not started this migration batch");
     }
     return destination;
   }
@@ -344,7 +344,7 @@ final class SlotMover {
     if (!source.isLeading()
         || !ownBatch().equals(Optional.of(batch))
         || batch.getPhase() != MigrationPhase.MIGRATION_PHASE_COPY) {
-      throw new MoveException("overtaken", "the batch was aborted or its leader has changed");
+      throw new MoveException("overtaken", "the migration batch was aborted or the source shard's leader has changed");
     }
   }
 

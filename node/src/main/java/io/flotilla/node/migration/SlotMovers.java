@@ -127,9 +127,9 @@ public final class SlotMovers {
         throw switch (e.getCause()) {
           case SlotExport.ExportFailedException broken -> broken;
           case RejectedExecutionException closed ->
-              new MoveException("closed", "the replica is closing");
+              new MoveException("closed", "the source shard's replica is closing");
           case TimeoutException timeout ->
-              new MoveException("busy", "the replica does not respond");
+              new MoveException("busy", "the source shard's replica is not responding");
           case null, default -> e;
         };
       }

@@ -120,7 +120,7 @@ public final class SlotOperations {
         .filter(each -> each.getNumber() == number)
         .findAny()
         .orElseThrow(
-            () -> new MoveException("unknown-operation", "there is no operation " + number));
+            () -> new MoveException("unknown-operation", "operation " + number + " not found"));
   }
 
   /** Returns the running operations, oldest first. */

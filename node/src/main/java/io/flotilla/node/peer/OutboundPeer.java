@@ -74,7 +74,7 @@ final class OutboundPeer {
 
   OutboundPeer(PeerMesh mesh, NodeId peer, List<InetSocketAddress> addresses) {
     if (addresses.isEmpty()) {
-      throw new IllegalArgumentException("no address for node " + peer);
+      throw new IllegalArgumentException("address of node " + peer + " not found");
     }
     this.mesh = mesh;
     this.peer = peer;

@@ -108,7 +108,7 @@ public final class RaftFrames implements RaftLinks {
   public CompletableFuture<byte[]> call(NodeId to, Subject subject, Body body, Duration timeout) {
     PeerCalls.Subject rpcSubject = subjects.get(subject);
     if (rpcSubject == null) {
-      throw new IllegalArgumentException("no wire number for " + subject);
+      throw new IllegalArgumentException("no peer RPC type is registered for " + subject);
     }
     return calls.call(to, rpcSubject, body.bytes(), body::writeTo, timeout);
   }

@@ -12,7 +12,7 @@ import java.util.List;
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
 final class SubscribeCommand implements CommandRunner {
   private static final Reply TOO_MANY =
-      Reply.error("ERR too many subscriptions on this node (client.subscription-mebibytes)");
+      Reply.error("ERR too many subscriptions on this node; raise client.subscription-mebibytes");
 
   private final PubSubBroker broker;
   private final Topic topic;

@@ -312,7 +312,7 @@ final class SnapshotManager {
       if (written != null && failure == null) {
         each.complete(written);
       } else {
-        each.completeExceptionally(failure == null ? new IOException("no snapshot") : failure);
+        each.completeExceptionally(failure == null ? new IOException("no snapshot was written") : failure);
       }
     }
   }

@@ -159,7 +159,8 @@ public final class DirectoryRecovery {
         throw new RecoveryRejectedException(
             "the node has no complete replica of shard "
                 + shard.getNumber()
-                + ": use a node that has a replica of every shard, or restore a backup");
+                + ": run unsafe-recover on a node that has a replica of every shard, or"
+                    + " restore a backup");
       }
     }
     String self = directory.nodeId().hex();
@@ -246,7 +247,8 @@ public final class DirectoryRecovery {
       throw new RecoveryRejectedException(
           "the log of shard "
               + shard.getNumber()
-              + " ends before its last replica move: use another node, or restore a backup");
+              + " ends before its last replica move: run unsafe-recover on another"
+                  + " surviving node, or restore a backup");
     }
     SlotSet disputed = RecoveredSlots.disputed(state, shard, machine);
     if (!disputed.isEmpty()) {
@@ -255,7 +257,8 @@ public final class DirectoryRecovery {
               + disputed
               + " were migrating, and the log of shard "
               + shard.getNumber()
-              + " ends at a different step than the metadata log: use another node, or restore"
+              + " ends at a different migration step than the metadata log: run"
+                  + " unsafe-recover on another surviving node, or restore"
               + " a backup");
     }
   }

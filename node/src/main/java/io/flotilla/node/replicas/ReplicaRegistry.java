@@ -91,7 +91,7 @@ public final class ReplicaRegistry {
       if (!directory.groups().containsKey(group)) {
         throw new UnusableDirectoryException(
             directory.path(),
-            "it holds a replica of group " + group + ", which is not this node's");
+            "it holds a replica of group " + group + ", which is not assigned to this node");
       }
     }
   }
@@ -149,8 +149,9 @@ public final class ReplicaRegistry {
                 directory.path(),
                 "the replica of group "
                     + group
-                    + " has vanished from it. It may have voted, so it must not be recreated: keep"
-                    + " the directory, and give the node an empty one and a new id with \"flotilla"
+                    + " is missing. A recreated replica could vote twice in a term. Move"
+                        + " the directory aside, start the node with an empty data directory,"
+                        + " and run \"flotilla"
                     + " node replace\"");
           }
         }
@@ -175,7 +176,7 @@ public final class ReplicaRegistry {
         case STATE_UNSPECIFIED, UNRECOGNIZED ->
             throw new UnusableDirectoryException(
                 directory.path(),
-                "group " + group + " is in a state that this version does not recognize");
+                "group " + group + " is in a state that this version does not recognize: upgrade this node");
       }
     }
   }
@@ -326,7 +327,7 @@ public final class ReplicaRegistry {
       ShardLog log = raft.log(group);
       if (log != null && log.voters().current().contains(directory.nodeId())) {
         throw new AdminException(
-            Kind.FORBIDDEN_NOW, "still-member", "group " + group + " still counts this node");
+            Kind.FORBIDDEN_NOW, "still-member", "this node is still a voter in group " + group);
       }
       discard(group);
     }

@@ -20,9 +20,7 @@ public final class DisplayNames {
       throw new AdminException(
           AdminException.Kind.NOT_FOUND,
           "unknown-node",
-          "unknown node \""
-              + nameOrId
-              + "\"; known nodes: "
+          "node \"" + nameOrId + "\" not found; known nodes: "
               + state.getNodesList().stream()
                   .map(Node::getName)
                   .sorted()
@@ -50,9 +48,7 @@ public final class DisplayNames {
     throw new AdminException(
         AdminException.Kind.NOT_FOUND,
         "unknown-shard",
-        "unknown shard \""
-            + numberOrId
-            + "\"; known shards: "
+        "shard \"" + numberOrId + "\" not found; known shards: "
             + state.getShardsList().stream()
                 .map(s -> Integer.toString(s.getNumber()))
                 .collect(Collectors.joining(", ")));

@@ -116,9 +116,7 @@ public final class LeaderRpcClient implements ClusterAccess {
   public LoadOutcome run(GroupId shard, byte[][] command) {
     if (Arrays.stream(command).anyMatch(argument -> argument.length > imports.commandBytesMax())) {
       throw new CommandException(
-          "ERR the command is too large: a script may have "
-              + (imports.commandBytesMax() >> 20)
-              + " MiB");
+          "ERR the command is too large: a script may have at most " + (imports.commandBytesMax() >> 20) + " MiB");
     }
     LoadRequest request =
         LoadRequest.newBuilder()

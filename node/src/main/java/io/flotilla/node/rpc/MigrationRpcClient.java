@@ -64,7 +64,7 @@ public final class MigrationRpcClient implements MigrationRpc {
           leaders.cluster().client().change(MetadataGroup.BARRIER, retryBudget.remaining());
     }
     if (!retryBudget.retryUntil(caughtUp)) {
-      throw new MetadataUnavailableException(true, "this node lags behind the metadata group");
+      throw new MetadataUnavailableException(true, "this node is behind the metadata group");
     }
     return result;
   }

@@ -113,7 +113,7 @@ public final class RpcErrors {
     boolean transportFailure =
         status.getCause() != null; // a status sent by another node never has a cause
     return switch (status.getCode()) {
-      case UNAVAILABLE -> transportFailure || text == null ? "it does not respond" : text;
+      case UNAVAILABLE -> transportFailure || text == null ? "it is not responding" : text;
       case DEADLINE_EXCEEDED ->
           text == null || text.contains("deadline exceeded after")
               ? "it did not respond in time"

@@ -71,7 +71,8 @@ final class ClientServer {
   private static final int KEEP_ALIVE_SECONDS = 300;
 
   private static final Reply.Error DISK_FULL =
-      new Reply.Error("MISCONF Writes are rejected because this node's disk is nearly full");
+      new Reply.Error("MISCONF Writes are rejected because this node's disk is nearly full; free some"
+          + " space");
 
   private final ClusterUsers users;
   private final CommandTable table;

@@ -76,8 +76,8 @@ final class NodeShutdown {
           "data directory "
               + directory.path()
               + ": the node stopped because a replica diverged from the majority; nothing was"
-              + " changed. Keep this directory, and give the node an empty one and a new id"
-              + " with \"flotilla node replace\". "
+              + " changed. Move the directory aside, start the node with an empty data"
+                  + " directory, and run \"flotilla node replace\". "
               + reason,
           null);
     }

@@ -111,7 +111,7 @@ final class RunningGroups implements LocalGroups {
             .join();
     requireUnchanged(expected);
     if (index < 0) {
-      throw new MoveException("no-majority", "no quorum of its voters responds");
+      throw new MoveException("no-majority", "no quorum of its voters is responding");
     }
     attempt(member.groups()::markCounted);
     return new LogPosition(expected.term(), index);

@@ -52,13 +52,13 @@ final class RunningImport implements LocalImport {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "disk-full",
-          "the disk of node " + self.getName() + " is nearly full");
+          "the disk of node " + self.getName() + " is nearly full: free some space");
     }
     if (memory.isFull() && !request.getBounded()) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "memory-full",
-          "the memory of node " + self.getName() + " is nearly full");
+          "the memory of node " + self.getName() + " is nearly full: delete keys or raise -Xmx");
     }
     try {
       return LocalImportExecutor.run(

@@ -62,7 +62,7 @@ final class RunningMembership implements LocalMembership {
       return clusterJoin.adopt(request);
     } catch (IOException e) {
       throw new AdminException(
-          Kind.INTERNAL, "disk", "cannot persist the adoption: " + e.getMessage());
+          Kind.INTERNAL, "disk", "cannot persist this node's cluster membership: " + e.getMessage());
     }
   }
 
@@ -77,7 +77,7 @@ final class RunningMembership implements LocalMembership {
       throw new AdminException(Kind.UNKNOWN_OUTCOME, "interrupted", "the node is shutting down");
     } catch (IOException e) {
       throw new AdminException(
-          Kind.INTERNAL, "disk", "cannot persist the bootstrap plan: " + e.getMessage());
+          Kind.INTERNAL, "disk", "cannot persist the cluster formation plan: " + e.getMessage());
     }
   }
 

@@ -51,7 +51,8 @@ final class RunningMigration implements LocalMigration {
     ShardReplica shard = shard(access.member(), group);
     if (step.getStepCase() == MoveStep.StepCase.STEP_NOT_SET || !shard.supportsChunking()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW, "old-level", "the shard does not support this step yet");
+          Kind.FORBIDDEN_NOW, "old-level", "the shard does not support this migration step yet; see 'flotilla upgrade"
+              + " status'");
     }
     return waitFor(shard.commitMoveStep(step), timeout);
   }

@@ -61,7 +61,7 @@ public final class MatchBudget {
     stepsLeft -= steps;
     if (stepsLeft < reserved) {
       stepsLeft = reserved;
-      throw new CommandException("ERR the pattern takes too long to match");
+      throw new CommandException("ERR the pattern takes too long to match; use a simpler pattern");
     }
   }
 }

@@ -47,7 +47,7 @@ enum ShardCoverage {
       }
       if (!errors.isEmpty() && errors.size() < replies.size()) {
         return Reply.error(
-            "TIMEOUT outcome unknown: only some of this node's shards ran the command: "
+            "TIMEOUT partially applied: only some of this node's shards ran the command: "
                 + errors.getFirst().text());
       }
       return replies.isEmpty() ? READ_ONLY : replies.get(0);

@@ -50,8 +50,8 @@ final class TransactionState {
 
   private static final Reply NODE_REPLIES_TOO_LARGE =
       Reply.error(
-          "ERR the command was not run: the replies to the server commands of one transaction may"
-              + " take "
+          "ERR the command was not run: the replies to the server commands of one"
+              + " transaction may total at most "
               + MAX_NODE_REPLY_BYTES
               + " bytes");
 
@@ -218,7 +218,7 @@ final class TransactionState {
         ? new Reply.Error(
             "ERR '"
                 + entry.command().fullName()
-                + "' covers several shards here, but a transaction is limited to one")
+                + "' spans several shards on this node, but a transaction is limited to one")
         : null;
   }
 

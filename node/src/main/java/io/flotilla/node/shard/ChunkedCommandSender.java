@@ -17,7 +17,7 @@ final class ChunkedCommandSender {
   private static final int ENVELOPE_BYTES = 64;
 
   static final Failure LOST =
-      new Failure.NotReady("it changed while a large command was being replicated");
+      new Failure.NotReady("leadership changed while a large command was being replicated");
 
   private final ShardReplica shard;
   private final LocalShards node;

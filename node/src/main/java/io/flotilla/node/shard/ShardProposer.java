@@ -140,8 +140,7 @@ final class ShardProposer {
           new Failure.TooLarge(
               "a command of more than "
                   + shard.chunkSender.commandBytesMax()
-                  + " bytes is too large (write.max-command-mebibytes"
-                  + (shard.supportsChunking() ? ")" : ", 'flotilla upgrade finalize')")));
+                  + " bytes is too large (see write.max-command-mebibytes" + (shard.supportsChunking() ? ")" : ", or run 'flotilla upgrade finalize')")));
       tooLarge.deliver();
     }
     propose();
@@ -393,7 +392,7 @@ final class ShardProposer {
       counters.replicationTime().record(batch.completedNanos - batch.proposedNanos);
       batch.complete(replies);
     }
-    fail(outOfOrder, new Failure.Overloaded("the shard's log was slow; the command was not run"));
+    fail(outOfOrder, new Failure.Overloaded("the shard's log was slow"));
     for (ShardStrand strand :
         suspended) { // queued after the replies, which count toward the connection's capacity
       strand.batcher().loop.execute(() -> strand.listener.whenDrained(() -> resume(strand)));

@@ -270,7 +270,7 @@ class AdminServiceTest {
             e -> {
               assertThat(e.getStatus().getCode()).isEqualTo(Status.Code.NOT_FOUND);
               assertThat(e.getStatus().getDescription())
-                  .contains("unknown cluster setting \"lenght\"");
+                  .contains("cluster setting \"lenght\" not found");
             });
     assertThatThrownBy(() -> admin.resetConfig(reset("node.name", 0)))
         .isInstanceOfSatisfying(
@@ -337,7 +337,7 @@ class AdminServiceTest {
             StatusRuntimeException.class,
             e ->
                 assertThat(e.getStatus().getDescription())
-                    .contains("node n2 does not know its cluster"));
+                    .contains("node n2 has not joined a cluster"));
   }
 
   @Test
@@ -361,7 +361,7 @@ class AdminServiceTest {
                 .getResults(0)
                 .getError())
         .as("not gRPC's default message")
-        .isEqualTo("it does not respond");
+        .isEqualTo("it is not responding");
   }
 
   /**

@@ -43,7 +43,7 @@ final class SlotMoveCommandsTest {
 
   @Test
   void commandThatFailsAfterItsFirstMoveHasAnUnknownOutcome() {
-    String unknown = "(error) TIMEOUT outcome unknown: ";
+    String unknown = "(error) TIMEOUT partially applied: ";
     try (TestNode node = TestNode.leading(1);
         var client = node.connect()) {
       loseQuorumWhen(node, () -> SlotOperations.running(node.moves.metadata()).count() == 1);

@@ -206,7 +206,7 @@ final class PubSubCommandsTest {
       client
           .expect(
               "SUBSCRIBE " + "c".repeat(1 << 20),
-              "(error) ERR too many subscriptions on this node (client.subscription-mebibytes)")
+              "(error) ERR too many subscriptions on this node; raise client.subscription-mebibytes")
           .expect("SUBSCRIBE c", "[\"subscribe\", \"c\", 1]");
     }
   }

@@ -350,7 +350,7 @@ class LogPreflightTest {
     assertThatThrownBy(() -> LogPreflight.inspect(directory, 500))
         .isInstanceOf(IOException.class)
         .isNotInstanceOf(UntrustedDataException.class)
-        .hasMessageContaining("entry-bytes-max");
+        .hasMessageContaining("write.max-command-mebibytes");
   }
 
   @Test

@@ -159,7 +159,7 @@ class ReplicaRegistryTest {
     ReplicaRegistry groups = new ReplicaRegistry(directory, raft);
     assertThatThrownBy(() -> groups.open(membership(), plan -> {}))
         .isInstanceOf(UnusableDirectoryException.class)
-        .hasMessageContaining("has vanished")
+        .hasMessageContaining("is missing")
         .hasMessageContaining("flotilla node replace");
     assertThatThrownBy(() -> groups.join(METADATA))
         .isInstanceOfSatisfying(
@@ -172,7 +172,7 @@ class ReplicaRegistryTest {
     raft.createGroup(SHARD, List.of(self), List.of()).join();
     assertThatThrownBy(() -> new ReplicaRegistry(directory, raft).open(membership(), plan -> {}))
         .isInstanceOf(UnusableDirectoryException.class)
-        .hasMessageContaining("not this node's");
+        .hasMessageContaining("not assigned to this node");
   }
 
   @Test

@@ -76,7 +76,7 @@ final class ClusterLibrariesTest {
       client.expect("SCRIPT LOAD return(1)", "(error) OOM no room");
       node.cluster.failing = TestNode.group(1);
       assertThat(client.call("SCRIPT LOAD return(1)"))
-          .startsWith("(error) TIMEOUT outcome unknown: ")
+          .startsWith("(error) TIMEOUT partially applied: ")
           .contains("no room");
     }
   }

@@ -151,7 +151,7 @@ class ShardCoverageTest {
         RespClient client = node.connect()) {
       client.expect("MULTI", "OK");
       assertThat(client.call("DBSIZE"))
-          .startsWith("(error) ERR 'dbsize' covers several shards here");
+          .startsWith("(error) ERR 'dbsize' spans several shards on this node");
       client.expect("EXEC", "(error) EXECABORT Transaction discarded because of previous errors.");
     }
   }
@@ -163,7 +163,7 @@ class ShardCoverageTest {
         RespClient client = node.connect()) {
       node.shards.get(rejecting).failWith(new Failure.Overloaded("the log is full"));
       assertThat(client.call(command))
-          .startsWith("(error) TIMEOUT outcome unknown: ")
+          .startsWith("(error) TIMEOUT partially applied: ")
           .contains("the log is full");
     }
   }
@@ -176,7 +176,7 @@ class ShardCoverageTest {
       client.pipeline("FLUSHALL");
       node.awaitReceived(client, "flushall");
       node.hints.offer(TestNode.group(1), new LeaderHint(2, TestNode.B));
-      assertThat(client.reply()).startsWith("(error) TIMEOUT outcome unknown: ");
+      assertThat(client.reply()).startsWith("(error) TIMEOUT partially applied: ");
     }
   }
 

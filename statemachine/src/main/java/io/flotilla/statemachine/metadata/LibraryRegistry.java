@@ -45,7 +45,7 @@ final class LibraryRegistry {
           "the library has changed since version " + request.getIfLibraryVersion());
     }
     if (current == null && byName.size() >= MetadataLimits.MAX_OBJECTS) {
-      return results.conflict("too many libraries: " + byName.size() + " already exist");
+      return results.conflict("too many libraries: the limit is " + MetadataLimits.MAX_OBJECTS + "; delete one first");
     }
     if (request.hasCode()) {
       byName.put(

@@ -165,7 +165,7 @@ public final class MetadataMachine {
                   + index
                   + " has a type that feature level "
                   + FEATURE_LEVEL
-                  + " does not support");
+                  + " does not support: upgrade this node");
     };
   }
 
@@ -209,15 +209,14 @@ public final class MetadataMachine {
     for (Node node : nodes().values()) {
       if (node.getFeatureLevel() < request.getLevel()) {
         return results.conflict(
-            "node " + node.getName() + " only supports feature level " + node.getFeatureLevel());
+            "node " + node.getName() + " only supports feature level " + node.getFeatureLevel() + ": upgrade it first");
       }
     }
     if (request.getLevel() > FEATURE_LEVEL) {
       throw new IllegalStateException(
           "the cluster was raised to feature level "
               + request.getLevel()
-              + ", but this version only supports up to "
-              + FEATURE_LEVEL);
+              + ", but this version only supports up to " + FEATURE_LEVEL + ": upgrade this node");
     }
     featureLevel = request.getLevel();
     return results.applied(index);
@@ -244,7 +243,7 @@ public final class MetadataMachine {
 
     Shard to = shards.find(move.getToShard());
     if (to == null) {
-      return results.conflict("no shard " + move.getToShard());
+      return results.conflict("shard " + move.getToShard() + " not found");
     }
     SlotSet requested = SlotRanges.slots(move.getSlotsList());
     String blocker = operations.blocker(Step.newBuilder().setMoveSlots(move).build());
@@ -260,7 +259,7 @@ public final class MetadataMachine {
     if (operation == null) {
       return operations.has(request.getNumber())
           ? results.already()
-          : results.conflict("no operation " + request.getNumber());
+          : results.conflict("operation " + request.getNumber() + " not found");
     }
     if (operation.hasReshaping()) {
       topologyChanges.stop(operation, request);

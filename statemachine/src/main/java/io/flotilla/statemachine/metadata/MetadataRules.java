@@ -144,21 +144,21 @@ final class MetadataRules {
   static @Nullable String validateSetting(PutSetting request) {
     return isInvalidName(request.getName())
             || bytes(request.getValue()) > MetadataLimits.MAX_VALUE_BYTES
-        ? "the setting's name or value is empty or too long"
+        ? "a setting's name must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes, and its value at most " + MetadataLimits.MAX_VALUE_BYTES
         : null;
   }
 
   static @Nullable String validateUser(PutUser request) {
     return isInvalidName(request.getName())
             || request.getRules().size() > MetadataLimits.MAX_VALUE_BYTES
-        ? "the user's name is empty, or its name or rules are too long"
+        ? "a username must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes, and the user's rules at most " + MetadataLimits.MAX_VALUE_BYTES
         : null;
   }
 
   static @Nullable String validateLibrary(PutLibrary request) {
     return isInvalidName(request.getName())
             || request.getCode().size() > MetadataLimits.MAX_LIBRARY_BYTES
-        ? "the library's name is empty, or its name or code is too long"
+        ? "a library's name must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes, and its code at most " + MetadataLimits.MAX_LIBRARY_BYTES
         : null;
   }
 

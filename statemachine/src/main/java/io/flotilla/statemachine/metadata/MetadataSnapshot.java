@@ -68,8 +68,7 @@ public final class MetadataSnapshot {
       throw new Corrupt(
           "metadata snapshot has format "
               + format
-              + ", but this version only reads up to "
-              + FORMAT);
+              + ", but this version only reads up to " + FORMAT + ": upgrade this node");
     }
     int length = in.getInt();
     if (length != bytes.length - HEADER_BYTES - TRAILER_BYTES) {
@@ -87,8 +86,7 @@ public final class MetadataSnapshot {
         throw new Corrupt(
             "the metadata snapshot has feature level "
                 + state.getFeatureLevel()
-                + ", but this version only supports up to "
-                + MetadataMachine.FEATURE_LEVEL);
+                + ", but this version only supports up to " + MetadataMachine.FEATURE_LEVEL + ": upgrade this node");
       }
       MetadataInvariants.check(state);
       return state;

@@ -54,7 +54,7 @@ final class MigrationRegistry {
     Shard to = shards.find(request.getToShard());
     if (from == null || to == null) {
       return results.conflict(
-          "no shard " + (from == null ? request.getFromShard() : request.getToShard()));
+          "shard " + (from == null ? request.getFromShard() : request.getToShard()) + " not found");
     }
     if (from.getNumber() == to.getNumber() || request.getSlotsCount() == 0) {
       return results.invalid("a migration must move at least one slot to another shard");
@@ -90,7 +90,7 @@ final class MigrationRegistry {
       return results.conflict(blocker);
     }
     if (migrations.size() >= MetadataLimits.MAX_MIGRATIONS) {
-      return results.conflict(migrations.size() + " migrations are already in progress");
+      return results.conflict("too many migrations in progress: the limit is " + MetadataLimits.MAX_MIGRATIONS + "; retry later");
     }
     migrations.put(
         request.getId(),
@@ -110,7 +110,7 @@ final class MigrationRegistry {
   ApplyResult decide(long index, DecideMigration request) {
     Migration existing = migrations.get(request.getId());
     if (existing == null) {
-      return results.conflict("no migration " + request.getId() + " is in progress");
+      return results.conflict("active migration " + request.getId() + " not found");
     }
     MigrationPhase requested =
         request.getCommit()
@@ -138,7 +138,7 @@ final class MigrationRegistry {
     }
     Migration existing = migrations.get(request.getId());
     if (existing == null) {
-      return results.conflict("no migration " + request.getId() + " is in progress");
+      return results.conflict("active migration " + request.getId() + " not found");
     }
     if (existing.getPhase() == MigrationPhase.MIGRATION_PHASE_COPY) {
       return results.conflict(

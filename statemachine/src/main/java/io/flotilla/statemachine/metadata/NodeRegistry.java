@@ -100,7 +100,7 @@ final class NodeRegistry {
     }
     Node existing = nodes.get(node.getId());
     if (existing == null) {
-      return results.conflict("no node " + node.getId());
+      return results.conflict("node " + node.getId() + " not found");
     }
     Node next =
         node.toBuilder()
@@ -118,8 +118,7 @@ final class NodeRegistry {
       return results.conflict(
           "the node only supports feature level "
               + node.getFeatureLevel()
-              + ", but the cluster is at "
-              + featureLevel);
+              + ", but the cluster is at " + featureLevel + ": upgrade the node");
     }
     nodes.put(node.getId(), next);
     return results.applied(index);
@@ -128,14 +127,14 @@ final class NodeRegistry {
   ApplyResult changeVoter(long index, ChangeMetadataVoter request) {
     Node existing = nodes.get(request.getNode());
     if (existing == null) {
-      return results.conflict("no node " + request.getNode());
+      return results.conflict("node " + request.getNode() + " not found");
     }
     if (existing.getMetadataVoter() == request.getVoter()) {
       return results.already();
     }
     long voters = nodes.values().stream().filter(Node::getMetadataVoter).count();
     if (request.getVoter() && voters >= MetadataLimits.MAX_METADATA_VOTERS) {
-      return results.conflict("the metadata group already has " + voters + " voters");
+      return results.conflict("the metadata group already has the maximum of " + voters + " voters");
     }
     if (!request.getVoter() && voters == 1) {
       return results.conflict("the metadata group cannot lose its last voter");
@@ -150,15 +149,15 @@ final class NodeRegistry {
     }
     Node existing = nodes.get(request.getNode());
     if (existing == null) {
-      return results.conflict("no node " + request.getNode());
+      return results.conflict("node " + request.getNode() + " not found");
     }
     if (existing.getMetadataVoter()) {
-      return results.conflict("node " + existing.getName() + " is a voter in the metadata group");
+      return results.conflict("node " + existing.getName() + " cannot be removed: it is a voter in the metadata group");
     }
     for (Shard shard : shards) {
       if (shard.getReplicasList().contains(existing.getId())) {
         return results.conflict(
-            "node " + existing.getName() + " is a replica of shard " + shard.getNumber());
+            "node " + existing.getName() + " cannot be removed: it is a replica of shard " + shard.getNumber());
       }
     }
     nodes.remove(existing.getId());
@@ -186,7 +185,7 @@ final class NodeRegistry {
   private Node requireNode(String id) {
     Node node = nodes.get(id);
     if (node == null) {
-      throw new AssertionError("node " + id + " does not exist");
+      throw new AssertionError("node " + id + " not found");
     }
     return node;
   }

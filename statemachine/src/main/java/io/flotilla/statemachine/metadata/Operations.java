@@ -66,7 +66,7 @@ final class Operations {
     }
     return running.size() < MetadataLimits.MAX_OPERATIONS
         ? null
-        : running.size() + " operations are already in progress";
+        : "too many operations in progress: the limit is " + MetadataLimits.MAX_OPERATIONS + "; retry later";
   }
 
   private static List<Step> stepsOf(Operation operation) {

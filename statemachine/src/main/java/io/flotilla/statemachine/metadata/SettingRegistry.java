@@ -45,7 +45,7 @@ final class SettingRegistry {
               + request.getIfSettingsVersion());
     }
     if (added > 0 && settings.size() + added > MetadataLimits.MAX_OBJECTS) {
-      return results.conflict("too many settings: " + settings.size() + " already exist");
+      return results.conflict("too many settings: the limit is " + MetadataLimits.MAX_OBJECTS + "; reset one first");
     }
     for (PutSetting change : changes) {
       if (change.hasValue()) {

@@ -94,10 +94,10 @@ final class ShardRegistry {
   ApplyResult replaceReplica(long index, ReplaceReplica request) {
     Shard shard = find(request.getShard());
     if (shard == null) {
-      return results.conflict("no shard " + request.getShard());
+      return results.conflict("shard " + request.getShard() + " not found");
     }
     if (!nodes.byId().containsKey(request.getNewNode())) {
-      return results.conflict("no node " + request.getNewNode());
+      return results.conflict("node " + request.getNewNode() + " not found");
     }
     boolean hasOld = shard.getReplicasList().contains(request.getOldNode());
     boolean hasNew = shard.getReplicasList().contains(request.getNewNode());
@@ -124,7 +124,7 @@ final class ShardRegistry {
   ApplyResult recordLeader(long index, RecordLeader request) {
     Shard shard = find(request.getShard());
     if (shard == null) {
-      return results.conflict("no shard " + request.getShard());
+      return results.conflict("shard " + request.getShard() + " not found");
     }
     if (!shard.getReplicasList().contains(request.getNode())) {
       return results.conflict(
@@ -154,7 +154,7 @@ final class ShardRegistry {
     for (PreferLeaders.Preference preference : request.getPreferencesList()) {
       Shard shard = find(preference.getShard());
       if (shard == null) {
-        return results.conflict("no shard " + preference.getShard());
+        return results.conflict("shard " + preference.getShard() + " not found");
       }
       if (!shard.getReplicasList().contains(preference.getNode())) {
         return results.conflict(
@@ -198,7 +198,7 @@ final class ShardRegistry {
   Shard require(String id) {
     Shard shard = find(id);
     if (shard == null) {
-      throw new AssertionError("an operation names shard " + id + ", which does not exist");
+      throw new AssertionError("shard " + id + " not found, but an operation refers to it");
     }
     return shard;
   }

@@ -153,7 +153,7 @@ final class TopologyChanges {
     if (operation == null
         || !operation.hasReshaping()
         || operation.getReshaping().getStepsDone() != request.getStep()) {
-      return "that step is not in progress";
+      return "that step of the topology change is not in progress";
     }
     Operation.Builder next = operation.toBuilder().setUpdatedMillis(request.getNowMillis());
     if (!request.getSetback().isEmpty()) {
@@ -195,7 +195,7 @@ final class TopologyChanges {
       case MOVE_SLOTS ->
           TopologySteps.hasMovedSlots(operation, machine.migrations().values())
               ? null
-              : "the step's slots are still moving";
+              : "the slots of this topology change step are still moving";
       case REMOVE_SHARD ->
           maybeRemove(step.getRemoveShard())
               ? null

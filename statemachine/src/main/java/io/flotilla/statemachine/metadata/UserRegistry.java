@@ -34,7 +34,7 @@ final class UserRegistry {
       return results.conflict("the user has changed since version " + request.getIfUserVersion());
     }
     if (current == null && users.size() >= MetadataLimits.MAX_OBJECTS) {
-      return results.conflict("too many users: " + users.size() + " already exist");
+      return results.conflict("too many users: the limit is " + MetadataLimits.MAX_OBJECTS + "; delete one first");
     }
     if (request.hasRules()) {
       users.put(

@@ -341,7 +341,8 @@ public final class LogPreflight {
                   + next
                   + " has "
                   + (end - at)
-                  + " bytes: entry-bytes-max was larger when it was written, and must not be lowered");
+                  + " bytes: the log entry size limit was higher when it was written;"
+                      + " restore the previous write.max-command-mebibytes");
         }
         at = end;
         next++;

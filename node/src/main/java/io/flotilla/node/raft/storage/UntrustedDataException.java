@@ -23,7 +23,8 @@ public final class UntrustedDataException extends IOException {
             + ": "
             + problem
             + ". This replica may lack acknowledged writes and must not vote again; nothing was changed. The other replicas have the"
-            + " data: give this node a new id with \"flotilla node replace\", and keep the old directory until that has succeeded");
+            + " data: start this node with an empty data directory and run \"flotilla"
+                + " node replace\". Keep the old directory until that has succeeded");
   }
 
   /** Combines the messages of several groups. */
