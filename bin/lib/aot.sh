@@ -66,9 +66,9 @@ train_distribution() {
   (
     cd "$work" || exit 1
     exec "$java" "${node_flags[@]}" "-XX:AOTCacheOutput=$work/node.aot" -cp "$dist/flotilla-node.jar" \
-      io.flotilla.node.training.TrainingRun "$work/nodes" \
+      io.flotilla.node.training.AotTrainingRun "$work/nodes" \
       "$java" "${cli_flags[@]}" "-XX:AOTCacheOutput=$work/cli.aot" "-Dflotilla.launcher=$(type -P true)" \
-      -cp "$dist/flotilla-cli.jar" io.flotilla.cli.CliTrainingRun "$work/cluster"
+      -cp "$dist/flotilla-cli.jar" io.flotilla.cli.CliAotTrainingRun "$work/cluster"
   ) >"$work/log" 2>&1 </dev/null || status=$?
   if [ "$status" -eq 0 ] && [ -f "$work/node.aot" ] && [ -f "$work/cli.aot" ]; then
     mv -f "$work/node.aot" "$place/node.aot" && mv -f "$work/cli.aot" "$place/cli.aot" \

@@ -1,7 +1,7 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.server.BenchException;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -61,7 +61,7 @@ final class RunawayScripts {
     double longestNanos = 0;
     double maxStepNanos = 0;
     for (Runaway runaway : ALL) {
-      ShardMachine machine = machine();
+      ShardStateMachine machine = machine();
       long startNanos = threads.getCurrentThreadCpuTime();
       long steps = run(machine, runaway);
       double nanos = threads.getCurrentThreadCpuTime() - startNanos;
@@ -73,8 +73,9 @@ final class RunawayScripts {
     report.addResult("worst", "step_nanos", maxStepNanos);
   }
 
-  private static ShardMachine machine() {
-    ShardMachine machine = new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+  private static ShardStateMachine machine() {
+    ShardStateMachine machine =
+        new ShardStateMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
     machine.apply(1, 1, new LogEntry.Genesis(1, new SipHash(1, 2)));
     machine.apply(
         1, 2, new LogEntry.Own(1, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
@@ -83,7 +84,7 @@ final class RunawayScripts {
   }
 
   /** Runs the script until its budget is exhausted and returns the budget in steps. */
-  private static long run(ShardMachine machine, Runaway runaway) {
+  private static long run(ShardStateMachine machine, Runaway runaway) {
     String script = runaway.setup() + " for i = 1, 1 / 0 do " + runaway.loop() + " end";
     BatchItem eval =
         new BatchItem.Single(

@@ -1,7 +1,7 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.server.InProcessShard;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -136,7 +136,7 @@ final class SnapshotStallBenchmark implements Callable<Integer> {
   }
 
   private WalkTimings walk(InProcessShard shard, boolean check) {
-    ShardMachine machine = shard.machine();
+    ShardStateMachine machine = shard.machine();
     long[] bytes = {0};
     long began = System.nanoTime();
     if (check) {

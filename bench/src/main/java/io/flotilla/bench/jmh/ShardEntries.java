@@ -1,6 +1,6 @@
 package io.flotilla.bench.jmh;
 
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -40,7 +40,7 @@ public class ShardEntries {
   private final ByteBuffer[] batches = new ByteBuffer[BATCHES];
   private final byte[][] keys = SetWorkload.keys(BATCHES * SetWorkload.BATCH);
   private final CommandTable table = new CommandTable(CommandGroups.ALL);
-  private final ShardMachine machine = new ShardMachine(table, 1, check -> {});
+  private final ShardStateMachine machine = new ShardStateMachine(table, 1, check -> {});
   private final byte[] name = Ascii.bytes("GET");
   private final Command get = Objects.requireNonNull(table.find(name));
   private long index;

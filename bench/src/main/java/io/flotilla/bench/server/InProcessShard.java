@@ -1,6 +1,6 @@
 package io.flotilla.bench.server;
 
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -24,7 +24,7 @@ public final class InProcessShard {
   private static final long NOW_MILLIS = 1000;
 
   private final CommandTable table = new CommandTable(CommandGroups.ALL);
-  private final ShardMachine machine = new ShardMachine(table, 1, check -> {});
+  private final ShardStateMachine machine = new ShardStateMachine(table, 1, check -> {});
   private long index;
 
   public InProcessShard() {
@@ -38,7 +38,7 @@ public final class InProcessShard {
     return Arrays.stream(line.split(" ", -1)).map(Ascii::bytes).toArray(byte[][]::new);
   }
 
-  public ShardMachine machine() {
+  public ShardStateMachine machine() {
     return machine;
   }
 

@@ -172,7 +172,7 @@ record SeededFault(
             "each replica uses its local clock instead of the replicated clock",
             List.of(
                 new Edit(
-                    STATE_MACHINE + "apply/ShardMachine.java",
+                    STATE_MACHINE + "apply/ShardStateMachine.java",
                     "Math.max(state.replicatedTimeMillis, entry.timestampMillis());",
                     "Math.max(state.replicatedTimeMillis, System.currentTimeMillis());")),
             List.of("stutter"),
@@ -274,7 +274,9 @@ record SeededFault(
             "a node rejects a log whose unsynced sectors reached the disk out of order",
             List.of(
                 new Edit(
-                    NODE + "raft/storage/SegmentBytes.java", "onlyZeros(from, to)", "from < 0")),
+                    NODE + "raft/storage/LogSegmentParser.java",
+                    "onlyZeros(from, to)",
+                    "from < 0")),
             List.of("power-loss"),
             List.of("append", "register"),
             60,
@@ -314,11 +316,11 @@ record SeededFault(
             "a sweep leaves blocked clients to the next command, which may be a read on the leader",
             List.of(
                 new Edit(
-                    STATE_MACHINE + "apply/ShardMachine.java",
+                    STATE_MACHINE + "apply/ShardStateMachine.java",
                     "state.featureLevel >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY",
                     "state.featureLevel < 0"),
                 new Edit(
-                    STATE_MACHINE + "apply/ShardMachine.java",
+                    STATE_MACHINE + "apply/ShardStateMachine.java",
                     "!(item instanceof BatchItem.LocalRead)",
                     "item != null")),
             List.of("clients"),

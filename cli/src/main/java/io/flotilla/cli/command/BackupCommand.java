@@ -76,7 +76,7 @@ public final class BackupCommand extends ClusterCommand {
   public Integer call() {
     BackupRequest request =
         BackupRequest.newBuilder()
-            .addAllSlots(slots.stream().map(SlotText::range).toList())
+            .addAllSlots(slots.stream().map(SlotRangeParser::range).toList())
             .build();
     boolean piped = file.equals("-");
     if (piped && !context.terminal().equals(Terminal.PLAIN)) {

@@ -55,7 +55,9 @@ public final class NodeCommand {
     throw new CliException(
         ExitCode.REFUSED,
         "unknown-node",
-        "Node " + node + " not found. Nodes in this cluster: "
+        "Node "
+            + node
+            + " not found. Nodes in this cluster: "
             + String.join(", ", nodes.stream().map(NodeStatus::getName).toList())
             + ".");
   }

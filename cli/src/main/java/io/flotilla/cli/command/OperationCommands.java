@@ -65,7 +65,7 @@ public final class OperationCommands {
     public Integer call() throws InterruptedException {
       MoveSlotsRequest request =
           MoveSlotsRequest.newBuilder()
-              .addAllSlots(slots.stream().map(SlotText::range).toList())
+              .addAllSlots(slots.stream().map(SlotRangeParser::range).toList())
               .setToShard(to)
               .setFreezeFirst(freezeFirst)
               .build();

@@ -94,7 +94,11 @@ public final class LocalCluster {
       int format = root.path("format").asInt(0);
       if (format != FORMAT) {
         throw unusable(
-            "has format " + format + ", but this version supports only format " + FORMAT + ". Use the Flotilla version that created it");
+            "has format "
+                + format
+                + ", but this version supports only format "
+                + FORMAT
+                + ". Use the Flotilla version that created it");
       }
       Path written = Path.of(root.path("directory").asString(""));
       if (!written.equals(directory)) {

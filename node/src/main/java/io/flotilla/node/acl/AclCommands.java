@@ -67,12 +67,12 @@ final class AclCommands {
   private static final int MAX_PASSWORD_BITS = 4096;
   private static final int DEFAULT_LOG_COUNT = 10;
 
-  private final NodeUsers users;
+  private final LocalAclUsers users;
   private final ClusterUsers cluster;
   private final AclLog denials;
   private final SecureRandom random = new SecureRandom();
 
-  AclCommands(NodeUsers users, ClusterUsers cluster, AclLog denials) {
+  AclCommands(LocalAclUsers users, ClusterUsers cluster, AclLog denials) {
     this.users = users;
     this.cluster = cluster;
     this.denials = denials;

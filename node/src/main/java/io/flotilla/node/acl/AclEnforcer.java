@@ -3,8 +3,8 @@ package io.flotilla.node.acl;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.session.Authenticator;
 import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.Session;
@@ -27,7 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Enforces ACLs on one node: authenticates clients, authorizes their commands and logs denials. */
-public final class AclEnforcer implements NodeFeature, Authenticator, RequestGate {
+public final class AclEnforcer implements CommandFeature, Authenticator, RequestGate {
   /** ACL and its subcommands. */
   public static final List<CommandGroup> COMMAND_GROUPS =
       List.of(CommandGroup.of("server", List.of(AclCommands.SPECS)));
@@ -38,7 +38,7 @@ public final class AclEnforcer implements NodeFeature, Authenticator, RequestGat
   private static final Set<String> ALLOWED_WHILE_JOINING =
       Set.of("auth", "hello", "info", "ping", "quit");
 
-  private final NodeUsers users;
+  private final LocalAclUsers users;
   private final ClusterUsers cluster;
   private final Function<Session, String> clientInfo;
   private final AclLog denials = new AclLog();
@@ -49,7 +49,8 @@ public final class AclEnforcer implements NodeFeature, Authenticator, RequestGat
    *
    * @param clientInfo formats a client as in CLIENT LIST
    */
-  public AclEnforcer(NodeUsers users, ClusterUsers cluster, Function<Session, String> clientInfo) {
+  public AclEnforcer(
+      LocalAclUsers users, ClusterUsers cluster, Function<Session, String> clientInfo) {
     this.users = users;
     this.cluster = cluster;
     this.clientInfo = clientInfo;

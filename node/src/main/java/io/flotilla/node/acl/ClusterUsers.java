@@ -152,7 +152,12 @@ public final class ClusterUsers {
     if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
         || user.withCreationVersion(Long.MAX_VALUE).serialize().size()
             > MetadataLimits.MAX_VALUE_BYTES) {
-      throw new CommandException("ERR username or rules too long: the limits are " + MetadataLimits.MAX_NAME_BYTES + " and " + MetadataLimits.MAX_VALUE_BYTES + " bytes");
+      throw new CommandException(
+          "ERR username or rules too long: the limits are "
+              + MetadataLimits.MAX_NAME_BYTES
+              + " and "
+              + MetadataLimits.MAX_VALUE_BYTES
+              + " bytes");
     }
     if (users.put(name, user) != null) {
       throw new CommandException("ERR Duplicate user '" + name + "' found");
@@ -177,7 +182,7 @@ public final class ClusterUsers {
       }
       Optional<AclUser> before =
           find(state, name)
-              .map(NodeUsers::parseUser)
+              .map(LocalAclUsers::parseUser)
               .or(() ->
                   Optional.of(AclUser.DEFAULT).filter(unchanged -> unchanged.name().equals(name)));
       long creationVersion = before.map(AclUser::creationVersion).orElse(state.getVersion());

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * for {@link #name}.
  */
 final class Login implements SessionFeature {
-  private final NodeUsers users;
+  private final LocalAclUsers users;
   private volatile String name = AclUser.DEFAULT_NAME;
   private long creationVersion = AclUser.DEFAULT.creationVersion();
 
@@ -25,11 +25,11 @@ final class Login implements SessionFeature {
   /** The permissions that every request since MULTI was checked against; null if they changed. */
   private @Nullable Permissions checkedPermissions;
 
-  private Login(NodeUsers users) {
+  private Login(LocalAclUsers users) {
     this.users = users;
   }
 
-  static Login of(Session session, NodeUsers users) {
+  static Login of(Session session, LocalAclUsers users) {
     Login known = session.featureIfUsed(Login.class);
     return known != null ? known : session.feature(Login.class, any -> new Login(users));
   }

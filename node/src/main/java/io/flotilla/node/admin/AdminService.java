@@ -184,7 +184,9 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "unformed",
-          "node " + node.status().identity().getName() + " has not joined a cluster or loaded its metadata yet");
+          "node "
+              + node.status().identity().getName()
+              + " has not joined a cluster or loaded its metadata yet");
     }
     return j;
   }

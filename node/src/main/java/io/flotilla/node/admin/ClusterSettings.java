@@ -3,7 +3,7 @@ package io.flotilla.node.admin;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ClusterContext;
-import io.flotilla.node.rpc.LocalSettings;
+import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.proto.admin.GetConfigResponse;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.ResetConfigResponse;
@@ -25,9 +25,9 @@ import org.jspecify.annotations.Nullable;
 /** Lists cluster and node settings, and changes cluster settings. */
 final class ClusterSettings {
 
-  private final LocalSettings node;
+  private final SettingsHandler node;
 
-  ClusterSettings(LocalSettings node) {
+  ClusterSettings(SettingsHandler node) {
     this.node = node;
   }
 
@@ -41,7 +41,7 @@ final class ClusterSettings {
       b.setVersion(state.getSettingsVersion());
       Map<String, String> set = new LinkedHashMap<>();
       state.getSettingsList().forEach(s -> set.put(s.getName(), s.getValue()));
-      for (LocalSettings.ClusterSetting known : node.clusterSettings()) {
+      for (SettingsHandler.ClusterSetting known : node.clusterSettings()) {
         if (glob.matches(Path.of(known.name()))) {
           b.addSettings(
               Setting.newBuilder()
@@ -60,7 +60,7 @@ final class ClusterSettings {
   }
 
   SetConfigResponse set(ClusterContext cluster, SetConfigRequest request) {
-    LocalSettings.ClusterSetting known = clusterSetting(request.getName());
+    SettingsHandler.ClusterSetting known = clusterSetting(request.getName());
     String value;
     try {
       value = known.normalize(request.getValue());
@@ -77,7 +77,7 @@ final class ClusterSettings {
   }
 
   ResetConfigResponse reset(ClusterContext cluster, ResetConfigRequest request) {
-    LocalSettings.ClusterSetting known = clusterSetting(request.getName());
+    SettingsHandler.ClusterSetting known = clusterSetting(request.getName());
     MetadataState state = cluster.state().get();
     PutSetting.Builder put = PutSetting.newBuilder().setName(request.getName());
     return ResetConfigResponse.newBuilder()
@@ -91,7 +91,7 @@ final class ClusterSettings {
    * Returns the cluster setting with this name, or throws an error that explains if it is a node
    * setting.
    */
-  private LocalSettings.ClusterSetting clusterSetting(String name) {
+  private SettingsHandler.ClusterSetting clusterSetting(String name) {
     if (node.nodeSettings().stream().anyMatch(s -> s.getName().equals(name))) {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
@@ -106,7 +106,7 @@ final class ClusterSettings {
                 Kind.NOT_FOUND, "unknown-setting", "cluster setting \"" + name + "\" not found"));
   }
 
-  private static String valueOf(LocalSettings.ClusterSetting setting, MetadataState state) {
+  private static String valueOf(SettingsHandler.ClusterSetting setting, MetadataState state) {
     return state.getSettingsList().stream()
         .filter(s -> s.getName().equals(setting.name()))
         .map(io.flotilla.proto.metadata.Setting::getValue)

@@ -81,7 +81,11 @@ final class LeaderTransfer {
       throw new AdminException(
           Kind.FORBIDDEN_NOW,
           "no-replica",
-          to.isEmpty() ? "this group has no other voting replica to transfer leadership to" : "node " + DisplayNames.nodeName(state, to) + " is not a voting replica of this group");
+          to.isEmpty()
+              ? "this group has no other voting replica to transfer leadership to"
+              : "node "
+                  + DisplayNames.nodeName(state, to)
+                  + " is not a voting replica of this group");
     }
     rejectIfDrained(DisplayNames.node(state, to));
     boolean preferenceChanged = moved != null && prefer(cluster, moved.getId(), to);

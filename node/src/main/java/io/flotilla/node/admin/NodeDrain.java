@@ -6,7 +6,7 @@ import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.DisplayNames;
-import io.flotilla.node.rpc.LocalMembership;
+import io.flotilla.node.rpc.MembershipHandler;
 import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
@@ -22,10 +22,10 @@ import java.util.Map;
 /** Drains this node by transferring its leaderships, or undrains it. */
 final class NodeDrain {
 
-  private final LocalMembership node;
+  private final MembershipHandler node;
   private final NodeRpcClient nodeRpc;
 
-  NodeDrain(LocalMembership node, NodeRpcClient nodeRpc) {
+  NodeDrain(MembershipHandler node, NodeRpcClient nodeRpc) {
     this.node = node;
     this.nodeRpc = nodeRpc;
   }

@@ -170,7 +170,8 @@ final class NodeReplacement {
 
   void run(ReplaceNodeRequest request) throws InterruptedException {
     if (request.getOldNode().isEmpty()) {
-      throw new AdminException(Kind.INVALID, "incomplete", "missing argument: the name or id of the node to replace");
+      throw new AdminException(
+          Kind.INVALID, "incomplete", "missing argument: the name or id of the node to replace");
     }
     // Changes made by an earlier call may not have reached this node yet.
     change(MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()));
@@ -637,7 +638,8 @@ final class NodeReplacement {
     String reason = RpcErrors.reason(rejection);
     return switch (reason) {
       case CHANGE_IN_PROGRESS ->
-          new AdminException(Kind.OVERTAKEN, reason, "another membership change is in progress; retry later");
+          new AdminException(
+              Kind.OVERTAKEN, reason, "another membership change is in progress; retry later");
       case "different-members" ->
           new AdminException(Kind.OVERTAKEN, reason, "its membership changed concurrently");
       case "new-member-too-slow" ->

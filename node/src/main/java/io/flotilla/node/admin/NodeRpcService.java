@@ -4,7 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consistency.ReplicaDigests;
 import io.flotilla.node.rpc.AdminException;
-import io.flotilla.node.rpc.LocalChecks;
+import io.flotilla.node.rpc.ConsistencyCheckHandler;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.rpc.StreamingResponse;
@@ -146,7 +146,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         self(),
         out,
         () -> {
-          LocalChecks.Digest digest =
+          ConsistencyCheckHandler.Digest digest =
               node.checks()
                   .digest(
                       group(request.getGroupId()),

@@ -10,8 +10,8 @@ import io.flotilla.node.placement.TopologyPlanner;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.rpc.GrpcNodeClient;
-import io.flotilla.node.rpc.LocalSettings;
 import io.flotilla.node.rpc.RpcErrors;
+import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.metadata.MetadataState;
@@ -33,13 +33,13 @@ import java.util.stream.Stream;
 final class TopologyChangeHandler {
   private static final Duration GREETING_TIMEOUT = Duration.ofSeconds(5);
 
-  private final LocalSettings node;
+  private final SettingsHandler node;
   private final GrpcNodeClient nodeClient;
   private final PlacementRpc placement;
   private final SlotOperations operations;
 
   TopologyChangeHandler(
-      LocalSettings node,
+      SettingsHandler node,
       GrpcNodeClient nodeClient,
       PlacementRpc placement,
       SlotOperations operations) {

@@ -182,7 +182,8 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   private TrackedSnapshot tracked(GroupId group, long snapshotId) throws IOException {
     TrackedSnapshot tracked = snapshots.get(new SnapshotKey(group, snapshotId));
     if (tracked == null) {
-      throw new IOException("backup snapshot " + snapshotId + " of group " + group + " not found on this node");
+      throw new IOException(
+          "backup snapshot " + snapshotId + " of group " + group + " not found on this node");
     }
     return tracked;
   }

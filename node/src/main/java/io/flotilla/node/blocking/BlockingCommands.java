@@ -1,10 +1,10 @@
 package io.flotilla.node.blocking;
 
 import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.RedisErrors;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Each element is therefore delivered to one client, once. As in Redis, an element popped for a
  * connection that breaks at that moment is lost; BLMOVE and XREADGROUP keep it recoverable.
  */
-public final class BlockingCommands implements NodeFeature {
+public final class BlockingCommands implements CommandFeature {
   /** The commands that can block, and the position of their timeout argument. */
   private static final Map<String, TimeoutPosition> COMMANDS =
       Map.of(

@@ -4,7 +4,7 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
@@ -289,10 +289,10 @@ final class CommandCommands {
   }
 
   private Reply list(Session session, byte[][] argv) {
-    return MatchBudget.run(budget -> list(argv, budget));
+    return GlobMatchBudget.run(budget -> list(argv, budget));
   }
 
-  private Reply list(byte[][] argv, MatchBudget budget) {
+  private Reply list(byte[][] argv, GlobMatchBudget budget) {
     Predicate<Command> filter = command -> true;
     if (argv.length == 5 && CommandUtils.upper(argv[2]).equals("FILTERBY")) {
       String value = Ascii.text(argv[4]);

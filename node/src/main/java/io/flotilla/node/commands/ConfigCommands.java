@@ -7,7 +7,7 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.commands.ConfigParameters.BadValue;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
@@ -84,10 +84,10 @@ final class ConfigCommands {
   }
 
   private Reply get(Session session, byte[][] argv) {
-    return MatchBudget.run(budget -> get(session, argv, budget));
+    return GlobMatchBudget.run(budget -> get(session, argv, budget));
   }
 
-  private Reply get(Session session, byte[][] argv, MatchBudget budget) {
+  private Reply get(Session session, byte[][] argv, GlobMatchBudget budget) {
     List<String> patterns = Arrays.stream(argv).skip(2).map(Ascii::text).toList();
     List<Reply> pairs = new ArrayList<>();
     parameters

@@ -3,7 +3,7 @@ package io.flotilla.node.commands;
 import io.flotilla.node.placement.PlacementSetting;
 import io.flotilla.node.session.ClientMemoryLimit;
 import io.flotilla.node.session.ClientType;
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.OutputLimit;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
@@ -251,7 +251,8 @@ public final class ConfigParameters {
    * Returns the parameters that match any of the patterns, with their values. As in Redis, a name
    * without wildcards is returned as the client spelled it.
    */
-  Map<String, String> matching(SessionContext context, List<String> patterns, MatchBudget budget) {
+  Map<String, String> matching(
+      SessionContext context, List<String> patterns, GlobMatchBudget budget) {
     Map<String, String> found = new TreeMap<>();
     for (String pattern : patterns) {
       if (byName.containsKey(pattern.toLowerCase(Locale.ROOT))) {

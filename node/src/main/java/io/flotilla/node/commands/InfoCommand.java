@@ -111,7 +111,7 @@ final class InfoCommand {
    */
   static NodeCommand.Async withFreshStats(NodeInfo nodeInfo, NodeCommand.Sync command) {
     return (session, argv, later) -> {
-      ReportQueue reports = session.feature(ReportQueue.class, ReportQueue::new);
+      InfoReplyQueue reports = session.feature(InfoReplyQueue.class, InfoReplyQueue::new);
       Runnable report = () -> later.complete(command.execute(session, argv));
       CompletableFuture<?> unused =
           nodeInfo

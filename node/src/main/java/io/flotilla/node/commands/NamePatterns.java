@@ -1,6 +1,6 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
 import java.util.function.Predicate;
@@ -9,7 +9,7 @@ import java.util.function.Predicate;
 final class NamePatterns {
   private NamePatterns() {}
 
-  static Predicate<String> of(String pattern, MatchBudget budget) {
+  static Predicate<String> of(String pattern, GlobMatchBudget budget) {
     Glob glob = new Glob(Ascii.bytes(pattern), true);
     return name -> budget.matches(glob, Ascii.bytes(name));
   }

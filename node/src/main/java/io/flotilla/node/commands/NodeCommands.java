@@ -3,8 +3,8 @@ package io.flotilla.node.commands;
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.pubsub.PubSubCommands;
 import io.flotilla.node.scripts.ScriptCommands;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandTable;
@@ -65,7 +65,7 @@ public final class NodeCommands {
       CommandTable table,
       NodeInfo nodeInfo,
       ConfigParameters parameters,
-      List<NodeFeature> features) {
+      List<CommandFeature> features) {
     CommandRegistry.Bindings bindings = new CommandRegistry.Bindings();
     ConnectionCommands.bind(bindings, nodeInfo);
     ClientCommands.bind(bindings);

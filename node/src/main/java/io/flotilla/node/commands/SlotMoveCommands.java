@@ -7,9 +7,9 @@ import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.migration.MoveException;
 import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Operation;
@@ -43,7 +43,7 @@ import java.util.stream.Stream;
  * wait for it, so a tool that crashes midway leaves no slot open. A node ID selects the shard with
  * the fewest slots among those that the node leads.
  */
-public final class SlotMoveCommands implements NodeFeature {
+public final class SlotMoveCommands implements CommandFeature {
   static final List<CommandSpec> SPECS =
       List.of(
           spec(

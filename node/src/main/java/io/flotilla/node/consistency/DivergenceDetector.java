@@ -7,11 +7,11 @@ import io.flotilla.node.consistency.DigestComparison.Outcome;
 import io.flotilla.node.consistency.DigestComparison.VersionedDigest;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.ClusterContext;
+import io.flotilla.node.rpc.ConsistencyCheckHandler;
 import io.flotilla.node.rpc.GrpcNodeClient;
-import io.flotilla.node.rpc.LocalChecks;
-import io.flotilla.node.rpc.LocalStatus;
 import io.flotilla.node.rpc.NodeRpcClient;
 import io.flotilla.node.rpc.RpcErrors;
+import io.flotilla.node.rpc.StatusHandler;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.DoubtRequest;
@@ -93,8 +93,8 @@ public final class DivergenceDetector {
     void stop(GroupId group, Set<NodeId> correctReplicas, String reason);
   }
 
-  private final LocalStatus node;
-  private final LocalChecks checks;
+  private final StatusHandler node;
+  private final ConsistencyCheckHandler checks;
   private final Host host;
   private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
@@ -105,8 +105,8 @@ public final class DivergenceDetector {
   private volatile @Nullable ClusterContext joined;
 
   public DivergenceDetector(
-      LocalStatus node,
-      LocalChecks checks,
+      StatusHandler node,
+      ConsistencyCheckHandler checks,
       Host host,
       GrpcNodeClient nodeClient,
       ExecutorService executor) {
@@ -289,7 +289,7 @@ public final class DivergenceDetector {
     others.remove(self);
     List<ReplicaDigests.Response> responses =
         digests.query(nodes(others), group, checkId, index, SUSPECT_TIMEOUT);
-    LocalChecks.Digest own;
+    ConsistencyCheckHandler.Digest own;
     try {
       // Read after the others' digests: if the state was replaced in the meantime, there is no
       // digest.

@@ -2,7 +2,7 @@ package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
-import io.flotilla.node.shard.hooks.MemoryQuotas;
+import io.flotilla.node.shard.hooks.ShardMemoryQuotas;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.MemorySettings;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Thread-safe.
  */
-public final class MaxmemoryLimit implements MemoryQuotas {
+public final class MaxmemoryLimit implements ShardMemoryQuotas {
   private static final Logger log = LoggerFactory.getLogger(MaxmemoryLimit.class);
 
   /**

@@ -71,7 +71,7 @@ public final class NodeMemory {
   private final LongSupplier nanoTime;
   private final MemoryReports reports;
   private final MaxmemoryLimit limit;
-  private final FullGcSchedule gcSchedule;
+  private final FullGcCoordinator gcSchedule;
   private final MemoryGuard guard;
   private final HeapBudgets budgets;
   private volatile Consumer<MemoryReport> peers = report -> {};
@@ -117,7 +117,7 @@ public final class NodeMemory {
     reports = known;
     limit =
         new MaxmemoryLimit(self, views, sizes, node -> known.of(node).thresholdBytes(), logBytes);
-    gcSchedule = new FullGcSchedule(self, this::collectIfNeeded);
+    gcSchedule = new FullGcCoordinator(self, this::collectIfNeeded);
     guard =
         new MemoryGuard(
             heap.maxBytes(),

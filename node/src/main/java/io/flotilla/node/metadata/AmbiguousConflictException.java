@@ -9,6 +9,7 @@ public final class AmbiguousConflictException extends MetadataUnavailableExcepti
   private static final long serialVersionUID = 1L;
 
   AmbiguousConflictException(String conflict) {
-    super(true, "the first attempt got no reply, and the retry failed with a conflict: " + conflict);
+    super(
+        true, "the first attempt got no reply, and the retry failed with a conflict: " + conflict);
   }
 }

@@ -328,9 +328,7 @@ public final class ClusterJoin implements AutoCloseable {
     if (!newState.equals(state)) {
       state = newState;
       log.info(
-          "this node has not joined a cluster yet: node={} reason={}",
-          self.getName(),
-          newState);
+          "this node has not joined a cluster yet: node={} reason={}", self.getName(), newState);
     }
   }
 
@@ -494,7 +492,8 @@ public final class ClusterJoin implements AutoCloseable {
     }
     if (request.hasPlan()) {
       if (!hasSelf(request.getPlan())) {
-        throw new MetadataRpc.RejectedException("the cluster formation plan does not include this node");
+        throw new MetadataRpc.RejectedException(
+            "the cluster formation plan does not include this node");
       }
       join(request.getPlan());
       return self;

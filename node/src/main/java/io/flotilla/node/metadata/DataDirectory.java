@@ -156,7 +156,7 @@ public final class DataDirectory implements AutoCloseable {
                 + " but contains "
                 + String.join(", ", unexpected.subList(0, Math.min(5, unexpected.size())))
                 + ": it is not a node's directory, or its identity was lost. Set"
-                    + " node.directory to an empty directory");
+                + " node.directory to an empty directory");
       }
     }
     byte[] id = new byte[20];

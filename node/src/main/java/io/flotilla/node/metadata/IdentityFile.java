@@ -76,8 +76,8 @@ final class IdentityFile {
             + " "
             + problem
             + ". Without it the node could vote twice in a term, so it must not use this"
-                + " directory. Move the directory aside, start the node with an empty data"
-                + " directory, and run \"flotilla node replace\"");
+            + " directory. Move the directory aside, start the node with an empty data"
+            + " directory, and run \"flotilla node replace\"");
   }
 
   private static int crc(byte[] bytes, int length) {

@@ -3,15 +3,15 @@ package io.flotilla.node.metadata;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
-import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.proto.metadata.Barrier;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.MetadataSnapshot;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * is confined to the group's loop; {@link #state} and the published view are immutable and may be
  * read from any thread.
  */
-public final class MetadataGroup implements ReplicatedMachine {
+public final class MetadataGroup implements ReplicatedStateMachine {
   private static final Logger log = LoggerFactory.getLogger(MetadataGroup.class);
 
   /** No-op entry; a replica that has applied it has applied everything committed before it. */
@@ -42,8 +42,8 @@ public final class MetadataGroup implements ReplicatedMachine {
   private final ShardLog raft;
   private final ClusterViews views;
   private final LeaderHints hints;
-  private final MetadataMachine.CheckListener checks;
-  private MetadataMachine machine;
+  private final MetadataStateMachine.CheckListener checks;
+  private MetadataStateMachine machine;
   private LogPosition applied = LogPosition.NONE;
   private final Supplier<String> clusterId;
   private volatile MetadataState state = MetadataState.getDefaultInstance();
@@ -53,7 +53,10 @@ public final class MetadataGroup implements ReplicatedMachine {
 
   /** Creates a replica for a cluster that still has its original id. */
   public MetadataGroup(
-      ShardLog raft, ClusterViews views, LeaderHints hints, MetadataMachine.CheckListener checks) {
+      ShardLog raft,
+      ClusterViews views,
+      LeaderHints hints,
+      MetadataStateMachine.CheckListener checks) {
     this(raft, views, hints, checks, () -> "");
   }
 
@@ -68,11 +71,11 @@ public final class MetadataGroup implements ReplicatedMachine {
       ShardLog raft,
       ClusterViews views,
       LeaderHints hints,
-      MetadataMachine.CheckListener checks,
+      MetadataStateMachine.CheckListener checks,
       Supplier<String> clusterId) {
     this.clusterId = clusterId;
     this.checks = checks;
-    this.machine = new MetadataMachine(checks);
+    this.machine = new MetadataStateMachine(checks);
     this.group = raft.group();
     this.raft = raft;
     this.views = views;
@@ -219,9 +222,9 @@ public final class MetadataGroup implements ReplicatedMachine {
   @Override
   public void restore(LogPosition position, InputStream snapshot) throws IOException {
     byte[] bytes = snapshot.readNBytes(MetadataSnapshot.MAX_BYTES);
-    MetadataMachine restored;
+    MetadataStateMachine restored;
     try {
-      restored = MetadataMachine.of(MetadataSnapshot.decode(bytes), checks);
+      restored = MetadataStateMachine.of(MetadataSnapshot.decode(bytes), checks);
     } catch (MetadataSnapshot.Corrupt e) {
       throw new IOException("metadata snapshot at " + position + ": " + e.getMessage(), e);
     }

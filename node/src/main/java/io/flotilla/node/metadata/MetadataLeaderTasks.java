@@ -146,9 +146,7 @@ public final class MetadataLeaderTasks {
       }
       case MetadataGroup.Outcome.NotDone n ->
           log.info(
-              "cluster metadata change was rejected: change={} cause={}",
-              changeType,
-              n.reason());
+              "cluster metadata change was rejected: change={} cause={}", changeType, n.reason());
       case MetadataGroup.Outcome.Unknown u -> {
         needsBarrier = true;
         log.info(
@@ -174,7 +172,9 @@ public final class MetadataLeaderTasks {
         s.changedSinceNanos = -1;
         log.info(
             "{}: node={}",
-            usableNow ? "node is reachable and not draining, so it can be a preferred leader again" : "node is unreachable or draining, so its shards get other preferred leaders",
+            usableNow
+                ? "node is reachable and not draining, so it can be a preferred leader again"
+                : "node is unreachable or draining, so its shards get other preferred leaders",
             node.getName());
       }
     }

@@ -132,8 +132,7 @@ public final class ShardMetadataSync {
               for (Update update :
                   shard == null ? List.<Update>of() : updates(state, shard, shardState)) {
                 log.info(
-                    "copying cluster metadata into a shard's log: shard={} group={}"
-                        + " change={}",
+                    "copying cluster metadata into a shard's log: shard={} group={}" + " change={}",
                     shard == null ? -1 : shard.getNumber(),
                     group,
                     update.description());
@@ -170,7 +169,8 @@ public final class ShardMetadataSync {
     List<Update> updates = new ArrayList<>();
     if (!shardState.begun()) {
       SipHash hash = new SipHash(state.getHashKey0(), state.getHashKey1());
-      updates.add(new Update("shard initialization", timestamp -> new LogEntry.Genesis(timestamp, hash)));
+      updates.add(
+          new Update("shard initialization", timestamp -> new LogEntry.Genesis(timestamp, hash)));
     }
     if (state.getFeatureLevel() > shardState.featureLevel()) {
       int level = state.getFeatureLevel();
@@ -200,7 +200,10 @@ public final class ShardMetadataSync {
     List<LogEntry.SlotRange> missing = missing(state, shard, shardState.owned());
     if (!missing.isEmpty()) {
       int slots = missing.stream().mapToInt(r -> r.last() - r.first() + 1).sum();
-      updates.add(new Update("ownership of " + slots + " slots", timestamp -> new LogEntry.Own(timestamp, missing)));
+      updates.add(
+          new Update(
+              "ownership of " + slots + " slots",
+              timestamp -> new LogEntry.Own(timestamp, missing)));
     }
     return updates;
   }

@@ -304,7 +304,8 @@ final class SlotMover {
                 .build(),
             CUT_OVER_STEP_TIMEOUT);
     if (!frozen.getTakesPart()) {
-      throw new MoveException("refused", "the source shard has not paused writes to the migrating slots");
+      throw new MoveException(
+          "refused", "the source shard has not paused writes to the migrating slots");
     }
     reached(Point.FROZEN, batch);
     return frozen;
@@ -335,7 +336,8 @@ final class SlotMover {
     checkUndecided(batch);
     MoveStanding destination = rpc.step(shard(batch.getToShard()), step, timeout);
     if (!destination.getTakesPart() || destination.getSequence() != step.getCopy().getSequence()) {
-      throw new MoveException("refused", "the destination shard was flushed or has not started this migration batch");
+      throw new MoveException(
+          "refused", "the destination shard was flushed or has not started this migration batch");
     }
     return destination;
   }
@@ -344,7 +346,8 @@ final class SlotMover {
     if (!source.isLeading()
         || !ownBatch().equals(Optional.of(batch))
         || batch.getPhase() != MigrationPhase.MIGRATION_PHASE_COPY) {
-      throw new MoveException("overtaken", "the migration batch was aborted or the source shard's leader has changed");
+      throw new MoveException(
+          "overtaken", "the migration batch was aborted or the source shard's leader has changed");
     }
   }
 

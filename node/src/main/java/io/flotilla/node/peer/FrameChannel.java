@@ -217,9 +217,7 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
       onError(String.valueOf(root.getMessage()));
     } else {
       log.error(
-          "cannot process a message from a peer, closing the connection: peer={}",
-          this,
-          root);
+          "cannot process a message from a peer, closing the connection: peer={}", this, root);
       onError("cannot process frame: " + root);
     }
     var unused = ctx.close();

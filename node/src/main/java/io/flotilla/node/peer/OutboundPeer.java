@@ -203,10 +203,7 @@ final class OutboundPeer {
     downLogged = false;
     mesh.counters().connected();
     log.info(
-        "{} to a peer is up: node={} address={}",
-        mesh.linkName(),
-        peer.brief(),
-        hostAndPort());
+        "{} to a peer is up: node={} address={}", mesh.linkName(), peer.brief(), hostAndPort());
     mesh.linkIsUp(peer);
   }
 

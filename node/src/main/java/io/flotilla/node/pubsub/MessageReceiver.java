@@ -61,7 +61,7 @@ public final class MessageReceiver {
     Publisher publisher = publisher(from, body.getLong());
     responder.send(
         FrameKind.PUBLISH_POSITION,
-        MessageFrames.numbers(publisher.incarnation, publisher.next, broker.listeningNanos()));
+        PubSubPeerFrames.numbers(publisher.incarnation, publisher.next, broker.listeningNanos()));
   }
 
   private void onPublish(NodeId from, ByteBuffer body, Responder responder) {
@@ -77,22 +77,22 @@ public final class MessageReceiver {
     while (body.hasRemaining()) {
       int length = body.getInt();
       int flags = body.get();
-      byte[] part = MessageFrames.bytes(body, length);
+      byte[] part = PubSubPeerFrames.bytes(body, length);
       if (number >= publisher.next) {
         publisher.next = number + 1;
         onPart(publisher, part, flags);
       }
       number++;
     }
-    byte[] ack = MessageFrames.numbers(publisher.incarnation, publisher.next);
+    byte[] ack = PubSubPeerFrames.numbers(publisher.incarnation, publisher.next);
     broker.whenBelowLimit(() -> responder.send(FrameKind.PUBLISH_ACK, ack));
   }
 
   private void onPart(Publisher publisher, byte[] part, int flags) {
-    boolean begins = (flags & MessageFrames.BEGINS) != 0;
-    boolean ends = (flags & MessageFrames.ENDS) != 0;
+    boolean begins = (flags & PubSubPeerFrames.BEGINS) != 0;
+    boolean ends = (flags & PubSubPeerFrames.ENDS) != 0;
     if (begins && ends) {
-      MessageFrames.deliver(part, broker);
+      PubSubPeerFrames.deliver(part, broker);
       return;
     }
     if (begins) {
@@ -102,7 +102,7 @@ public final class MessageReceiver {
     publisher.parts.writeBytes(part);
     if (ends) {
       if (publisher.begun) {
-        MessageFrames.deliver(publisher.parts.toByteArray(), broker);
+        PubSubPeerFrames.deliver(publisher.parts.toByteArray(), broker);
       }
       publisher.parts.reset();
       publisher.begun = false;

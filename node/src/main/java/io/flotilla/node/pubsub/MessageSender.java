@@ -68,7 +68,7 @@ public final class MessageSender implements PubSubPeers {
 
   @Override
   public void publish(byte[] channel, byte[] payload) {
-    byte[] message = MessageFrames.message(channel, payload);
+    byte[] message = PubSubPeerFrames.message(channel, payload);
     backlog.add(MessageLog.cost(message.length));
     queue.add(message);
     Links current = links;
@@ -131,7 +131,8 @@ public final class MessageSender implements PubSubPeers {
     private boolean complete;
 
     /** The last frame built, cached because all nodes usually get the same one. */
-    private MessageFrames.Published last = new MessageFrames.Published(-1, -1, false, new byte[0]);
+    private PubSubPeerFrames.Published last =
+        new PubSubPeerFrames.Published(-1, -1, false, new byte[0]);
 
     /**
      * The position, in {@link MessageLog#costBefore} units, up to which messages have been released
@@ -163,7 +164,7 @@ public final class MessageSender implements PubSubPeers {
       PeerProgress progress = progress(node);
       progress.connected = false;
       progress.requestedNanos = System.nanoTime();
-      mesh.send(node, FrameKind.PUBLISH_POSITION_REQUEST, MessageFrames.numbers(incarnation));
+      mesh.send(node, FrameKind.PUBLISH_POSITION_REQUEST, PubSubPeerFrames.numbers(incarnation));
     }
 
     void down(NodeId node) {
@@ -209,7 +210,7 @@ public final class MessageSender implements PubSubPeers {
           progress.lost = true;
         }
         if (last.first() != progress.next || last.lost() != progress.lost) {
-          last = MessageFrames.published(incarnation, log, progress.next, progress.lost);
+          last = PubSubPeerFrames.published(incarnation, log, progress.next, progress.lost);
         }
         mesh.send(node, FrameKind.PUBLISH, last.bytes());
         progress.next = last.end();

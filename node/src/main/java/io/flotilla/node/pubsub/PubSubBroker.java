@@ -1,7 +1,7 @@
 package io.flotilla.node.pubsub;
 
 import io.flotilla.node.routing.Router;
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
@@ -163,7 +163,7 @@ public final class PubSubBroker {
     List<String> matching = List.of();
     if (!patterns.isEmpty()) {
       matching = new ArrayList<>();
-      MatchBudget budget = new MatchBudget(channel);
+      GlobMatchBudget budget = new GlobMatchBudget(channel);
       for (Map.Entry<String, Subscription> each : patterns.entrySet()) {
         if (matches(each.getKey(), each.getValue().pattern(), channel, budget)) {
           matching.add(each.getKey());
@@ -179,7 +179,7 @@ public final class PubSubBroker {
    * An open subscription must not miss messages, so subscribers whose pattern is too expensive to
    * match are closed.
    */
-  private boolean matches(String name, Glob pattern, byte[] channel, MatchBudget budget) {
+  private boolean matches(String name, Glob pattern, byte[] channel, GlobMatchBudget budget) {
     try {
       return budget.matchesAgain(pattern, channel);
     } catch (CommandException tooCostly) {

@@ -6,10 +6,10 @@ import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.PUBSUB;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
@@ -22,7 +22,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** The Pub/Sub command specs and their bindings to the {@link PubSubBroker}. */
-public final class PubSubCommands implements NodeFeature {
+public final class PubSubCommands implements CommandFeature {
   private static final List<CommandSpec> SPECS =
       List.of(
           subscriptionSpec("SUBSCRIBE channel [channel ...]")
@@ -155,10 +155,10 @@ public final class PubSubCommands implements NodeFeature {
   }
 
   private Reply names(Topic topic, byte[][] argv) {
-    return MatchBudget.run(budget -> names(topic, argv, budget));
+    return GlobMatchBudget.run(budget -> names(topic, argv, budget));
   }
 
-  private Reply names(Topic topic, byte[][] argv, MatchBudget budget) {
+  private Reply names(Topic topic, byte[][] argv, GlobMatchBudget budget) {
     if (argv.length > 3) {
       return Reply.error(
           "ERR unknown subcommand or wrong number of arguments for '"

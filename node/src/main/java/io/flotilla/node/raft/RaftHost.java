@@ -86,7 +86,7 @@ public final class RaftHost implements AutoCloseable {
 
   private final NodeId self;
   private final RaftSettings settings;
-  private final MachineFactory machines;
+  private final StateMachineFactory machines;
   private final Halt halt;
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
@@ -94,9 +94,9 @@ public final class RaftHost implements AutoCloseable {
   private final ExecutorService snapshotWriter;
   private final ExecutorService backgroundExecutor;
   private final RatisRequests requests;
-  private final FirstElections firstElections;
+  private final StartupElectionTimeouts firstElections;
   private final RaftServer server;
-  private final GroupChanges changes;
+  private final RaftGroupOperations changes;
   private final Watchdog watchdog;
   private volatile boolean closing;
 
@@ -106,11 +106,11 @@ public final class RaftHost implements AutoCloseable {
    * @throws UntrustedDataException if a replica's files do not match what this node acknowledged
    * @throws IOException if the directory or the address cannot be used
    */
-  public static RaftHost open(RaftHostOptions options, MachineFactory machines, Halt halt)
+  public static RaftHost open(RaftHostOptions options, StateMachineFactory machines, Halt halt)
       throws IOException {
     RaftHost opened = new RaftHost(options, machines, halt);
     try {
-      RatisQuietMetrics.timeFsyncs(opened.self, opened.counters.fsyncs);
+      FsyncOnlyRatisMetrics.timeFsyncs(opened.self, opened.counters.fsyncs);
       opened.start(options);
       return opened;
     } catch (IOException | RuntimeException | Error e) {
@@ -119,7 +119,8 @@ public final class RaftHost implements AutoCloseable {
     }
   }
 
-  private RaftHost(RaftHostOptions options, MachineFactory machines, Halt halt) throws IOException {
+  private RaftHost(RaftHostOptions options, StateMachineFactory machines, Halt halt)
+      throws IOException {
     this.self = options.self();
     this.settings = options.settings();
     this.machines = machines;
@@ -141,7 +142,7 @@ public final class RaftHost implements AutoCloseable {
         Executors.newCachedThreadPool(threads("flotilla-raft-chores-" + self.brief()));
     this.requests = new RatisRequests(RaftPeerId.valueOf(self.hex()), backgroundExecutor);
     this.firstElections =
-        new FirstElections(settings, self, options.firstLeaders(), directories.isEmpty());
+        new StartupElectionTimeouts(settings, self, options.firstLeaders(), directories.isEmpty());
     this.server =
         RaftServer.newBuilder()
             .setServerId(requests.peerId())
@@ -155,7 +156,7 @@ public final class RaftHost implements AutoCloseable {
             .setStateMachineRegistry(this::machine)
             .setOption(RaftStorage.StartupOption.RECOVER)
             .build();
-    this.changes = new GroupChanges(this, server, requests, directories, settings);
+    this.changes = new RaftGroupOperations(this, server, requests, directories, settings);
     this.watchdog = new Watchdog(this, settings);
   }
 
@@ -202,8 +203,8 @@ public final class RaftHost implements AutoCloseable {
     watchdog.start();
     RaftLinks links = options.links();
     if (links != null) {
-      links.onLost(
-          node -> replicas.values().forEach(replica -> EarlyElection.maybeStart(replica, node)));
+      links.onLost(node ->
+          replicas.values().forEach(replica -> ElectionOnDisconnect.maybeStart(replica, node)));
     }
     backgroundExecutor.execute(this::finishRemovals);
     log.info("opened the Raft groups: node={} groups={}", self.brief(), replicas.size());
@@ -473,7 +474,7 @@ public final class RaftHost implements AutoCloseable {
    */
   public CompletableFuture<LogPosition> takeSnapshot(GroupId group) {
     Replica replica = replicas.get(group);
-    return replica == null ? GroupChanges.noReplica(group) : replica.snapshots().request();
+    return replica == null ? RaftGroupOperations.noReplica(group) : replica.snapshots().request();
   }
 
   /**
@@ -658,7 +659,7 @@ public final class RaftHost implements AutoCloseable {
       return;
     }
     closing = true;
-    RatisQuietMetrics.forget(self);
+    FsyncOnlyRatisMetrics.forget(self);
     replicas.values().forEach(Replica::closing);
     watchdog.close();
     snapshotWriter.shutdown();

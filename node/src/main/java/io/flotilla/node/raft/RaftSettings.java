@@ -1,6 +1,6 @@
 package io.flotilla.node.raft;
 
-import io.flotilla.node.raft.storage.SegmentBytes;
+import io.flotilla.node.raft.storage.LogSegmentParser;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 
@@ -80,8 +80,11 @@ public record RaftSettings(
         firstElectionTimeoutMax.compareTo(firstElectionTimeoutMin) > 0,
         "first-election-timeout-max is not above first-election-timeout-min");
     check(
-        entryBytesMax >= MIN_ENTRY_BYTES && entryBytesMax <= SegmentBytes.MAX_ENTRY_BYTES,
-        "entry-bytes-max is not within " + MIN_ENTRY_BYTES + " to " + SegmentBytes.MAX_ENTRY_BYTES);
+        entryBytesMax >= MIN_ENTRY_BYTES && entryBytesMax <= LogSegmentParser.MAX_ENTRY_BYTES,
+        "entry-bytes-max is not within "
+            + MIN_ENTRY_BYTES
+            + " to "
+            + LogSegmentParser.MAX_ENTRY_BYTES);
     check(!spareLag.isNegative(), "spare-lag is negative");
     check(segmentBytes >= 2L * entryBytesMax, "segment-bytes is below two entries");
     check(segmentBytes <= Integer.MAX_VALUE, "segment-bytes is above 2 GiB");

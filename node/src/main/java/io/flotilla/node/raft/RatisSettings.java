@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.raft.storage.GroupDirectories;
-import io.flotilla.node.raft.storage.SegmentBytes;
+import io.flotilla.node.raft.storage.LogSegmentParser;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.InboundRpcQueue;
 import io.flotilla.node.raft.transport.LinkedAppender;
@@ -107,7 +107,7 @@ public final class RatisSettings {
   }
 
   private static void log(RaftProperties p, RaftSettings s) {
-    int entry = s.entryBytesMax() + SegmentBytes.ENTRY_ENVELOPE_BYTES;
+    int entry = s.entryBytesMax() + LogSegmentParser.ENTRY_ENVELOPE_BYTES;
     // A log in memory would lose acknowledged writes.
     Log.setUseMemory(p, false);
     // (C) async-flush advances its index even if the flush failed, and unsafe-flush does not wait
@@ -137,7 +137,7 @@ public final class RatisSettings {
     Log.setSegmentCacheNumMax(p, 1);
     Log.setSegmentCacheSizeMax(p, SizeInBytes.valueOf(s.logCacheBytesMax()));
     // Flush after at most this many consecutive entries; never reached with one to four in flight.
-    Log.setForceSyncNum(p, SegmentBytes.UNSYNCED_ENTRIES_MAX);
+    Log.setForceSyncNum(p, LogSegmentParser.UNSYNCED_ENTRIES_MAX);
     // The log writer's queue. When it is full the appending thread blocks, but it never fills: the
     // limit on in-flight batches is far lower, and a follower receives them in requests of limited
     // size.
@@ -182,7 +182,7 @@ public final class RatisSettings {
   }
 
   private static void replication(RaftProperties p, RaftSettings s) {
-    int entry = s.entryBytesMax() + SegmentBytes.ENTRY_ENVELOPE_BYTES;
+    int entry = s.entryBytesMax() + LogSegmentParser.ENTRY_ENVELOPE_BYTES;
     // Limits the size of an append request, and with it (C) the largest log entry. The entry count
     // is limited to what a follower's log can queue without blocking.
     Appender.setBufferByteLimit(p, SizeInBytes.valueOf(entry));
@@ -280,7 +280,7 @@ public final class RatisSettings {
 
   /** The largest message in either direction: a snapshot chunk or a full append request. */
   static int messageBytesMax(RaftSettings s) {
-    return Math.max(SNAPSHOT_CHUNK_BYTES, s.entryBytesMax() + SegmentBytes.ENTRY_ENVELOPE_BYTES)
+    return Math.max(SNAPSHOT_CHUNK_BYTES, s.entryBytesMax() + LogSegmentParser.ENTRY_ENVELOPE_BYTES)
         + MESSAGE_ENVELOPE_BYTES;
   }
 

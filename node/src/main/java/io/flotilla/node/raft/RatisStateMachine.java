@@ -4,9 +4,9 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.AppenderOwner;
+import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
 import io.flotilla.node.raft.transport.LinkedAppender;
-import io.flotilla.node.raft.transport.NewMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.File;
 import java.io.IOException;
@@ -61,7 +61,7 @@ final class RatisStateMachine extends BaseStateMachine
   private final Replica replica;
   private final GroupDirectory directory;
   private final SnapshotFiles files;
-  private final FirstElections firstElections;
+  private final StartupElectionTimeouts firstElections;
 
   /** Set before any event; its log opens only after {@link #initialize}. */
   private volatile RaftServer.@Nullable Division division;
@@ -73,7 +73,7 @@ final class RatisStateMachine extends BaseStateMachine
       Replica replica,
       GroupDirectory directory,
       SnapshotFiles files,
-      FirstElections firstElections) {
+      StartupElectionTimeouts firstElections) {
     this.replica = replica;
     this.directory = directory;
     this.files = files;
@@ -85,7 +85,7 @@ final class RatisStateMachine extends BaseStateMachine
   }
 
   @Override
-  public NewMembers newMembers() {
+  public BootstrappingMembers newMembers() {
     return replica.newMembers();
   }
 
@@ -175,7 +175,7 @@ final class RatisStateMachine extends BaseStateMachine
 
   @Override
   public TransactionContext preAppendTransaction(TransactionContext transaction) {
-    if (transaction.getStateMachineContext() instanceof Submission submission) {
+    if (transaction.getStateMachineContext() instanceof ProposalSubmission submission) {
       replica.appending(submission, Objects.requireNonNull(replica.division()));
     }
     return transaction;

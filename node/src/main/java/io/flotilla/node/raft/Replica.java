@@ -4,14 +4,14 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.Proposal.Rejection;
-import io.flotilla.node.consensus.ReplicatedMachine;
-import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
 import io.flotilla.node.raft.transport.LinkedAppender;
-import io.flotilla.node.raft.transport.NewMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
@@ -88,9 +88,9 @@ final class Replica implements ShardLog {
   private final RaftCounters counters;
   private final Halt halt;
   private final CallerRunsLoop loop;
-  private final ReplicatedMachine machine;
+  private final ReplicatedStateMachine machine;
   private final SnapshotManager snapshots;
-  private final NewMembers newMembers = new NewMembers();
+  private final BootstrappingMembers newMembers = new BootstrappingMembers();
   private final DeferredFollowers deferredFollowers;
   private final int entryBytesMax;
 
@@ -98,10 +98,10 @@ final class Replica implements ShardLog {
   private final ConcurrentHashMap<NodeId, LinkedAppender> appenders = new ConcurrentHashMap<>();
 
   /** Proposals appended here and not yet known to be applied or overwritten. */
-  private final ConcurrentHashMap<Long, Submission> inFlight = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<Long, ProposalSubmission> inFlight = new ConcurrentHashMap<>();
 
   /** The proposals in {@link #inFlight} whose outcome was reported as unknown, in log order. */
-  private final ArrayDeque<Submission> unresolved = new ArrayDeque<>();
+  private final ArrayDeque<ProposalSubmission> unresolved = new ArrayDeque<>();
 
   private final AtomicReference<@Nullable LeaderHint> hint = new AtomicReference<>();
 
@@ -125,7 +125,7 @@ final class Replica implements ShardLog {
       NodeId self,
       RatisRequests requests,
       RaftSettings settings,
-      MachineFactory machines,
+      StateMachineFactory machines,
       SnapshotManager.Reporter reporter,
       SnapshotFiles files,
       RaftCounters counters,
@@ -163,7 +163,7 @@ final class Replica implements ShardLog {
     return snapshots;
   }
 
-  NewMembers newMembers() {
+  BootstrappingMembers newMembers() {
     return newMembers;
   }
 
@@ -192,7 +192,7 @@ final class Replica implements ShardLog {
       reject(proposal, Rejection.NOT_LEADER);
       return;
     }
-    Submission submission = new Submission(proposal, requests.nextCallId());
+    ProposalSubmission submission = new ProposalSubmission(proposal, requests.nextCallId());
     counters.proposalsInFlight.increment();
     RaftClientRequest request =
         RaftClientRequest.newBuilder()
@@ -224,7 +224,7 @@ final class Replica implements ShardLog {
    * Records the position at which Ratis is about to append the submission. Called under Ratis's
    * locks.
    */
-  void appending(Submission submission, RaftServer.Division d) {
+  void appending(ProposalSubmission submission, RaftServer.Division d) {
     inFlight.put(submission.callId, submission);
     long index = d.getRaftLog().getNextIndex();
     submission.appendingAt(new LogPosition(d.getInfo().getCurrentTerm(), index));
@@ -239,7 +239,7 @@ final class Replica implements ShardLog {
   /**
    * Handles a Ratis error for a submission; its meaning depends on whether the entry was appended.
    */
-  private void fail(Submission submission, @Nullable Throwable error) {
+  private void fail(ProposalSubmission submission, @Nullable Throwable error) {
     if (submission.position() == null) {
       counters.proposalsInFlight.decrement();
       reject(submission.proposal, rejectionFor(error));
@@ -267,7 +267,7 @@ final class Replica implements ShardLog {
     };
   }
 
-  private void unknown(Submission submission, @Nullable Throwable error) {
+  private void unknown(ProposalSubmission submission, @Nullable Throwable error) {
     if (submission.settled) {
       return;
     }
@@ -333,7 +333,7 @@ final class Replica implements ShardLog {
   private void applyNow(LogEntryProto entry) {
     StateMachineLogEntryProto body = entry.getStateMachineLogEntry();
     ByteString data = body.getLogData();
-    Submission own = null;
+    ProposalSubmission own = null;
     if (!inFlight.isEmpty() && body.getClientId().equals(clientBytes)) {
       own = inFlight.remove(body.getCallId());
     }
@@ -396,7 +396,7 @@ final class Replica implements ShardLog {
    */
   private void passed(long term, long index) {
     lastApplied = new LogPosition(term, index);
-    for (Submission s = unresolved.peek();
+    for (ProposalSubmission s = unresolved.peek();
         s != null && indexOf(s) <= index;
         s = unresolved.peek()) {
       unresolved.remove();
@@ -405,13 +405,13 @@ final class Replica implements ShardLog {
     }
   }
 
-  private static long indexOf(Submission s) {
+  private static long indexOf(ProposalSubmission s) {
     return Objects.requireNonNull(s.position()).index();
   }
 
   // ---------------------------------------------------------------------------------------------------------------- snapshots
 
-  /** See {@link ReplicatedMachine#canSnapshot}; on the loop. */
+  /** See {@link ReplicatedStateMachine#canSnapshot}; on the loop. */
   boolean canSnapshot() {
     return machine.canSnapshot();
   }

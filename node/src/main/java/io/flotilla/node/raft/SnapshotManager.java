@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import java.io.IOException;
@@ -312,7 +312,8 @@ final class SnapshotManager {
       if (written != null && failure == null) {
         each.complete(written);
       } else {
-        each.completeExceptionally(failure == null ? new IOException("no snapshot was written") : failure);
+        each.completeExceptionally(
+            failure == null ? new IOException("no snapshot was written") : failure);
       }
     }
   }

@@ -2,7 +2,7 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
@@ -162,7 +162,7 @@ public final class SurvivingReplica {
     directory
         .snapshots()
         .write(
-            new ReplicatedMachine.PendingSnapshot() {
+            new ReplicatedStateMachine.PendingSnapshot() {
               @Override
               public LogPosition position() {
                 return position;
@@ -188,7 +188,8 @@ public final class SurvivingReplica {
             .setConfigurationEntry(
                 RaftConfigurationProto.newBuilder()
                     .addPeers(
-                        GroupChanges.raftPeer(self, RaftPeerRole.FOLLOWER).getRaftPeerProto()))
+                        RaftGroupOperations.raftPeer(self, RaftPeerRole.FOLLOWER)
+                            .getRaftPeerProto()))
             .build();
     directory.members(members);
   }

@@ -3,7 +3,7 @@ package io.flotilla.node.raft;
 import io.flotilla.node.consensus.ShardLog.Voters;
 import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.DurableFiles;
-import io.flotilla.node.raft.transport.NewMembers;
+import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.util.HashMap;
@@ -45,8 +45,8 @@ import org.slf4j.LoggerFactory;
  *       thread responsible for both has died, and the node halts, because its heartbeats keep the
  *       others from electing a leader.
  *   <li><b>New members.</b> Ratis checks them only when idle; the watchdog also does so under load
- *       ({@link NewMembers}). A leader that no longer replicates to a member, which only a failed
- *       change can cause, steps down; the next one replicates to all.
+ *       ({@link BootstrappingMembers}). A leader that no longer replicates to a member, which only
+ *       a failed change can cause, steps down; the next one replicates to all.
  *   <li><b>Dead servers.</b> Ratis closes itself after a long pause, and closes a group after its
  *       log or apply thread fails, while the process keeps running. A node that does not serve must
  *       not appear alive, so it halts.
@@ -250,7 +250,7 @@ final class Watchdog implements AutoCloseable {
     }
     replica.newMembers().recheck(d);
     RaftConfiguration members = d.getRaftConf();
-    Set<RaftPeerId> appenderTargets = NewMembers.appenderTargets(d);
+    Set<RaftPeerId> appenderTargets = BootstrappingMembers.appenderTargets(d);
     List<RaftPeerId> withoutAppender =
         Stream.of(RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
             .flatMap(role -> members.getCurrentPeers(role).stream())

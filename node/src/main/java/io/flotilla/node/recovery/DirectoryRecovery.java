@@ -10,8 +10,8 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.MetadataRpc;
-import io.flotilla.node.metadata.RecoveredVersions;
-import io.flotilla.node.migration.RecoveredSlots;
+import io.flotilla.node.metadata.UnsafeRecoveryVersions;
+import io.flotilla.node.migration.UnsafeRecoverySlotCheck;
 import io.flotilla.node.raft.Peer;
 import io.flotilla.node.raft.SurvivingReplica;
 import io.flotilla.node.replicas.ReplicaRegistry;
@@ -27,15 +27,15 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import io.flotilla.proto.snapshot.ShardHead;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import io.flotilla.statemachine.metadata.MetadataMachine;
 import io.flotilla.statemachine.metadata.MetadataSnapshot;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.metadata.TopologySteps;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import java.io.IOException;
@@ -160,7 +160,7 @@ public final class DirectoryRecovery {
             "the node has no complete replica of shard "
                 + shard.getNumber()
                 + ": run unsafe-recover on a node that has a replica of every shard, or"
-                    + " restore a backup");
+                + " restore a backup");
       }
     }
     String self = directory.nodeId().hex();
@@ -171,10 +171,10 @@ public final class DirectoryRecovery {
           "the node is the only member of its cluster: start it normally");
     }
     rejectIfAnyAlive(membership, others);
-    RecoveredVersions versions = RecoveredVersions.NONE;
+    UnsafeRecoveryVersions versions = UnsafeRecoveryVersions.NONE;
     for (Shard shard : state.getShardsList()) {
       SurvivingReplica replica = Objects.requireNonNull(held.get(ClusterViewBuilder.group(shard)));
-      ShardMachine machine = slotsOf(replica);
+      ShardStateMachine machine = slotsOf(replica);
       versions = versions.including(machine);
       rejectIfLogsDisagree(state, shard, replica, machine);
     }
@@ -221,16 +221,17 @@ public final class DirectoryRecovery {
    */
   private static MetadataState metadata(SurvivingReplica replica) throws IOException {
     LogPosition snapshot = replica.snapshot();
-    MetadataMachine machine = new MetadataMachine();
+    MetadataStateMachine machine = new MetadataStateMachine();
     if (snapshot.index() >= 0) {
       try (InputStream in = replica.openSnapshot()) {
         machine =
-            MetadataMachine.of(MetadataSnapshot.decode(in.readNBytes(MetadataSnapshot.MAX_BYTES)));
+            MetadataStateMachine.of(
+                MetadataSnapshot.decode(in.readNBytes(MetadataSnapshot.MAX_BYTES)));
       } catch (MetadataSnapshot.Corrupt e) {
         throw new IOException("cannot read the metadata snapshot: " + e.getMessage(), e);
       }
     }
-    MetadataMachine replayed = machine;
+    MetadataStateMachine replayed = machine;
     replica.read((position, entry) -> {
       if (entry != null && position.index() > snapshot.index()) {
         ApplyResult unused = replayed.apply(position.index(), entry);
@@ -240,7 +241,7 @@ public final class DirectoryRecovery {
   }
 
   private static void rejectIfLogsDisagree(
-      MetadataState state, Shard shard, SurvivingReplica replica, ShardMachine machine)
+      MetadataState state, Shard shard, SurvivingReplica replica, ShardStateMachine machine)
       throws RecoveryRejectedException {
     if (replica.last().index() < shard.getSettledIndex()
         || replica.last().term() < shard.getSettledTerm()) {
@@ -248,9 +249,9 @@ public final class DirectoryRecovery {
           "the log of shard "
               + shard.getNumber()
               + " ends before its last replica move: run unsafe-recover on another"
-                  + " surviving node, or restore a backup");
+              + " surviving node, or restore a backup");
     }
-    SlotSet disputed = RecoveredSlots.disputed(state, shard, machine);
+    SlotSet disputed = UnsafeRecoverySlotCheck.disputed(state, shard, machine);
     if (!disputed.isEmpty()) {
       throw new RecoveryRejectedException(
           "slots "
@@ -258,7 +259,7 @@ public final class DirectoryRecovery {
               + " were migrating, and the log of shard "
               + shard.getNumber()
               + " ends at a different migration step than the metadata log: run"
-                  + " unsafe-recover on another surviving node, or restore"
+              + " unsafe-recover on another surviving node, or restore"
               + " a backup");
     }
   }
@@ -267,8 +268,9 @@ public final class DirectoryRecovery {
    * Returns a state machine with the replica's slots and versions as of its last entry. Client
    * writes after the snapshot are skipped.
    */
-  private static ShardMachine slotsOf(SurvivingReplica replica) throws IOException {
-    ShardMachine machine = new ShardMachine(new CommandTable(CommandGroups.ALL), 0, check -> {});
+  private static ShardStateMachine slotsOf(SurvivingReplica replica) throws IOException {
+    ShardStateMachine machine =
+        new ShardStateMachine(new CommandTable(CommandGroups.ALL), 0, check -> {});
     if (replica.snapshot().index() >= 0) {
       try (InputStream in = replica.openSnapshot()) {
         machine.restore(in);

@@ -2,8 +2,8 @@ package io.flotilla.node.replicas;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.consensus.ReplicatedMachine;
-import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.LinkedHashMap;
@@ -22,19 +22,19 @@ public final class DigestResults {
 
   private record ResultKey(GroupId group, long checkId) {}
 
-  private final Map<ResultKey, CompletableFuture<CheckResult>> results =
+  private final Map<ResultKey, CompletableFuture<ConsistencyCheckResult>> results =
       new LinkedHashMap<>() {
         private static final long serialVersionUID = 1L;
 
         @Override
         protected boolean removeEldestEntry(
-            Map.Entry<ResultKey, CompletableFuture<CheckResult>> eldest) {
+            Map.Entry<ResultKey, CompletableFuture<ConsistencyCheckResult>> eldest) {
           return size() > MAX_RESULTS;
         }
       };
 
   /** Records a replica's digest. */
-  public void recordResult(GroupId group, CheckResult check) {
+  public void recordResult(GroupId group, ConsistencyCheckResult check) {
     of(group, check.checkId()).complete(check);
   }
 
@@ -44,8 +44,8 @@ public final class DigestResults {
   }
 
   /** Wraps a state machine so that its results are dropped when its state is replaced. */
-  public ReplicatedMachine watch(GroupId group, ReplicatedMachine machine) {
-    return new ForwardingMachine(machine) {
+  public ReplicatedStateMachine watch(GroupId group, ReplicatedStateMachine machine) {
+    return new ForwardingStateMachine(machine) {
       @Override
       public void restore(LogPosition position, InputStream snapshot) throws IOException {
         super.restore(position, snapshot);
@@ -55,7 +55,7 @@ public final class DigestResults {
   }
 
   /** The result of a check; completes once the replica has computed it. */
-  public synchronized CompletableFuture<CheckResult> of(GroupId group, long checkId) {
+  public synchronized CompletableFuture<ConsistencyCheckResult> of(GroupId group, long checkId) {
     return results.computeIfAbsent(new ResultKey(group, checkId), n -> new CompletableFuture<>());
   }
 }

@@ -150,8 +150,8 @@ public final class ReplicaRegistry {
                 "the replica of group "
                     + group
                     + " is missing. A recreated replica could vote twice in a term. Move"
-                        + " the directory aside, start the node with an empty data directory,"
-                        + " and run \"flotilla"
+                    + " the directory aside, start the node with an empty data directory,"
+                    + " and run \"flotilla"
                     + " node replace\"");
           }
         }
@@ -176,7 +176,9 @@ public final class ReplicaRegistry {
         case STATE_UNSPECIFIED, UNRECOGNIZED ->
             throw new UnusableDirectoryException(
                 directory.path(),
-                "group " + group + " is in a state that this version does not recognize: upgrade this node");
+                "group "
+                    + group
+                    + " is in a state that this version does not recognize: upgrade this node");
       }
     }
   }
@@ -345,7 +347,7 @@ public final class ReplicaRegistry {
       if (raft.groups().contains(group)) {
         await(group, raft.removeGroup(group, true));
       }
-      ApplyMarker.delete(directory.applyMarkers(), group);
+      ApplyProgressFile.delete(directory.applyMarkers(), group);
       directory.mark(group, null);
     }
   }

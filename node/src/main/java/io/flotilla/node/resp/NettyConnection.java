@@ -68,7 +68,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   private final NettyLoop loop;
   private final RequestMemoryLimit requestMemory;
   private final RequestDecoder decoder;
-  private final ReplyMemory replies;
+  private final ReplyMemoryLimit replies;
   private @Nullable ConnectionHandler handler;
   private @Nullable Channel channel;
   private @Nullable PacedOutput output;

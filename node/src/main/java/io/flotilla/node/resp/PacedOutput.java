@@ -39,11 +39,11 @@ final class PacedOutput {
 
   private static final class Large implements Waiting {
     final ReplyCursor cursor;
-    final ReplyMemory.Held held;
+    final ReplyMemoryLimit.Held held;
     long unsentBytes;
     long shareBytes;
 
-    Large(ReplyCursor cursor, ReplyMemory.Held held) {
+    Large(ReplyCursor cursor, ReplyMemoryLimit.Held held) {
       this.cursor = cursor;
       this.held = held;
       this.unsentBytes = held.length();
@@ -52,7 +52,7 @@ final class PacedOutput {
 
   private final Channel socket;
   private final NettyLoop loop;
-  private final ReplyMemory memory;
+  private final ReplyMemoryLimit memory;
   private final Runnable progressed;
   private final ReplyEncoder smallReplies;
   private final ReplyEncoder chunkEncoder;
@@ -63,7 +63,7 @@ final class PacedOutput {
   private long largeUnsentBytes;
   private long largeShareBytes;
 
-  /** This connection's buffered bytes as last reported to {@link ReplyMemory}. */
+  /** This connection's buffered bytes as last reported to {@link ReplyMemoryLimit}. */
   private long reportedBytes;
 
   private boolean countsOutdated;
@@ -82,7 +82,7 @@ final class PacedOutput {
    *
    * @param progressed runs when the socket has drained a backlog; must call {@link #flush}
    */
-  PacedOutput(Channel socket, NettyLoop loop, ReplyMemory memory, Runnable progressed) {
+  PacedOutput(Channel socket, NettyLoop loop, ReplyMemoryLimit memory, Runnable progressed) {
     this.socket = socket;
     this.loop = loop;
     this.memory = memory;
@@ -115,7 +115,7 @@ final class PacedOutput {
       return false;
     }
     return loop.buffers().isExhausted()
-        || memory.chunkBytes() == ReplyMemory.MIN_CHUNK_BYTES
+        || memory.chunkBytes() == ReplyMemoryLimit.MIN_CHUNK_BYTES
         || ReplyParts.isLongerThan(reply, SMALL_BYTES);
   }
 
@@ -154,7 +154,7 @@ final class PacedOutput {
   void flush() {
     if (!suspended) {
       while (!waiting.isEmpty() && loop.maySend() && socket.isActive()) {
-        if (socketBytes() >= ReplyMemory.MIN_CHUNK_BYTES) {
+        if (socketBytes() >= ReplyMemoryLimit.MIN_CHUNK_BYTES) {
           socket.flush();
           if (socketBytes() > 0) {
             break;
@@ -166,7 +166,7 @@ final class PacedOutput {
     socket.flush();
     count();
     if (!suspended
-        && (!waiting.isEmpty() || unsentBytes >= ReplyMemory.CONNECTION_BYTES_WHEN_FULL)) {
+        && (!waiting.isEmpty() || unsentBytes >= ReplyMemoryLimit.CONNECTION_BYTES_WHEN_FULL)) {
       suspend();
     }
   }

@@ -54,7 +54,7 @@ public final class RespServer implements AutoCloseable {
       int loops,
       RequestLimits limits,
       RequestMemoryLimit requestMemory,
-      ReplyMemory replies,
+      ReplyMemoryLimit replies,
       boolean authenticated,
       int keepAliveSeconds,
       PortTls tls) {}

@@ -20,7 +20,9 @@ public final class DisplayNames {
       throw new AdminException(
           AdminException.Kind.NOT_FOUND,
           "unknown-node",
-          "node \"" + nameOrId + "\" not found; known nodes: "
+          "node \""
+              + nameOrId
+              + "\" not found; known nodes: "
               + state.getNodesList().stream()
                   .map(Node::getName)
                   .sorted()
@@ -48,7 +50,9 @@ public final class DisplayNames {
     throw new AdminException(
         AdminException.Kind.NOT_FOUND,
         "unknown-shard",
-        "shard \"" + numberOrId + "\" not found; known shards: "
+        "shard \""
+            + numberOrId
+            + "\" not found; known shards: "
             + state.getShardsList().stream()
                 .map(s -> Integer.toString(s.getNumber()))
                 .collect(Collectors.joining(", ")));

@@ -36,14 +36,14 @@ public final class LeaderRpcClient implements ClusterAccess {
   private static final String UNFORMED =
       "the node does not belong to a cluster yet; see 'flotilla node add'";
 
-  private final LocalStatus node;
-  private final LocalImport imports;
+  private final StatusHandler node;
+  private final ImportHandler imports;
   private final GrpcNodeClient nodeClient;
   private final Supplier<@Nullable ClusterContext> joined;
 
   public LeaderRpcClient(
-      LocalStatus node,
-      LocalImport imports,
+      StatusHandler node,
+      ImportHandler imports,
       GrpcNodeClient nodeClient,
       Supplier<@Nullable ClusterContext> joined) {
     this.node = node;
@@ -116,7 +116,9 @@ public final class LeaderRpcClient implements ClusterAccess {
   public LoadOutcome run(GroupId shard, byte[][] command) {
     if (Arrays.stream(command).anyMatch(argument -> argument.length > imports.commandBytesMax())) {
       throw new CommandException(
-          "ERR the command is too large: a script may have at most " + (imports.commandBytesMax() >> 20) + " MiB");
+          "ERR the command is too large: a script may have at most "
+              + (imports.commandBytesMax() >> 20)
+              + " MiB");
     }
     LoadRequest request =
         LoadRequest.newBuilder()

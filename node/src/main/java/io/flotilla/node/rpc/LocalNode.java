@@ -9,12 +9,12 @@ package io.flotilla.node.rpc;
  * method that requires cluster membership throws FORBIDDEN_NOW until the node has joined.
  */
 public record LocalNode(
-    LocalStatus status,
-    LocalMembership membership,
-    LocalReplicas replicas,
-    LocalChecks checks,
-    LocalVerification verification,
-    LocalImport imports,
-    LocalBackup backup,
-    LocalMigration migration,
-    LocalSettings settings) {}
+    StatusHandler status,
+    MembershipHandler membership,
+    ReplicaHandler replicas,
+    ConsistencyCheckHandler checks,
+    DivergenceReportHandler verification,
+    ImportHandler imports,
+    BackupHandler backup,
+    MigrationHandler migration,
+    SettingsHandler settings) {}

@@ -32,13 +32,13 @@ public final class MigrationRpcClient implements MigrationRpc {
   /** Covers several elections. */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(10);
 
-  private final LocalMigration node;
+  private final MigrationHandler node;
   private final GrpcNodeClient nodeClient;
   private final NodeRpcClient nodeRpc;
   private final LeaderRpcClient leaders;
 
   public MigrationRpcClient(
-      LocalMigration node,
+      MigrationHandler node,
       GrpcNodeClient nodeClient,
       NodeRpcClient nodeRpc,
       LeaderRpcClient leaders) {

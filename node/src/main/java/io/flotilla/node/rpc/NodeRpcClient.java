@@ -38,11 +38,11 @@ public final class NodeRpcClient {
    */
   static final Duration STATUS_TIMEOUT = Duration.ofMillis(1_500);
 
-  private final LocalStatus node;
+  private final StatusHandler node;
   private final GrpcNodeClient nodeClient;
   private final ExecutorService executor;
 
-  public NodeRpcClient(LocalStatus node, GrpcNodeClient nodeClient, ExecutorService executor) {
+  public NodeRpcClient(StatusHandler node, GrpcNodeClient nodeClient, ExecutorService executor) {
     this.node = node;
     this.nodeClient = nodeClient;
     this.executor = executor;

@@ -11,7 +11,7 @@ import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
-import io.flotilla.node.session.MatchBudget;
+import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Glob;
@@ -218,10 +218,10 @@ final class FunctionCommands {
   }
 
   private Reply list(byte[][] argv) {
-    return MatchBudget.run(budget -> list(argv, budget));
+    return GlobMatchBudget.run(budget -> list(argv, budget));
   }
 
-  private Reply list(byte[][] argv, MatchBudget budget) {
+  private Reply list(byte[][] argv, GlobMatchBudget budget) {
     boolean withCode = false;
     Glob names = null;
     for (int i = 2; i < argv.length; i++) {

@@ -4,9 +4,9 @@ import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.proto.nodes.LoadOutcome;
 import io.flotilla.proto.nodes.LoadVerdict;
 import io.flotilla.statemachine.bytes.Sha1;
@@ -20,7 +20,7 @@ import java.util.List;
 /**
  * The node's side of scripts and functions: a command sent to one node is applied on every shard.
  */
-public final class ScriptCommands implements NodeFeature {
+public final class ScriptCommands implements CommandFeature {
   /** The commands that the node handles. */
   public static final List<CommandGroup> COMMAND_GROUPS =
       List.of(

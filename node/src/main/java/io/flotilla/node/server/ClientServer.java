@@ -2,7 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
-import io.flotilla.node.acl.NodeUsers;
+import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.commands.ClientList;
@@ -37,13 +37,13 @@ import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
-import io.flotilla.node.rpc.LocalSettings;
+import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.scripts.ScriptCommands;
-import io.flotilla.node.session.Admission;
-import io.flotilla.node.session.NodeFeature;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.ScriptCallReporter;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.SessionSettings;
+import io.flotilla.node.session.WriteAdmission;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tracking.TrackingCommands;
@@ -71,8 +71,9 @@ final class ClientServer {
   private static final int KEEP_ALIVE_SECONDS = 300;
 
   private static final Reply.Error DISK_FULL =
-      new Reply.Error("MISCONF Writes are rejected because this node's disk is nearly full; free some"
-          + " space");
+      new Reply.Error(
+          "MISCONF Writes are rejected because this node's disk is nearly full; free some"
+              + " space");
 
   private final ClusterUsers users;
   private final CommandTable table;
@@ -91,9 +92,9 @@ final class ClientServer {
   /** Creates the commands and the state that sessions share. Does not listen yet. */
   ClientServer(
       NodeConfig config,
-      NodeState node,
+      NodeRuntimeState node,
       NodeInfo nodeInfo,
-      NodeUsers nodeUsers,
+      LocalAclUsers nodeUsers,
       NodeMemory memory,
       DiskGuard disk,
       ClusterViews views,
@@ -180,7 +181,7 @@ final class ClientServer {
   }
 
   /** Creates the features that have their own packages, passing each its dependencies. */
-  private static List<NodeFeature> features(
+  private static List<CommandFeature> features(
       NodeConfig config,
       AclEnforcer access,
       ClusterAccess clusterAccess,
@@ -241,7 +242,8 @@ final class ClientServer {
 
   /** Rejects commands that may grow the dataset while the heap or the disk is nearly full. */
   private record ResourceAdmission(
-      NodeMemory memory, DiskGuard disk, RequestMemoryLimit requestMemory) implements Admission {
+      NodeMemory memory, DiskGuard disk, RequestMemoryLimit requestMemory)
+      implements WriteAdmission {
     @Override
     public @Nullable Reply rejection(Command command) {
       // A script that gets OOM here is still appended to the log, so the full disk takes precedence
@@ -287,15 +289,15 @@ final class ClientServer {
     return sessionContext.clients().count();
   }
 
-  List<LocalSettings.ClusterSetting> clusterSettings() {
-    List<LocalSettings.ClusterSetting> settings = new ArrayList<>();
+  List<SettingsHandler.ClusterSetting> clusterSettings() {
+    List<SettingsHandler.ClusterSetting> settings = new ArrayList<>();
     parameters
         .shared(sessionContext.router().table().view().featureLevel())
         .forEach((name, initial) -> settings.add(new SharedSetting(name, initial)));
     return settings;
   }
 
-  private final class SharedSetting implements LocalSettings.ClusterSetting {
+  private final class SharedSetting implements SettingsHandler.ClusterSetting {
     private final String name;
     private final String initial;
 

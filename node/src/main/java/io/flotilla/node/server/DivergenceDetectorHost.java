@@ -25,13 +25,17 @@ final class DivergenceDetectorHost implements DivergenceDetector.Host {
   private static final Logger log = LoggerFactory.getLogger(DivergenceDetectorHost.class);
 
   private final NodeId self;
-  private final NodeState state;
+  private final NodeRuntimeState state;
   private final ClusterViews views;
   private final PeerLinks peers;
   private final NodeShutdown shutdown;
 
   DivergenceDetectorHost(
-      NodeId self, NodeState state, ClusterViews views, PeerLinks peers, NodeShutdown shutdown) {
+      NodeId self,
+      NodeRuntimeState state,
+      ClusterViews views,
+      PeerLinks peers,
+      NodeShutdown shutdown) {
     this.self = self;
     this.state = state;
     this.views = views;

@@ -22,10 +22,10 @@ import java.util.concurrent.TimeoutException;
  */
 final class MemberAccess {
   private final Node self;
-  private final NodeState state;
+  private final NodeRuntimeState state;
   private final ClusterJoin clusterJoin;
 
-  MemberAccess(Node self, NodeState state, ClusterJoin clusterJoin) {
+  MemberAccess(Node self, NodeRuntimeState state, ClusterJoin clusterJoin) {
     this.self = self;
     this.state = state;
     this.clusterJoin = clusterJoin;

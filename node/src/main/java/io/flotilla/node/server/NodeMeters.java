@@ -40,7 +40,7 @@ final class NodeMeters implements AutoCloseable {
   /** The components that the metrics are read from. */
   record Sources(
       Node self,
-      NodeState state,
+      NodeRuntimeState state,
       NodeReadiness readiness,
       ClusterViews views,
       PeerLinks peers,
@@ -341,7 +341,7 @@ final class NodeMeters implements AutoCloseable {
         "Build information of the running version.",
         () -> 1,
         "version",
-        NodeState.VERSION,
+        NodeRuntimeState.VERSION,
         "commit",
         System.getProperty("flotilla.commit", ""),
         "java",

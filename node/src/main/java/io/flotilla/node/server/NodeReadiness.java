@@ -7,14 +7,14 @@ import io.flotilla.node.metadata.DataDirectory;
 
 /** Decides whether the node is ready to serve clients. */
 final class NodeReadiness {
-  private final NodeState state;
+  private final NodeRuntimeState state;
   private final ReplicaReadiness replicas;
   private final ClusterViews views;
   private final DataDirectory directory;
   private final ClusterJoin clusterJoin;
 
   NodeReadiness(
-      NodeState state,
+      NodeRuntimeState state,
       ReplicaReadiness replicas,
       ClusterViews views,
       DataDirectory directory,

@@ -52,7 +52,9 @@ final class NodeRegistration {
                   .handle((result, e) -> {
                     log.info(
                         "{}: node={} result={}",
-                        e == null ? "submitted this node's addresses and drain state to the cluster metadata" : "cannot update this node's record in the cluster metadata, retrying",
+                        e == null
+                            ? "submitted this node's addresses and drain state to the cluster metadata"
+                            : "cannot update this node's record in the cluster metadata, retrying",
                         self.getName(),
                         e == null ? result : e.getMessage());
                     return null;

@@ -77,7 +77,7 @@ final class NodeShutdown {
               + directory.path()
               + ": the node stopped because a replica diverged from the majority; nothing was"
               + " changed. Move the directory aside, start the node with an empty data"
-                  + " directory, and run \"flotilla node replace\". "
+              + " directory, and run \"flotilla node replace\". "
               + reason,
           null);
     }

@@ -1,6 +1,6 @@
 package io.flotilla.node.server;
 
-import io.flotilla.node.acl.NodeUsers;
+import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.NodeMemory;
@@ -43,7 +43,7 @@ final class PeriodicTasks {
   private static final Duration HOUSEKEEPING_PERIOD = Duration.ofSeconds(1);
 
   private final Node self;
-  private final NodeState node;
+  private final NodeRuntimeState node;
   private final NodeReadiness readiness;
   private final DataDirectory directory;
   private final LeaderHints hints;
@@ -51,14 +51,14 @@ final class PeriodicTasks {
   private final NodeRegistration registration;
   private final NodeShutdown shutdown;
   private final DiskGuard disk;
-  private final NodeUsers users;
+  private final LocalAclUsers users;
   private final LocalBackupSnapshots backupSnapshots;
   private final SlotMovers movers;
   private final SessionContext sessions;
 
   PeriodicTasks(
       Node self,
-      NodeState node,
+      NodeRuntimeState node,
       NodeReadiness readiness,
       DataDirectory directory,
       LeaderHints hints,
@@ -66,7 +66,7 @@ final class PeriodicTasks {
       NodeRegistration registration,
       NodeShutdown shutdown,
       DiskGuard disk,
-      NodeUsers users,
+      LocalAclUsers users,
       LocalBackupSnapshots backupSnapshots,
       SlotMovers movers,
       SessionContext sessions) {
@@ -155,9 +155,7 @@ final class PeriodicTasks {
                 Object ignored = task.call();
               } catch (Exception e) {
                 log.error(
-                    "periodic task failed, retrying at its next run: task={}",
-                    description,
-                    e);
+                    "periodic task failed, retrying at its next run: task={}", description, e);
               }
             },
             0,

@@ -10,7 +10,7 @@ import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.Peer;
 import io.flotilla.node.replicas.ReplicaRegistry;
 import io.flotilla.node.rpc.AdminException;
-import io.flotilla.node.rpc.LocalReplicas;
+import io.flotilla.node.rpc.ReplicaHandler;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
@@ -32,10 +32,10 @@ final class RunningGroups implements LocalGroups {
 
   private final ClusterMember member;
   private final Node self;
-  private final LocalReplicas node;
+  private final ReplicaHandler node;
   private final Predicate<NodeId> isAlive;
 
-  RunningGroups(ClusterMember member, Node self, LocalReplicas node, Predicate<NodeId> isAlive) {
+  RunningGroups(ClusterMember member, Node self, ReplicaHandler node, Predicate<NodeId> isAlive) {
     this.member = member;
     this.self = self;
     this.node = node;

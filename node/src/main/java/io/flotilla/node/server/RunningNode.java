@@ -2,7 +2,7 @@ package io.flotilla.node.server;
 
 import static io.flotilla.node.raft.transport.Causes.rootOf;
 
-import io.flotilla.node.acl.NodeUsers;
+import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.backup.LocalBackupSnapshots;
@@ -29,17 +29,17 @@ import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.metrics.GcPauseMonitor;
 import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.migration.SlotMovers;
-import io.flotilla.node.peer.LeaderFrames;
-import io.flotilla.node.peer.MemoryFrames;
+import io.flotilla.node.peer.LeaderAnnouncementFrames;
+import io.flotilla.node.peer.MemoryReportFrames;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.ProgressFrames;
 import io.flotilla.node.peer.ReadIndexFrames;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.raft.LeaderBalancer;
-import io.flotilla.node.raft.MachineFactory;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.raft.RaftHostOptions;
 import io.flotilla.node.raft.RaftSettings;
+import io.flotilla.node.raft.StateMachineFactory;
 import io.flotilla.node.raft.storage.UntrustedDataException;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
@@ -107,7 +107,7 @@ public final class RunningNode implements AutoCloseable {
   private final LeaderHints hints = new LeaderHints();
   private final DigestResults checks = new DigestResults();
   private final long incarnation = new SecureRandom().nextLong() & Long.MAX_VALUE;
-  private final NodeState state = new NodeState();
+  private final NodeRuntimeState state = new NodeRuntimeState();
   private final DataDirectory directory;
   private final Node self;
   private final GrpcNodeClient nodeClient;
@@ -123,7 +123,7 @@ public final class RunningNode implements AutoCloseable {
   private final PeriodicTasks periodicTasks;
   private final NodeTls tls;
   private final ClusterSecret secret;
-  private final NodeUsers users;
+  private final LocalAclUsers users;
   private final NodeReadiness readiness;
   private final NodeMemory memory;
   private final NodeMeters meters;
@@ -209,7 +209,7 @@ public final class RunningNode implements AutoCloseable {
           Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
       resources.<AutoCloseable>push(access::shutdownNow);
       PeriodicTasks.startCertificateReload(tls, access);
-      users = new NodeUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
+      users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
       LocalBackupSnapshots backupSnapshots = resources.push(new LocalBackupSnapshots());
       nodeClient = resources.push(new GrpcNodeClient(token, calls, tls.admin()));
       clusterJoin =
@@ -237,9 +237,10 @@ public final class RunningNode implements AutoCloseable {
       AtomicReference<SlotMovers> moversRef = new AtomicReference<>();
       Supplier<ClientServer> clients = () -> Objects.requireNonNull(clientsRef.get());
       MemberAccess member = new MemberAccess(self, state, clusterJoin);
-      RunningStatus status =
-          new RunningStatus(config, self, state, member, directory, users, memory, disk, clients);
-      RunningChecks localChecks = new RunningChecks(member, checks);
+      LocalStatusHandler status =
+          new LocalStatusHandler(
+              config, self, state, member, directory, users, memory, disk, clients);
+      LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
           new DivergenceDetector(
               status,
@@ -250,15 +251,16 @@ public final class RunningNode implements AutoCloseable {
       localNode =
           new LocalNode(
               status,
-              new RunningMembership(self, state, member, directory, clusterJoin, peers, shutdown),
-              new RunningReplicas(member),
+              new LocalMembershipHandler(
+                  self, state, member, directory, clusterJoin, peers, shutdown),
+              new LocalReplicaHandler(member),
               localChecks,
               localChecks.verification(detector),
-              new RunningImport(config, self, member, views, memory, disk, clients),
-              new RunningBackup(
+              new LocalImportHandler(config, self, member, views, memory, disk, clients),
+              new LocalBackupHandler(
                   member, backupSnapshots, () -> Objects.requireNonNull(moversRef.get())),
-              new RunningMigration(self, state, member, memory, disk, clients),
-              new RunningSettings(config, clients));
+              new LocalMigrationHandler(self, state, member, memory, disk, clients),
+              new LocalSettingsHandler(config, clients));
       admin = new AdminService(localNode, nodeClient, calls, detector::counts);
       movers = new SlotMovers(admin.migrationRpc(), calls);
       moversRef.set(movers);
@@ -390,8 +392,8 @@ public final class RunningNode implements AutoCloseable {
     views.subscribe(view -> secret.onFeatureLevel(view.featureLevel()));
     LocalShards shards = openShards(membership);
     peers.awaitPeers(membership);
-    StateMachineFactory machineFactory =
-        new StateMachineFactory(
+    NodeStateMachineFactory machineFactory =
+        new NodeStateMachineFactory(
             config, directory, views, hints, checks, clientServer.table(), metadataId, shards);
     RaftHost raft = openRaft(membership, machineFactory);
     ReplicaRegistry groups = new ReplicaRegistry(directory, raft);
@@ -463,20 +465,21 @@ public final class RunningNode implements AutoCloseable {
     frames.serve(shards);
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     clientServer.listenTo(shards);
-    memory.reportTo(new MemoryFrames(peerMesh, memory::received)::broadcast);
+    memory.reportTo(new MemoryReportFrames(peerMesh, memory::received)::broadcast);
     shards.setMemoryQuotas(memory.dataLimit());
     shards.setBudgets(memory.budgets());
     shards.setMaxCommandBytes(SettingsMapping.commandBytesMax(config));
     peerMesh.onEntryLimit(shards::peerMaxEntryBytes);
     hints.subscribe(
-        new LeaderFrames(peerMesh, directory.nodeId(), hints::confirmed)::leaderChanged);
+        new LeaderAnnouncementFrames(peerMesh, directory.nodeId(), hints::confirmed)
+            ::leaderChanged);
     PeerMesh messageLinks = resources.push(peerMesh.secondary("pub/sub link"));
     clientServer.startPubSubForwarding(peerMesh, messageLinks, incarnation);
     peers.connect(peerMesh, messageLinks, membership);
     return shards;
   }
 
-  private RaftHost openRaft(Membership membership, MachineFactory machineFactory)
+  private RaftHost openRaft(Membership membership, StateMachineFactory machineFactory)
       throws StartupException, IOException {
     HostPort listen = config.of(ConfigKeys.LISTEN_RAFT);
     RaftSettings raftSettings = SettingsMapping.raftSettings(config, membership);
@@ -632,9 +635,7 @@ public final class RunningNode implements AutoCloseable {
     if (m != null) {
       int transferred = m.transferLeaderships(peers::isAlive);
       log.info(
-          "transferred leaderships before stopping: node={} count={}",
-          self.getName(),
-          transferred);
+          "transferred leaderships before stopping: node={} count={}", self.getName(), transferred);
       clientServer.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));
     }
     resources.close();

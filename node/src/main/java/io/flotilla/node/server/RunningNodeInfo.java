@@ -15,7 +15,7 @@ import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.statemachine.apply.ScriptCounts;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import java.io.IOException;
@@ -55,7 +55,7 @@ final class RunningNodeInfo implements NodeInfo {
 
   private final NodeConfig config;
   private final NodeId self;
-  private final NodeState state;
+  private final NodeRuntimeState state;
   private final ClusterViews views;
   private final PeerLinks peers;
   private final NodeMemory memory;
@@ -80,7 +80,7 @@ final class RunningNodeInfo implements NodeInfo {
       long keyspaceMisses,
       long machineTimeMillis,
       long meanExpiresAtMillis) {
-    static Counts of(ShardMachine machine) {
+    static Counts of(ShardStateMachine machine) {
       return new Counts(
           machine.scriptCounts(),
           machine.keys(),
@@ -101,7 +101,7 @@ final class RunningNodeInfo implements NodeInfo {
   RunningNodeInfo(
       NodeConfig config,
       NodeId self,
-      NodeState state,
+      NodeRuntimeState state,
       ClusterViews views,
       PeerLinks peers,
       NodeMemory memory,
@@ -122,7 +122,7 @@ final class RunningNodeInfo implements NodeInfo {
 
   @Override
   public String version() {
-    return NodeState.VERSION;
+    return NodeRuntimeState.VERSION;
   }
 
   @Override
@@ -396,7 +396,7 @@ final class RunningNodeInfo implements NodeInfo {
       if (replica != null) {
         all =
             all.thenCombine(
-                replica.onLoop(ShardMachine::settingsVersion),
+                replica.onLoop(ShardStateMachine::settingsVersion),
                 (before, has) -> before && has >= settings);
       }
     }

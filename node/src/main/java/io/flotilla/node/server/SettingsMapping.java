@@ -13,7 +13,7 @@ import io.flotilla.proto.metadata.Endpoint;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import java.time.Duration;
 
 /** Maps the node configuration to the settings types of the packages that use it. */
@@ -164,7 +164,7 @@ public final class SettingsMapping {
         .setPeer(endpoint(config.advertised(ConfigKeys.LISTEN_PEER, ConfigKeys.ADVERTISE_PEER)))
         .setAdmin(endpoint(config.advertised(ConfigKeys.LISTEN_ADMIN, ConfigKeys.ADVERTISE_ADMIN)))
         .setHttp(endpoint(config.advertised(ConfigKeys.LISTEN_HTTP, ConfigKeys.ADVERTISE_HTTP)))
-        .setFeatureLevel(MetadataMachine.FEATURE_LEVEL)
+        .setFeatureLevel(MetadataStateMachine.FEATURE_LEVEL)
         .build();
   }
 }

@@ -5,7 +5,7 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.RequestGate.Stage;
-import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>All checks run before anything executes, in the order of Redis's {@code processCommand}, so
  * that errors match Redis's. A request that must wait is held here, at most one at a time, and is
- * dispatched again from the start when the wait ends; see {@link WaitReasons}.
+ * dispatched again from the start when the wait ends; see {@link SessionPauseReasons}.
  */
 final class CommandDispatcher {
   /**
@@ -38,7 +38,7 @@ final class CommandDispatcher {
   private final CommandRegistry registry;
   private final ClientState client;
   private final ReplyQueue replyQueue;
-  private final WaitReasons waits;
+  private final SessionPauseReasons waits;
   private final ShardRequests shards;
   private final TransactionState transactions;
 
@@ -126,7 +126,7 @@ final class CommandDispatcher {
       return;
     }
     rejection = entry.denyOom() ? growthRejection(request) : null;
-    if (rejection == null && request.cost() > Admission.LARGE_BYTES) {
+    if (rejection == null && request.cost() > WriteAdmission.LARGE_BYTES) {
       rejection = context.admission().largeRequestRejection();
     }
     if (rejection == null) {

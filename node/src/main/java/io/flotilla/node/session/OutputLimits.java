@@ -1,7 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.resp.Connection;
-import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.resp.ReplyMemoryLimit;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -89,7 +89,7 @@ final class OutputLimits {
    */
   private boolean exceedsNodeShare() {
     int clients = Math.max(1, context.clients().count());
-    ReplyMemory memory = context.replyMemory();
+    ReplyMemoryLimit memory = context.replyMemory();
     long held = connection.heldOutputBytes();
     if (memory.bytes() > memory.hardLimitBytes() && held > memory.bytes() / clients) {
       return true;

@@ -1,6 +1,6 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.resp.ReplyMemoryLimit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -14,14 +14,14 @@ import java.util.concurrent.atomic.AtomicLong;
  * <p>Thread-safe.
  */
 final class PendingReplies {
-  private final ReplyMemory memory;
+  private final ReplyMemoryLimit memory;
 
   /** Reply bytes of requests known to be at the head of their queues. */
   private final AtomicLong firstBytes = new AtomicLong();
 
   private final AtomicLong otherBytes = new AtomicLong();
 
-  PendingReplies(ReplyMemory memory) {
+  PendingReplies(ReplyMemoryLimit memory) {
     this.memory = memory;
   }
 

@@ -1,7 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.resp.Connection;
-import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,11 +50,11 @@ final class ReplyFlowControl {
     }
     long unsent = connection.outputBytes() + (forFirst ? 0 : pendingBytes());
     if (node.isFull(forFirst)) {
-      return unsent < ReplyMemory.CONNECTION_BYTES_WHEN_FULL
+      return unsent < ReplyMemoryLimit.CONNECTION_BYTES_WHEN_FULL
           ? ReplyCapacity.SMALL
           : ReplyCapacity.NONE;
     }
-    return unsent < ReplyMemory.CONNECTION_BYTES ? ReplyCapacity.ANY : ReplyCapacity.NONE;
+    return unsent < ReplyMemoryLimit.CONNECTION_BYTES ? ReplyCapacity.ANY : ReplyCapacity.NONE;
   }
 
   /** The bytes of replies that are built but have not reached the connection. Thread-safe. */

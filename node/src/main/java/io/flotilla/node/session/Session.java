@@ -6,7 +6,7 @@ import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.routing.Route;
-import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
@@ -40,7 +40,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final ClientState client;
   private final ReplyFlowControl flow;
   private final ReplyQueue replyQueue;
-  private final WaitReasons waits;
+  private final SessionPauseReasons waits;
   private final OutputLimits outputLimits;
   private final ClientMemory.Account memory;
   private final TransactionState transactions;
@@ -73,7 +73,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.client = new ClientState(context);
     this.flow = new ReplyFlowControl(this);
     this.replyQueue = new ReplyQueue(context, connection, client, flow);
-    this.waits = new WaitReasons(connection);
+    this.waits = new SessionPauseReasons(connection);
     this.outputLimits = new OutputLimits(this);
     this.memory = context.clientMemory().new Account(this);
     this.transactions = new TransactionState(this);
@@ -309,7 +309,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return flow;
   }
 
-  WaitReasons waits() {
+  SessionPauseReasons waits() {
     return waits;
   }
 

@@ -4,7 +4,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
-import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
 import io.flotilla.node.routing.Router;
@@ -43,7 +43,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final Router router;
   private final LeaderHints hints;
   private final ShardLookup shards;
-  private final Admission admission;
+  private final WriteAdmission admission;
   private final Unsupported unsupported;
   private final RequestMemoryLimit requestMemory;
   private final LongSupplier nanoTime;
@@ -56,7 +56,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final LatencyEvents latency;
   private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
   private final RateMeter commandRate = new RateMeter();
-  private final ReplyMemory replyMemory = new ReplyMemory(MAX_OUTPUT_BYTES);
+  private final ReplyMemoryLimit replyMemory = new ReplyMemoryLimit(MAX_OUTPUT_BYTES);
   private final PendingReplies pendingReplies = new PendingReplies(replyMemory);
   private final AtomicInteger parked = new AtomicInteger();
   private volatile LongSupplier readBytes = () -> MAX_OUTPUT_BYTES;
@@ -73,7 +73,7 @@ public final class SessionContext implements RespServer.Sessions {
       Router router,
       LeaderHints hints,
       ShardLookup shards,
-      Admission admission,
+      WriteAdmission admission,
       Unsupported unsupported,
       RequestMemoryLimit requestMemory,
       SessionSettings settings,
@@ -212,7 +212,7 @@ public final class SessionContext implements RespServer.Sessions {
     return clientMemory;
   }
 
-  Admission admission() {
+  WriteAdmission admission() {
     return admission;
   }
 
@@ -233,7 +233,7 @@ public final class SessionContext implements RespServer.Sessions {
   }
 
   /** The memory tracker for unsent replies. */
-  public ReplyMemory replyMemory() {
+  public ReplyMemoryLimit replyMemory() {
     return replyMemory;
   }
 

@@ -6,7 +6,7 @@ import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
-import io.flotilla.node.session.WaitReasons.Reason;
+import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.node.shard.Strand;

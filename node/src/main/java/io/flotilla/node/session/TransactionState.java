@@ -449,7 +449,7 @@ final class TransactionState {
    * The error if the queued commands may not run now, although each was admitted when it arrived.
    */
   private @Nullable Reply growthRejection(List<ClientRequest> commands) {
-    if (queuedBytes > Admission.LARGE_BYTES
+    if (queuedBytes > WriteAdmission.LARGE_BYTES
         && context.admission().largeRequestRejection() instanceof Reply.Error error) {
       return RedisErrors.execAbort(error);
     }
@@ -474,12 +474,12 @@ final class TransactionState {
     } else {
       first.holdMemory();
     }
-    WaitReasons waits = session.waits();
-    boolean resumes = pendingExecs.isEmpty() && waits.has(WaitReasons.Reason.EXECUTING);
+    SessionPauseReasons waits = session.waits();
+    boolean resumes = pendingExecs.isEmpty() && waits.has(SessionPauseReasons.Reason.EXECUTING);
     if (resumes) {
-      waits.end(WaitReasons.Reason.EXECUTING);
+      waits.end(SessionPauseReasons.Reason.EXECUTING);
     } else if (!pendingExecs.isEmpty()) {
-      waits.begin(WaitReasons.Reason.EXECUTING);
+      waits.begin(SessionPauseReasons.Reason.EXECUTING);
       session.connection().loop().schedule(this::runPendingExecs, 1);
     }
     if (finished) {

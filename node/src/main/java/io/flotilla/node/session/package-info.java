@@ -24,8 +24,8 @@
  *       introduced it; below that level the dispatcher rejects it. A command that the node executes
  *       is a {@code CommandSpec.node(…)} in the feature's package, whose command group is listed in
  *       {@code NodeCommands.FEATURES}.
- *   <li><b>Bindings.</b> A {@link io.flotilla.node.session.NodeFeature} binds each name to a {@link
- *       io.flotilla.node.session.NodeCommand} if it only replies, and otherwise to a {@link
+ *   <li><b>Bindings.</b> A {@link io.flotilla.node.session.CommandFeature} binds each name to a
+ *       {@link io.flotilla.node.session.NodeCommand} if it only replies, and otherwise to a {@link
  *       io.flotilla.node.session.CommandRunner}. Gates and filters are bound there too.
  *   <li><b>State.</b> Per-session state is a {@link io.flotilla.node.session.SessionFeature},
  *       obtained with {@code session.feature(…)}. It is called automatically for RESET, disconnects

@@ -3,7 +3,7 @@ package io.flotilla.node.shard;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.node.consensus.Failure;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -131,7 +131,7 @@ final class BatchSlice implements Runnable {
     Reply reply = requireNonNull(requireNonNull(replies)[firstReply + position]);
     if (reply instanceof Reply.Elsewhere elsewhere) {
       request.failed(new Failure.NotOwned(elsewhere.slot()));
-    } else if (request.chunkedId != 0 && reply.equals(ShardMachine.CHUNKS_LOST)) {
+    } else if (request.chunkedId != 0 && reply.equals(ShardStateMachine.CHUNKS_LOST)) {
       request.failed(ChunkedCommandSender.LOST);
     } else {
       request.onReply(reply);

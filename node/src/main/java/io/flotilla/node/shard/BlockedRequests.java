@@ -2,8 +2,8 @@ package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.statemachine.apply.Effects.Effect;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
@@ -152,7 +152,7 @@ final class BlockedRequests {
    * Proposes the lost withdrawals again. The state machine determines which waiters are still
    * blocked, because a waiter whose client got {@code -TIMEOUT} has no request here.
    */
-  void retryWithdrawals(ShardMachine machine) {
+  void retryWithdrawals(ShardStateMachine machine) {
     List<Waiter.Name> lost;
     synchronized (lostWithdrawals) {
       lost = List.copyOf(lostWithdrawals);
@@ -228,7 +228,7 @@ final class BlockedRequests {
    * Called after a snapshot restore. Fails the requests whose outcome the snapshot does not
    * contain.
    */
-  void restored(ShardMachine machine) {
+  void restored(ShardStateMachine machine) {
     failAll(name -> !machine.isBlocked(name), "the entry was replaced by a snapshot");
   }
 

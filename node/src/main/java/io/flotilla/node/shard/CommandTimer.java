@@ -1,6 +1,6 @@
 package io.flotilla.node.shard;
 
-import io.flotilla.statemachine.apply.ItemListener;
+import io.flotilla.statemachine.apply.BatchItemListener;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Confined to the shard loop.
  */
-final class CommandTimer implements ItemListener {
+final class CommandTimer implements BatchItemListener {
   private final LongSupplier nanoTime;
   private final List<BatchSlice> slices;
   private int sliceIndex;
@@ -23,7 +23,7 @@ final class CommandTimer implements ItemListener {
   /**
    * Creates the timer as the batch's first request starts. Times nothing if no request can be slow.
    */
-  static ItemListener of(LongSupplier nanoTime, List<BatchSlice> slices) {
+  static BatchItemListener of(LongSupplier nanoTime, List<BatchSlice> slices) {
     for (BatchSlice slice : slices) {
       if (slice.mayBeSlow) {
         return new CommandTimer(nanoTime, slices);

@@ -10,9 +10,9 @@ import io.flotilla.node.shard.hooks.ClientCaches;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.EntryBudgets;
-import io.flotilla.node.shard.hooks.MemoryQuotas;
 import io.flotilla.node.shard.hooks.NoListeners;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
+import io.flotilla.node.shard.hooks.ShardMemoryQuotas;
 import io.flotilla.node.shard.hooks.Subscribers;
 import io.flotilla.node.shard.readindex.ReadIndexRequest;
 import io.flotilla.node.shard.readindex.ReadIndexResponse;
@@ -20,7 +20,7 @@ import io.flotilla.node.shard.readindex.ReadIndexTransport;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
-import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.ids.NodeId;
@@ -72,7 +72,7 @@ public final class LocalShards implements AutoCloseable {
 
   volatile int commandBytesMax;
   volatile Runnable slotsChanged = () -> {};
-  volatile MemoryQuotas memoryQuotas = MemoryQuotas.UNDIVIDED;
+  volatile ShardMemoryQuotas memoryQuotas = ShardMemoryQuotas.UNDIVIDED;
   volatile EntryBudgets budgets = EntryBudgets.UNLIMITED;
 
   private final ReadIndexCoordinator rounds;
@@ -124,7 +124,10 @@ public final class LocalShards implements AutoCloseable {
    * @param checks receives the local results of CHECK entries, on the shard loop
    */
   public ShardReplica open(
-      ShardLog log, ShardLoop loop, CommandTable table, BiConsumer<GroupId, CheckResult> checks) {
+      ShardLog log,
+      ShardLoop loop,
+      CommandTable table,
+      BiConsumer<GroupId, ConsistencyCheckResult> checks) {
     GroupId group = log.group();
     if (shards.containsKey(group)) {
       remove(group); // The replica is being reopened; the old one still has pending requests.
@@ -176,7 +179,7 @@ public final class LocalShards implements AutoCloseable {
   }
 
   /** Sets the source of each shard's memory quota. */
-  public void setMemoryQuotas(MemoryQuotas quotas) {
+  public void setMemoryQuotas(ShardMemoryQuotas quotas) {
     memoryQuotas = quotas;
   }
 

@@ -1,7 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.shard.hooks.ReplyCapacity;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.SplittableRandom;
@@ -25,7 +25,7 @@ final class ReadPass {
   private static final Reply DISCONNECTED = Reply.error("ERR the client has disconnected");
 
   private final ShardReplica shard;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final LocalShards node;
   private final SplittableRandom random = new SplittableRandom();
 
@@ -51,7 +51,7 @@ final class ReadPass {
     }
   }
 
-  ReadPass(ShardReplica shard, ShardMachine machine, LocalShards node) {
+  ReadPass(ShardReplica shard, ShardStateMachine machine, LocalShards node) {
     this.shard = shard;
     this.machine = machine;
     this.node = node;

@@ -7,12 +7,12 @@ import io.flotilla.node.shard.hooks.ClientCaches.Use;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.node.shard.hooks.Subscribers;
 import io.flotilla.statemachine.acl.Denial;
-import io.flotilla.statemachine.apply.MachineObserver;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.StateMachineObserver;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Without listeners, a command costs a few flag checks. Confined to the shard loop.
  */
-final class ShardEventPublisher implements MachineObserver {
+final class ShardEventPublisher implements StateMachineObserver {
   /**
    * Limit per request, since a script may catch denials in a loop. Equals the default length of ACL
    * LOG.
@@ -54,7 +54,7 @@ final class ShardEventPublisher implements MachineObserver {
   private static final int EVENT_OVERHEAD_BYTES = 48;
 
   private final GroupId shard;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final Subscribers subscribers;
   private final ClientCaches caches;
   private final Function<Waiter.Name, @Nullable Request> waiters;
@@ -89,7 +89,7 @@ final class ShardEventPublisher implements MachineObserver {
    */
   ShardEventPublisher(
       GroupId shard,
-      ShardMachine machine,
+      ShardStateMachine machine,
       Subscribers subscribers,
       ClientCaches caches,
       Function<Waiter.Name, @Nullable Request> waiters) {
@@ -152,12 +152,12 @@ final class ShardEventPublisher implements MachineObserver {
   // ------------------------------------------------------------------ calls from the state machine
 
   @Override
-  public void onEvent(EventClass eventClass, String event, byte[] key) {
+  public void onEvent(NotificationClass eventClass, String event, byte[] key) {
     announce(eventClass, event, key);
-    if (anyCache && eventClass != EventClass.NEW) {
+    if (anyCache && eventClass != NotificationClass.NEW) {
       boolean byServer =
-          eventClass == EventClass.EXPIRED
-              || eventClass == EventClass.EVICTED
+          eventClass == NotificationClass.EXPIRED
+              || eventClass == NotificationClass.EVICTED
               || event.equals("hexpired");
       use(byServer ? Use.EXPIRED : Use.WRITTEN, key);
     }
@@ -168,7 +168,7 @@ final class ShardEventPublisher implements MachineObserver {
     useBytes += EVENT_OVERHEAD_BYTES + key.length;
   }
 
-  private void announce(EventClass eventClass, String event, byte[] key) {
+  private void announce(NotificationClass eventClass, String event, byte[] key) {
     if (anyEvents && !eventsLost && machine.notificationConfig().has(eventClass)) {
       eventBytes += EVENT_OVERHEAD_BYTES + key.length;
       messages.add(() -> subscribers.notifyKeyspaceEvent(machine.notificationConfig(), event, key));
@@ -180,7 +180,7 @@ final class ShardEventPublisher implements MachineObserver {
   public void missed(byte[] key) {
     if (reading && key != lastMissed) {
       lastMissed = key;
-      announce(EventClass.MISSED, "keymiss", key);
+      announce(NotificationClass.MISSED, "keymiss", key);
     }
   }
 

@@ -3,7 +3,7 @@ package io.flotilla.node.shard;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.shard.hooks.ShardSize;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import java.util.List;
@@ -39,7 +39,7 @@ final class ShardEvictor implements ShardSize {
   private static final int KEY_OVERHEAD_BYTES = 16;
 
   private final ShardReplica shard;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final ShardProposer proposer;
   private final LocalShards node;
 
@@ -51,7 +51,8 @@ final class ShardEvictor implements ShardSize {
   /** Above this, writes wait. */
   private long ceilingBytes = Long.MAX_VALUE;
 
-  ShardEvictor(ShardReplica shard, ShardMachine machine, ShardProposer proposer, LocalShards node) {
+  ShardEvictor(
+      ShardReplica shard, ShardStateMachine machine, ShardProposer proposer, LocalShards node) {
     this.shard = shard;
     this.machine = machine;
     this.proposer = proposer;

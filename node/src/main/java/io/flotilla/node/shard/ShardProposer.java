@@ -140,7 +140,8 @@ final class ShardProposer {
           new Failure.TooLarge(
               "a command of more than "
                   + shard.chunkSender.commandBytesMax()
-                  + " bytes is too large (see write.max-command-mebibytes" + (shard.supportsChunking() ? ")" : ", or run 'flotilla upgrade finalize')")));
+                  + " bytes is too large (see write.max-command-mebibytes"
+                  + (shard.supportsChunking() ? ")" : ", or run 'flotilla upgrade finalize')")));
       tooLarge.deliver();
     }
     propose();

@@ -6,8 +6,8 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLoop;
-import io.flotilla.statemachine.apply.ItemListener;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BatchItemListener;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 final class ShardReader {
   private final ShardReplica shard;
   private final ShardLoop loop;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final LongSupplier nanoTime;
   private final ProposalCounters counters;
   private final long readDeadlineNanos;
@@ -76,7 +76,7 @@ final class ShardReader {
 
   private volatile boolean closed;
 
-  ShardReader(ShardReplica shard, ShardLoop loop, ShardMachine machine, LocalShards node) {
+  ShardReader(ShardReplica shard, ShardLoop loop, ShardStateMachine machine, LocalShards node) {
     this.shard = shard;
     this.loop = loop;
     this.machine = machine;
@@ -156,13 +156,13 @@ final class ShardReader {
   }
 
   private void execute(ReadBatch batch, long nowMillis) {
-    ItemListener timer = CommandTimer.of(nanoTime, batch.slices);
+    BatchItemListener timer = CommandTimer.of(nanoTime, batch.slices);
     pass.begin(false);
     for (BatchSlice slice : batch.slices) {
       @Nullable Reply[] replies = new Reply[slice.count];
       BatchSlice clockSlice = null;
       for (int i = 0; i < slice.count; i++) {
-        if (i % ShardMachine.PREFETCH_WINDOW == 0) {
+        if (i % ShardStateMachine.PREFETCH_WINDOW == 0) {
           prefetch(slice, i);
         }
         Request request = slice.requests[i];
@@ -308,7 +308,7 @@ final class ShardReader {
   }
 
   private void prefetch(BatchSlice slice, int from) {
-    int to = Math.min(from + ShardMachine.PREFETCH_WINDOW, slice.count);
+    int to = Math.min(from + ShardStateMachine.PREFETCH_WINDOW, slice.count);
     for (int i = from; i < to; i++) {
       machine.addPrefetchHint(slice.requests[i].command(), slice.requests[i].argv());
     }

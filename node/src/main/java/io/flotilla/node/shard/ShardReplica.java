@@ -5,8 +5,8 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ProposalException;
-import io.flotilla.node.consensus.ReplicatedMachine;
-import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consensus.ShardLoop;
@@ -19,11 +19,11 @@ import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
-import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.statemachine.apply.BatchItemListener;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.apply.CostEstimate;
-import io.flotilla.statemachine.apply.ItemListener;
 import io.flotilla.statemachine.apply.ServedSlots;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchId;
@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
  * <p>The state machine is accessed only on the shard loop: by {@link #apply} and the other log
  * callbacks, by the {@link ShardReader}, and by snapshot steps.
  */
-public final class ShardReplica implements ReplicatedMachine, LocalShard {
+public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private static final Logger logger = LoggerFactory.getLogger(ShardReplica.class);
 
   /** Bytes that a CHECK digests per task on the loop: about 100 µs. */
@@ -74,7 +74,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
   private final LocalShards node;
   private final ShardLog log;
   private final ShardLoop loop;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final ProposalSettings settings;
   private final ProposalCounters counters;
   private final ShardProposer proposer;
@@ -107,7 +107,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
       ShardLoop loop,
       CommandTable table,
       long groupSeed,
-      Consumer<CheckResult> checks,
+      Consumer<ConsistencyCheckResult> checks,
       ReadIndexCoordinator rounds) {
     this.node = node;
     this.log = log;
@@ -118,7 +118,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     this.rounds = rounds;
     this.progress = node.progress().open(log);
     this.machine =
-        new ShardMachine(
+        new ShardStateMachine(
             table,
             groupSeed,
             check -> {
@@ -616,7 +616,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
     appliedOwnBatch = true;
     machine.repliesNeeded(true);
     machine.limitReads(node.budgets.readBytes());
-    ItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
+    BatchItemListener timer = CommandTimer.of(node.clocks.nanoTime(), batch.slices);
     events.begin(batch::request);
     Reply[] replies = machine.apply(term, index, batch.batch(), timer);
     batch.index = index;
@@ -754,7 +754,7 @@ public final class ShardReplica implements ReplicatedMachine, LocalShard {
 
   /** A function that inspects the state machine on its loop; see {@link #onLoop}. */
   public interface StateQuery<T> {
-    T apply(ShardMachine machine);
+    T apply(ShardStateMachine machine);
   }
 
   /** Runs the query on the shard loop, where the future also completes. */

@@ -1,11 +1,11 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.consensus.SnapshotSupersededException;
-import io.flotilla.statemachine.apply.ShardMachine;
 import io.flotilla.statemachine.apply.ShardSnapshot;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -54,14 +54,14 @@ final class ShardSnapshotStream implements PendingSnapshot {
   private static final byte[] SUPERSEDED = new byte[0];
 
   private final ShardLoop loop;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final LinkedBlockingQueue<byte[]> chunks = new LinkedBlockingQueue<>();
   private final ShardSnapshot snapshot;
   private final LogPosition position;
   private volatile boolean closed;
 
   /** Starts the snapshot. Called on the shard loop. */
-  ShardSnapshotStream(ShardLoop loop, ShardMachine machine) {
+  ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine) {
     this.loop = loop;
     this.machine = machine;
     this.snapshot = machine.beginSnapshot(chunks::add);

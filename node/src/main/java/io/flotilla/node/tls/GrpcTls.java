@@ -23,7 +23,7 @@ public final class GrpcTls {
 
   /** Installs TLS on a server. */
   public static void install(PortTls tls, NettyServerBuilder server) {
-    if (tls instanceof EncryptedPort) {
+    if (tls instanceof TlsPort) {
       server.protocolNegotiator(
           new DeferredNegotiator(InternalProtocolNegotiators.serverPlaintext(), tls::accepted));
     }
@@ -31,7 +31,7 @@ public final class GrpcTls {
 
   /** Installs TLS on a plaintext channel. */
   public static void install(PortTls tls, NettyChannelBuilder channel) {
-    if (tls instanceof EncryptedPort) {
+    if (tls instanceof TlsPort) {
       InternalNettyChannelBuilder.setProtocolNegotiatorFactory(
           channel,
           () ->

@@ -92,7 +92,7 @@ public final class NodeTls {
     if (loaded == null || mode == TlsMode.OFF) {
       return PortTls.PLAIN;
     }
-    return new EncryptedPort(
+    return new TlsPort(
         mode,
         rejections,
         clientMode -> {

@@ -54,7 +54,8 @@ final class TrackingClient implements SessionFeature {
     TrackingOptions next = given.mergeWith(options);
     Invalidations queue = new Invalidations(session, next.redirect());
     if (!table.tryRegister(session, next, queue)) {
-      return Reply.error("ERR too many tracked prefixes on this node; raise client.tracking-mebibytes");
+      return Reply.error(
+          "ERR too many tracked prefixes on this node; raise client.tracking-mebibytes");
     }
     if (session.isInTransaction()) {
       queue.invalidateAll(); // the transaction's reads have already run, untracked

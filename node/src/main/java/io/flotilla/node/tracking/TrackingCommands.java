@@ -1,9 +1,9 @@
 package io.flotilla.node.tracking;
 
 import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.NodeFeature;
 import io.flotilla.node.session.RequestGate;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.command.Arguments;
@@ -12,7 +12,7 @@ import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /** Binds CLIENT TRACKING and related subcommands to the {@link TrackingTable}. */
-public final class TrackingCommands implements NodeFeature {
+public final class TrackingCommands implements CommandFeature {
   private final TrackingTable table;
 
   /** Creates the feature for this node's table. */

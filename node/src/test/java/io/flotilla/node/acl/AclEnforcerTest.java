@@ -241,8 +241,8 @@ final class AclEnforcerTest {
     adaWith("+@all");
     MetadataState state = node.cluster.metadata();
     AtomicBoolean full = new AtomicBoolean(true);
-    NodeUsers late =
-        new NodeUsers(
+    LocalAclUsers late =
+        new LocalAclUsers(
             TestNode.A.hex(),
             MetadataState.getDefaultInstance(),
             saved -> {

@@ -8,17 +8,17 @@ import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.BackupHandler;
+import io.flotilla.node.rpc.ConsistencyCheckHandler;
+import io.flotilla.node.rpc.DivergenceReportHandler;
 import io.flotilla.node.rpc.GrpcNodeClient;
-import io.flotilla.node.rpc.LocalBackup;
-import io.flotilla.node.rpc.LocalChecks;
-import io.flotilla.node.rpc.LocalImport;
-import io.flotilla.node.rpc.LocalMembership;
-import io.flotilla.node.rpc.LocalMigration;
+import io.flotilla.node.rpc.ImportHandler;
 import io.flotilla.node.rpc.LocalNode;
-import io.flotilla.node.rpc.LocalReplicas;
-import io.flotilla.node.rpc.LocalSettings;
-import io.flotilla.node.rpc.LocalStatus;
-import io.flotilla.node.rpc.LocalVerification;
+import io.flotilla.node.rpc.MembershipHandler;
+import io.flotilla.node.rpc.MigrationHandler;
+import io.flotilla.node.rpc.ReplicaHandler;
+import io.flotilla.node.rpc.SettingsHandler;
+import io.flotilla.node.rpc.StatusHandler;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Identity;
@@ -49,7 +49,7 @@ import io.flotilla.proto.nodes.WeighResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.snapshot.Digest;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
@@ -95,7 +95,7 @@ final class ModelCluster implements AutoCloseable {
 
   final Map<GroupId, Group> groups = new LinkedHashMap<>();
   final Map<String, Process> processes = new LinkedHashMap<>();
-  final MetadataMachine metadata = new MetadataMachine();
+  final MetadataStateMachine metadata = new MetadataStateMachine();
   final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
   final GrpcNodeClient nodeClient = new GrpcNodeClient(null, executor, PortTls.PLAIN);
   final LeaderHints hints = new LeaderHints();
@@ -211,7 +211,7 @@ final class ModelCluster implements AutoCloseable {
   }
 
   /** The one setting that the model's nodes know. */
-  private record LengthSetting() implements LocalSettings.ClusterSetting {
+  private record LengthSetting() implements SettingsHandler.ClusterSetting {
     @Override
     public String name() {
       return "length";
@@ -238,15 +238,15 @@ final class ModelCluster implements AutoCloseable {
 
   /** A running node. */
   final class Process
-      implements LocalStatus,
-          LocalMembership,
-          LocalReplicas,
-          LocalChecks,
-          LocalVerification,
-          LocalImport,
-          LocalBackup,
-          LocalMigration,
-          LocalSettings {
+      implements StatusHandler,
+          MembershipHandler,
+          ReplicaHandler,
+          ConsistencyCheckHandler,
+          DivergenceReportHandler,
+          ImportHandler,
+          BackupHandler,
+          MigrationHandler,
+          SettingsHandler {
     private volatile boolean drained;
     final ConsistencyCheckStats verified = new ConsistencyCheckStats();
     final Node node;

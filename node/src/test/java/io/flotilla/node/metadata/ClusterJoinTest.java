@@ -10,7 +10,7 @@ import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -120,7 +120,8 @@ final class ClusterJoinTest {
       }
       FormationPlan plan = BootstrapPlan.plan(all, 2 * size, 0, new java.security.SecureRandom());
       MetadataEntry entry = MetadataEntry.newBuilder().setFormCluster(plan.getCluster()).build();
-      assertThat(new MetadataMachine().apply(1, entry)).isInstanceOf(ApplyResult.Applied.class);
+      assertThat(new MetadataStateMachine().apply(1, entry))
+          .isInstanceOf(ApplyResult.Applied.class);
       long voters =
           plan.getCluster().getNodesList().stream().filter(x -> x.getMetadataVoter()).count();
       assertThat(voters).isEqualTo(size >= 5 ? 5 : Math.min(3, size));

@@ -113,7 +113,8 @@ final class RetriedChangeTest {
           return node.cluster.commit(entry);
         };
     assertThat(client.call("ACL DELUSER nobody bob")).startsWith("(error) CLUSTERDOWN ");
-    assertThat(client.call("ACL DELUSER ada bob")).startsWith("(error) TIMEOUT partially applied: ");
+    assertThat(client.call("ACL DELUSER ada bob"))
+        .startsWith("(error) TIMEOUT partially applied: ");
   }
 
   @Test

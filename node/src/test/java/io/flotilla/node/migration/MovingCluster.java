@@ -11,7 +11,7 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
 import io.flotilla.proto.nodes.MoveStanding;
 import io.flotilla.proto.nodes.WeighResponse;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotMoves;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -26,7 +26,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataInvariants;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,7 +44,7 @@ import java.util.stream.Collectors;
 public final class MovingCluster implements MigrationRpc {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
-  final List<ShardMachine> machines = new ArrayList<>();
+  final List<ShardStateMachine> machines = new ArrayList<>();
   final long[] clocks = {1_000_000, 1_000_000};
 
   /** Runs before and after each entry of a mover. */
@@ -55,7 +55,7 @@ public final class MovingCluster implements MigrationRpc {
 
   long freeBytes = Long.MAX_VALUE;
 
-  private final MetadataMachine metadata;
+  private final MetadataStateMachine metadata;
   private long index = 1;
 
   public MovingCluster() {
@@ -85,7 +85,7 @@ public final class MovingCluster implements MigrationRpc {
               .addReplicas(id)
               .setLeader(id)
               .setEpoch(1));
-      machines.add(new ShardMachine(TABLE, shard, check -> {}));
+      machines.add(new ShardStateMachine(TABLE, shard, check -> {}));
       apply(shard, timestamp -> new LogEntry.Genesis(timestamp, new SipHash(1, 2)));
       apply(shard, timestamp -> new LogEntry.Raise(timestamp, FeatureLevel.NEWEST));
     }
@@ -93,7 +93,7 @@ public final class MovingCluster implements MigrationRpc {
         0,
         timestamp ->
             new LogEntry.Own(timestamp, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
-    metadata = MetadataMachine.of(state.build());
+    metadata = MetadataStateMachine.of(state.build());
   }
 
   Reply[] apply(int shard, LongFunction<LogEntry> entry) {

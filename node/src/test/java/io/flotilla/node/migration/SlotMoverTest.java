@@ -241,7 +241,7 @@ final class SlotMoverTest {
     assertThatThrownBy(() -> cluster.drive(0)).isInstanceOf(CancellationException.class);
     assertThat(cluster.metadata().getShardsList())
         .allMatch(shard ->
-            RecoveredSlots.disputed(
+            UnsafeRecoverySlotCheck.disputed(
                     cluster.metadata(), shard, cluster.machines.get(shard.getNumber()))
                 .isEmpty());
   }
@@ -251,7 +251,9 @@ final class SlotMoverTest {
     MetadataState before = cluster.metadata();
     begin(SLOTS);
     cluster.drive(0);
-    assertThat(RecoveredSlots.disputed(before, before.getShards(0), cluster.machines.getFirst()))
+    assertThat(
+            UnsafeRecoverySlotCheck.disputed(
+                before, before.getShards(0), cluster.machines.getFirst()))
         .isEqualTo(SLOTS);
   }
 }

@@ -31,7 +31,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataInvariants;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import io.flotilla.statemachine.metadata.TopologySteps;
 import java.time.Duration;
@@ -72,7 +72,7 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
 
   private final Map<GroupId, String> leaders = new HashMap<>();
   private final List<MetadataState> history = new ArrayList<>();
-  private MetadataMachine machine = new MetadataMachine();
+  private MetadataStateMachine machine = new MetadataStateMachine();
   private long index;
   private long millis;
   private int lag;
@@ -266,7 +266,7 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
     ApplyResult result = machine.apply(++index, entry);
     if (!machine.state().equals(before)) {
       MetadataInvariants.checkStep(before, machine.state());
-      machine = MetadataMachine.of(machine.state());
+      machine = MetadataStateMachine.of(machine.state());
       ApplyResult unused = machine.apply(++index, entry); // a caller that gets no response retries
       history.add(machine.state());
     }

@@ -2,7 +2,7 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
-import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
 import java.io.BufferedReader;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * A minimal state machine that stores its entries in order, as text. It checks the guarantees that
  * every state machine relies on, and records its callbacks.
  */
-public final class JournalMachine implements ReplicatedMachine {
+public final class JournalMachine implements ReplicatedStateMachine {
   private final ShardLoop loop;
   private final List<String> entries = new CopyOnWriteArrayList<>();
   private final List<String> faults = new CopyOnWriteArrayList<>();
@@ -144,7 +144,7 @@ public final class JournalMachine implements ReplicatedMachine {
     return List.copyOf(entries);
   }
 
-  /** Violations of the {@link ReplicatedMachine} contract; should be empty. */
+  /** Violations of the {@link ReplicatedStateMachine} contract; should be empty. */
   public List<String> faults() {
     return List.copyOf(faults);
   }

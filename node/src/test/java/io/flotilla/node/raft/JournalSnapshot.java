@@ -1,7 +1,7 @@
 package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -60,7 +60,7 @@ public final class RaftCluster implements AutoCloseable {
 
   private final Path dir;
   private final RaftSettings settings;
-  private final MachineFactory machines;
+  private final StateMachineFactory machines;
   private final Map<NodeId, Peer> peers = new LinkedHashMap<>();
   private final Map<NodeId, RaftHost> hosts = new ConcurrentHashMap<>();
   private final Map<NodeId, Map<GroupId, JournalMachine>> journals = new ConcurrentHashMap<>();
@@ -105,12 +105,13 @@ public final class RaftCluster implements AutoCloseable {
   }
 
   /** A cluster with the test's own state machines. */
-  public static RaftCluster of(Path dir, int nodes, RaftSettings settings, MachineFactory machines)
-      throws IOException {
+  public static RaftCluster of(
+      Path dir, int nodes, RaftSettings settings, StateMachineFactory machines) throws IOException {
     return new RaftCluster(dir, nodes, settings, machines);
   }
 
-  private RaftCluster(Path dir, int nodes, RaftSettings settings, @Nullable MachineFactory machines)
+  private RaftCluster(
+      Path dir, int nodes, RaftSettings settings, @Nullable StateMachineFactory machines)
       throws IOException {
     this.dir = dir;
     this.settings = settings;

@@ -96,7 +96,7 @@ final class ScriptedLog {
 
   private List<RaftPeerProto> peers(List<NodeId> nodes) {
     return nodes.stream()
-        .map(node -> GroupChanges.raftPeer(cluster.peer(node), RaftPeerRole.FOLLOWER))
+        .map(node -> RaftGroupOperations.raftPeer(cluster.peer(node), RaftPeerRole.FOLLOWER))
         .map(peer -> peer.getRaftPeerProto())
         .toList();
   }

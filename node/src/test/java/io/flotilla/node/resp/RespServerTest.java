@@ -363,7 +363,7 @@ class RespServerTest {
         1,
         RequestLimits.DEFAULTS,
         requestMemory,
-        new ReplyMemory(1L << 30),
+        new ReplyMemoryLimit(1L << 30),
         true,
         300,
         tls);

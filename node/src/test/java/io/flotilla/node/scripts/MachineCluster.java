@@ -17,7 +17,7 @@ import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.metadata.ApplyResult;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
@@ -46,8 +46,8 @@ public final class MachineCluster implements ClusterAccess {
   public volatile Function<MetadataEntry, ApplyResult> proposer = this::commit;
 
   private final List<InMemoryShard> shards;
-  private final MetadataMachine machine =
-      MetadataMachine.of(
+  private final MetadataStateMachine machine =
+      MetadataStateMachine.of(
           MetadataState.newBuilder()
               .setClusterId("f".repeat(40))
               .setVersion(1)

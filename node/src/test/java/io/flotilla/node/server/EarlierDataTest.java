@@ -13,7 +13,7 @@ import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.proto.admin.ImportRequest;
-import io.flotilla.statemachine.apply.CheckResult;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.testing.TestTimeouts;
 import io.grpc.ManagedChannel;
@@ -158,7 +158,7 @@ class EarlierDataTest {
       // The log ends with a CHECK entry, so replaying it computes a digest.
       assertThat(nodes.node("n1").checks().of(shard, Long.parseLong(recorded[1])))
           .succeedsWithin(TestTimeouts.WAIT)
-          .extracting(CheckResult::digest)
+          .extracting(ConsistencyCheckResult::digest)
           .isEqualTo(recorded[2]);
       assertRepliesBeforeAndAfterUpgrade(nodes, 2);
     }

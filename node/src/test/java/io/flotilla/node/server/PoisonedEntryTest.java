@@ -9,12 +9,12 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
-import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.raft.JournalMachine;
 import io.flotilla.node.raft.RaftCluster;
 import io.flotilla.node.raft.TestProposal;
-import io.flotilla.node.replicas.EntrySkippingMachine;
+import io.flotilla.node.replicas.PoisonEntrySkipper;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -59,7 +59,7 @@ class PoisonedEntryTest {
             }
           });
           journals.put(log.self(), journal);
-          return new EntrySkippingMachine(
+          return new PoisonEntrySkipper(
               group, journal, skippedEntries.getOrDefault(log.self(), Set.of()));
         });
   }
@@ -132,8 +132,8 @@ class PoisonedEntryTest {
   @Test
   void proposerOfSkippedEntryIsNotified() {
     List<String> calls = new ArrayList<>();
-    EntrySkippingMachine skipping =
-        new EntrySkippingMachine(
+    PoisonEntrySkipper skipping =
+        new PoisonEntrySkipper(
             new GroupId(new UUID(1, 2)),
             new RecordingMachine(calls),
             Set.of(new LogPosition(3, 7)));
@@ -157,7 +157,7 @@ class PoisonedEntryTest {
         .containsExactly(name);
   }
 
-  private record RecordingMachine(List<String> calls) implements ReplicatedMachine {
+  private record RecordingMachine(List<String> calls) implements ReplicatedStateMachine {
     @Override
     public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
       calls.add("apply " + term + "/" + index);

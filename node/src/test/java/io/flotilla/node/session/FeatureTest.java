@@ -41,7 +41,7 @@ class FeatureTest {
    * A test feature that subscribes to channels, blocks clients, and denies a command chosen by the
    * test.
    */
-  private static final class SampleFeature implements NodeFeature {
+  private static final class SampleFeature implements CommandFeature {
     final BlockingQueue<Session> sessions = new LinkedBlockingQueue<>();
     final BlockingQueue<ReplyCallback> blocked = new LinkedBlockingQueue<>();
     final AtomicBoolean closed = new AtomicBoolean();

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.flotilla.node.resp.ReplyMemory;
+import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -24,7 +24,7 @@ final class LargeRepliesTest {
   private static final int LARGE_BYTES = 16 * MIB;
 
   private final TestNode node = TestNode.leading(2);
-  private final ReplyMemory memory = node.context.replyMemory();
+  private final ReplyMemoryLimit memory = node.context.replyMemory();
   private final List<RespClient> clients = new ArrayList<>();
 
   @AfterEach
@@ -164,7 +164,7 @@ final class LargeRepliesTest {
     ClientRequest first = pendingRequest(session);
     first.markFirst();
     ClientRequest completed = pendingRequest(session);
-    session.flow().onReplyBuilt(completed, ReplyMemory.CONNECTION_BYTES);
+    session.flow().onReplyBuilt(completed, ReplyMemoryLimit.CONNECTION_BYTES);
     assertThat(session.flow().capacity(pendingRequest(session))).isEqualTo(ReplyCapacity.NONE);
     assertThat(session.flow().capacity(first)).isEqualTo(ReplyCapacity.ANY);
     await().untilTrue(whenDrained(session));

@@ -155,7 +155,7 @@ class SessionTest {
           .expect("FLUSHALL", "OK")
           .expect("CONFIG SET maxmemory 0", "OK");
       assertThat(client.call("INFO errorstats")).contains("errorstat_OOM:count=4");
-      node.admission = Admission.OPEN;
+      node.admission = WriteAdmission.OPEN;
       client.expect("SET a 3", "OK");
     }
   }

@@ -4,7 +4,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
-import io.flotilla.node.acl.NodeUsers;
+import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.commands.ClientList;
 import io.flotilla.node.commands.ConfigParameters;
@@ -113,7 +113,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
 
   /** The node's admission check. */
-  public volatile Admission admission = Admission.OPEN;
+  public volatile WriteAdmission admission = WriteAdmission.OPEN;
 
   public final SessionContext context;
   public final Router router;
@@ -140,7 +140,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   }
 
   /** The standard features, with fakes of their dependencies. */
-  private List<NodeFeature> features() {
+  private List<CommandFeature> features() {
     return List.of(
         access(),
         new ScriptCommands(cluster, ScriptCommands.TIMEOUT),
@@ -151,8 +151,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   }
 
   private AclEnforcer access() {
-    NodeUsers users =
-        new NodeUsers(A.hex(), MetadataState.getDefaultInstance(), stored -> {}, Runnable::run);
+    LocalAclUsers users =
+        new LocalAclUsers(A.hex(), MetadataState.getDefaultInstance(), stored -> {}, Runnable::run);
     users.follow(cluster.metadata(), new ClientRegistry());
     cluster.users =
         () -> {
@@ -195,7 +195,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
       int led,
       SessionSettings initial,
       List<CommandGroup> extraCommands,
-      List<NodeFeature> features) {
+      List<CommandFeature> features) {
     this(count, led, initial, extraCommands, features, SocketTransport.preferred());
   }
 
@@ -204,9 +204,9 @@ public final class TestNode implements AutoCloseable, NodeInfo {
       int led,
       SessionSettings initial,
       List<CommandGroup> extraCommands,
-      List<NodeFeature> features,
+      List<CommandFeature> features,
       SocketTransport transport) {
-    List<NodeFeature> all = new ArrayList<>(features());
+    List<CommandFeature> all = new ArrayList<>(features());
     all.addAll(features);
     List<CommandGroup> groups = new ArrayList<>(CommandGroups.ALL);
     groups.addAll(extraCommands);

@@ -8,9 +8,9 @@ import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.node.shard.hooks.Subscribers;
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.apply.ServedSlots;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class InMemoryShard implements LocalShard {
   private final GroupId group;
-  private final ShardMachine machine;
+  private final ShardStateMachine machine;
   private final ShardEventPublisher events;
   private final List<Runnable> held = new ArrayList<>();
   private final Map<Waiter.Name, Consumer<Reply>> blocked = new HashMap<>();
@@ -60,7 +60,7 @@ public final class InMemoryShard implements LocalShard {
       Subscribers subscribers,
       ClientCaches caches) {
     this.group = group;
-    this.machine = new ShardMachine(table, 1, check -> {});
+    this.machine = new ShardStateMachine(table, 1, check -> {});
     machine.effects().setListener(this::onEffect);
     this.events = new ShardEventPublisher(group, machine, subscribers, caches, this::requestOf);
     machine.observer(events);

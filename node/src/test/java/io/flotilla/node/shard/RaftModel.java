@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
-import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.consensus.ShardLog.Voters;
@@ -80,7 +80,7 @@ final class RaftModel {
   /** The real replica that a member's log drives, if any. */
   interface Driven {
     /** The state machine to apply entries to. Called on the loop. */
-    ReplicatedMachine machine();
+    ReplicatedStateMachine machine();
 
     /** Runs the task on the member's loop, later. */
     void onLoop(Runnable task);

@@ -11,13 +11,13 @@ import io.flotilla.node.shard.SimulatedShard.Sent;
 import io.flotilla.node.shard.SimulatedShard.SettingChange;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataInvariants;
-import io.flotilla.statemachine.metadata.MetadataMachine;
+import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -168,7 +168,7 @@ final class ShardHistoryChecker {
   }
 
   private static @Nullable Fault checkMetadata(SimulatedShard world, Coverage coverage) {
-    MetadataMachine replayed = new MetadataMachine();
+    MetadataStateMachine replayed = new MetadataStateMachine();
     Map<Long, ApplyResult> results = new HashMap<>();
     Map<MetadataEntry, Long> indexes = new HashMap<>();
     world.metadata.replay((term, index, bytes) -> {
@@ -213,7 +213,7 @@ final class ShardHistoryChecker {
         return new Fault(
             FaultKind.METADATA_DIFFERS, name + " has metadata that differs from its log");
       }
-      long settings = node.query(ShardMachine::settingsVersion);
+      long settings = node.query(ShardStateMachine::settingsVersion);
       if (settings != state.getSettingsVersion()) {
         return new Fault(
             FaultKind.METADATA_NOT_SYNCED,
@@ -223,7 +223,7 @@ final class ShardHistoryChecker {
                 + ", but the metadata has version "
                 + state.getSettingsVersion());
       }
-      List<LogEntry.SlotRange> owned = node.query(ShardMachine::owned);
+      List<LogEntry.SlotRange> owned = node.query(ShardStateMachine::owned);
       if (owned.size() != 1 || owned.getFirst().first() != 0 || owned.getFirst().last() != 16_383) {
         return new Fault(FaultKind.METADATA_NOT_SYNCED, name + "'s shard owns " + owned);
       }
@@ -232,7 +232,7 @@ final class ShardHistoryChecker {
   }
 
   private static @Nullable Fault checkShard(SimulatedShard world, Coverage coverage) {
-    ShardMachine replayed = new ShardMachine(SimulatedShard.TABLE, 7, check -> {});
+    ShardStateMachine replayed = new ShardStateMachine(SimulatedShard.TABLE, 7, check -> {});
     world.model.replay((term, index, bytes) -> {
       for (Reply reply : replayed.apply(term, index, EntryCodec.decode(bytes))) {
         coverage.count(CodePath.DEFERRED, reply instanceof Reply.Deferred ? 1 : 0);

@@ -6,7 +6,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
-import io.flotilla.node.consensus.ReplicatedMachine;
+import io.flotilla.node.consensus.ReplicatedStateMachine;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
@@ -32,7 +32,7 @@ import io.flotilla.proto.metadata.OwnedSlots;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.SlotRange;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -219,7 +219,7 @@ final class SimulatedShard {
       MetadataState state = node.metadata.state();
       if (state.getClusterId().isEmpty()
           || !node.serves()
-          || node.query(ShardMachine::settingsVersion) < state.getSettingsVersion()) {
+          || node.query(ShardStateMachine::settingsVersion) < state.getSettingsVersion()) {
         return false;
       }
     }
@@ -300,8 +300,8 @@ final class SimulatedShard {
   }
 
   /** A faulty state machine that periodically skips an entry. */
-  private record SkippingMachine(ReplicatedMachine machine, int every)
-      implements ReplicatedMachine {
+  private record SkippingMachine(ReplicatedStateMachine machine, int every)
+      implements ReplicatedStateMachine {
     @Override
     public void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own) {
       if (index % every == 0) {
@@ -404,13 +404,13 @@ final class SimulatedShard {
     }
 
     private final class Metadata implements RaftModel.Driven {
-      private final ReplicatedMachine machine =
+      private final ReplicatedStateMachine machine =
           world.bug == SimulatedBug.METADATA_REPLICA_SKIPS_ENTRY && isLast()
               ? new SkippingMachine(metadata, 3)
               : metadata;
 
       @Override
-      public ReplicatedMachine machine() {
+      public ReplicatedStateMachine machine() {
         return machine;
       }
 
@@ -459,7 +459,9 @@ final class SimulatedShard {
     /** Whether this replica of the shard has received its slots, which it never loses. */
     boolean serves() {
       serves =
-          serves || (query(ShardMachine::isInitialized) && !query(ShardMachine::owned).isEmpty());
+          serves
+              || (query(ShardStateMachine::isInitialized)
+                  && !query(ShardStateMachine::owned).isEmpty());
       return serves;
     }
 
@@ -510,7 +512,7 @@ final class SimulatedShard {
     public void flush() {}
 
     @Override
-    public ReplicatedMachine machine() {
+    public ReplicatedStateMachine machine() {
       return world.bug == SimulatedBug.REPLICA_SKIPS_ENTRY && isLast()
           ? new SkippingMachine(shard, 7)
           : shard;

@@ -69,10 +69,10 @@ public final class Permissions {
 
   /**
    * Returns the reason this command is denied, or null if it is allowed. The arity must be valid. A
-   * check that exceeds its {@link CheckBudget} denies the command.
+   * check that exceeds its {@link AclCheckBudget} denies the command.
    */
   public @Nullable Denial denial(Command command, byte[][] argv) {
-    return all ? null : check(command, argv, CheckBudget.of(argv));
+    return all ? null : check(command, argv, AclCheckBudget.of(argv));
   }
 
   /**
@@ -80,10 +80,10 @@ public final class Permissions {
    * get the same result on replicas of every version.
    */
   public @Nullable Denial unlimitedDenial(Command command, byte[][] argv) {
-    return all ? null : check(command, argv, CheckBudget.unlimited());
+    return all ? null : check(command, argv, AclCheckBudget.unlimited());
   }
 
-  private @Nullable Denial check(Command command, byte[][] argv, CheckBudget budget) {
+  private @Nullable Denial check(Command command, byte[][] argv, AclCheckBudget budget) {
     Denial reported = null;
     for (Selector selector : selectors) {
       Denial denial = selector.denial(user, command, argv, budget);
@@ -103,7 +103,7 @@ public final class Permissions {
 
   /** Whether an existing subscription is still allowed. */
   public boolean allowChannel(byte[] name, boolean isPattern) {
-    CheckBudget budget = CheckBudget.of(name);
+    AclCheckBudget budget = AclCheckBudget.of(name);
     return selectors.stream().anyMatch(each -> each.allowsChannel(name, isPattern, budget));
   }
 }

@@ -27,7 +27,7 @@ public final class Selector {
   private static final Pattern KEY_RULE =
       Pattern.compile("~(.*)|%(R|W|RW|WR)(?:~(.*))?", Pattern.CASE_INSENSITIVE | Pattern.DOTALL);
 
-  /** Cost of finding one argument's key flags, in {@link CheckBudget} steps. */
+  /** Cost of finding one argument's key flags, in {@link AclCheckBudget} steps. */
   private static final long STEPS_PER_ARGUMENT = 4;
 
   private record KeyPattern(Glob glob, boolean read, boolean write) {
@@ -138,7 +138,7 @@ public final class Selector {
   }
 
   /** The object of a key or channel denial is empty: the caller copies only the one it reports. */
-  @Nullable Denial denial(String user, Command command, byte[][] argv, CheckBudget budget) {
+  @Nullable Denial denial(String user, Command command, byte[][] argv, AclCheckBudget budget) {
     if (!command.has(CommandFlag.NO_AUTH) && !commands.allows(command, argv)) {
       return new Denial(user, Denial.Reason.COMMAND, command.fullName(), 0);
     }
@@ -166,7 +166,7 @@ public final class Selector {
     return null;
   }
 
-  private boolean allowsKey(byte[] key, Set<KeyFlag> use, CheckBudget budget) {
+  private boolean allowsKey(byte[] key, Set<KeyFlag> use, AclCheckBudget budget) {
     boolean reads = use.contains(KeyFlag.ACCESS);
     boolean writes =
         use.contains(KeyFlag.INSERT)
@@ -187,7 +187,7 @@ public final class Selector {
   }
 
   /** A pattern must be literally equal to one of the user's patterns. */
-  boolean allowsChannel(byte[] name, boolean isPattern, CheckBudget budget) {
+  boolean allowsChannel(byte[] name, boolean isPattern, AclCheckBudget budget) {
     if (allChannels) {
       return true;
     }

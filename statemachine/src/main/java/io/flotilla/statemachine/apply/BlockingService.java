@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.blocking.Waiters;
@@ -39,11 +39,12 @@ import java.util.List;
  */
 final class BlockingService {
   private final CommandExecutor executor;
-  private final Effects effects;
+  private final BlockedClientEffects effects;
   private final long seed;
   private ShardState state;
 
-  BlockingService(CommandExecutor executor, Effects effects, long seed, ShardState state) {
+  BlockingService(
+      CommandExecutor executor, BlockedClientEffects effects, long seed, ShardState state) {
     this.executor = executor;
     this.effects = effects;
     this.seed = seed;

@@ -69,7 +69,7 @@ final class CommandExecutor {
   private boolean repliesNeeded = true;
   private Permissions caller = Permissions.ALL;
   private WriteCallListener writeCallListener = WriteCallListener.NONE;
-  private MachineObserver observer = MachineObserver.NONE;
+  private StateMachineObserver observer = StateMachineObserver.NONE;
 
   /** Resource usage of a read outside the log. */
   static final class ReadCost {
@@ -126,11 +126,11 @@ final class CommandExecutor {
   }
 
   /** Sets the observer. */
-  void observer(MachineObserver newObserver) {
+  void observer(StateMachineObserver newObserver) {
     observer = newObserver;
   }
 
-  MachineObserver observer() {
+  StateMachineObserver observer() {
     return observer;
   }
 
@@ -491,7 +491,7 @@ final class CommandExecutor {
     return lastRead;
   }
 
-  /** Executes a read; see {@link ShardMachine#read}. */
+  /** Executes a read; see {@link ShardStateMachine#read}. */
   @Nullable Reply read(
       Command command, byte[][] argv, long nowMillis, long randomSeed, long limitBytes) {
     lastRead.replyBytes = 0;

@@ -10,7 +10,7 @@ import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
-import io.flotilla.statemachine.scripting.values.Overrun;
+import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -102,7 +102,7 @@ final class LegacyScriptCosts implements ScriptBudget {
   }
 
   @Override
-  public String error(Overrun overrun) {
+  public String error(BudgetExceeded overrun) {
     return "ERR " + overrun.message();
   }
 
@@ -134,7 +134,7 @@ final class LegacyScriptCosts implements ScriptBudget {
   private void store(long bytes) {
     storedBytes += bytes;
     if (storedBytes > MAX_STORED_BYTES) {
-      throw new Overrun("script stored more than " + MAX_STORED_BYTES + " bytes");
+      throw new BudgetExceeded("script stored more than " + MAX_STORED_BYTES + " bytes");
     }
   }
 

@@ -5,8 +5,8 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import io.flotilla.statemachine.scripting.values.LuaString;
-import io.flotilla.statemachine.scripting.values.Overrun;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -83,7 +83,7 @@ final class MeteredScript implements ScriptBudget {
     }
     if (reply instanceof Reply.Error error && isLimitError(meter, error)) {
       commandRejected = true;
-      throw new Overrun(error.text());
+      throw new BudgetExceeded(error.text());
     }
     return reply;
   }
@@ -122,7 +122,7 @@ final class MeteredScript implements ScriptBudget {
   }
 
   @Override
-  public String error(Overrun overrun) {
+  public String error(BudgetExceeded overrun) {
     if (commandRejected) {
       return overrun.message();
     }

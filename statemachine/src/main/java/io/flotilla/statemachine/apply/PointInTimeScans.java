@@ -15,14 +15,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the shard loop.
  */
 final class PointInTimeScans {
-  private final Consumer<CheckResult> checks;
+  private final Consumer<ConsistencyCheckResult> checks;
   private @Nullable RunningCheck check;
   private @Nullable ShardSnapshot snapshot;
 
   private record RunningCheck(long checkId, long index, Digest digest, KeyspaceWalk walk) {}
 
   /** Creates an idle instance that reports check results to this consumer. */
-  PointInTimeScans(Consumer<CheckResult> checks) {
+  PointInTimeScans(Consumer<ConsistencyCheckResult> checks) {
     this.checks = checks;
   }
 
@@ -33,7 +33,7 @@ final class PointInTimeScans {
       if (!running.walk.step(byteBudget)) {
         check = null;
         checks.accept(
-            new CheckResult(
+            new ConsistencyCheckResult(
                 running.checkId, running.index, running.digest.hex(), running.digest.keys()));
       }
     } else if (snapshot != null && !snapshot.step(byteBudget)) {

@@ -7,7 +7,7 @@ import io.flotilla.statemachine.keyspace.Keyspace;
  * Collects the keys that upcoming commands will access, so that they can be prefetched together.
  */
 final class PrefetchHints {
-  private final byte[][] keys = new byte[ShardMachine.PREFETCH_WINDOW][];
+  private final byte[][] keys = new byte[ShardStateMachine.PREFETCH_WINDOW][];
   private int count;
 
   /** Records the command's key if it has exactly one. */

@@ -3,7 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.values.Budget;
-import io.flotilla.statemachine.scripting.values.Overrun;
+import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +18,7 @@ sealed interface ScriptBudget permits MeteredScript, LegacyScriptCosts {
   /**
    * Runs a command and charges it.
    *
-   * @throws Overrun if the script must be aborted
+   * @throws BudgetExceeded if the script must be aborted
    */
   Reply runAndCharge(Command command, byte[][] argv, Supplier<Reply> run);
 
@@ -26,12 +26,12 @@ sealed interface ScriptBudget permits MeteredScript, LegacyScriptCosts {
    * Charges a published message, which stays in memory until its item has ended.
    *
    * @return the error if it may not be published, otherwise null
-   * @throws Overrun if the script must be aborted
+   * @throws BudgetExceeded if the script must be aborted
    */
   @Nullable Reply chargeMessage(long bytes);
 
   /** Returns the client's error for an overrun, including the error code. */
-  String error(Overrun overrun);
+  String error(BudgetExceeded overrun);
 
   /** Called when the script ends, normally or not. */
   default void close() {}

@@ -19,8 +19,8 @@ import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import io.flotilla.statemachine.scripting.values.LuaError;
-import io.flotilla.statemachine.scripting.values.Overrun;
 import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -182,7 +182,7 @@ final class ScriptService implements ScriptRunner {
           new ScriptCalls(executor, context, scriptBudget, mayWrite, mayAdd));
     } catch (LuaError error) {
       return failure(name, error);
-    } catch (Overrun overrun) {
+    } catch (BudgetExceeded overrun) {
       return new Reply.Error(scriptBudget.error(overrun) + " script: " + name);
     } finally {
       scriptBudget.close();

@@ -9,8 +9,8 @@ import java.util.Queue;
 
 /**
  * A point-in-time snapshot at one log index, written incrementally while the shard keeps applying
- * entries. {@link ShardMachine#step} advances it, and so do writes when necessary. Chunks go to the
- * consumer in order.
+ * entries. {@link ShardStateMachine#step} advances it, and so do writes when necessary. Chunks go
+ * to the consumer in order.
  */
 public final class ShardSnapshot {
   private final long term;

@@ -44,7 +44,8 @@ public final class SharedStreamReplies {
    * @param entries the replies for single entries
    * @param runs consecutive entries, by the id of the first
    */
-  public record Shared(SortedMap<StreamId, Reply> entries, SortedMap<StreamId, EntryRun> runs) {}
+  public record Shared(
+      SortedMap<StreamId, Reply> entries, SortedMap<StreamId, StreamEntryRun> runs) {}
 
   private final SortedMap<byte[], Shared> streams = new TreeMap<>(Arrays::compareUnsigned);
 
@@ -85,12 +86,12 @@ public final class SharedStreamReplies {
   }
 
   /** The run of a stream's entries that begins with this id. */
-  public EntryRun run(byte[] key, StreamId first) {
-    return of(key).runs.computeIfAbsent(first, id -> new EntryRun(++runCount));
+  public StreamEntryRun run(byte[] key, StreamId first) {
+    return of(key).runs.computeIfAbsent(first, id -> new StreamEntryRun(++runCount));
   }
 
   /** Records that the next part of the reader's reply is this many entries of this run. */
-  public void addPart(EntryRun run, int count) {
+  public void addPart(StreamEntryRun run, int count) {
     parts.add((long) run.number << 32 | count);
   }
 

@@ -5,8 +5,8 @@ import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
-import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * ListValue list = context.modify(key, DataType.LIST);      // null if missing; throws WRONGTYPE
  * if (list == null) list = new ListValue(context.limits());
  * list.pushRight(element);
- * context.changed(key, list, EventClass.LIST, "rpush");     // stores, versions, notifies; deletes if empty
+ * context.changed(key, list, NotificationClass.LIST, "rpush");     // stores, versions, notifies; deletes if empty
  * }</pre>
  */
 public final class WriteContext extends ReadContext {
@@ -113,7 +113,7 @@ public final class WriteContext extends ReadContext {
   }
 
   /** Stores a changed or new value and keeps the TTL. Deletes an empty collection. */
-  public void changed(byte[] key, Value value, EventClass eventClass, String event) {
+  public void changed(byte[] key, Value value, NotificationClass eventClass, String event) {
     keyspace.changed(key, value, eventClass, event);
   }
 
@@ -123,7 +123,7 @@ public final class WriteContext extends ReadContext {
   }
 
   /** Replaces any existing value and clears the TTL. */
-  public void put(byte[] key, Value value, EventClass eventClass, String event) {
+  public void put(byte[] key, Value value, NotificationClass eventClass, String event) {
     keyspace.put(key, value, eventClass, event);
   }
 
@@ -133,18 +133,18 @@ public final class WriteContext extends ReadContext {
    * {@link #notifyEvent}.
    */
   public void put(
-      byte[] key, Value value, long expiresAtMillis, EventClass eventClass, String event) {
+      byte[] key, Value value, long expiresAtMillis, NotificationClass eventClass, String event) {
     keyspace.put(key, value, expiresAtMillis, eventClass, event);
   }
 
   /** Emits a keyspace event without changing the key. */
-  public void notifyEvent(EventClass eventClass, String event, byte[] key) {
+  public void notifyEvent(NotificationClass eventClass, String event, byte[] key) {
     keyspace.notifyEvent(eventClass, event, key);
   }
 
   /** Removes a key with the event {@code del}; returns whether it existed. */
   public boolean remove(byte[] key) {
-    return keyspace.remove(key, EventClass.GENERIC, "del");
+    return keyspace.remove(key, NotificationClass.GENERIC, "del");
   }
 
   /**

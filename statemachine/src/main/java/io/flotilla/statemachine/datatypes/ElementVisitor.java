@@ -5,8 +5,8 @@ package io.flotilla.statemachine.datatypes;
  * value. Used to build digests and snapshots.
  *
  * <p>Bytes are passed without copying and must not be modified. They are valid only during the
- * call, except that bytes from a capture ({@link Chunks}) stay valid unless they are passed to
- * {@link #stringChunk}.
+ * call, except that bytes from a capture ({@link ElementChunks}) stay valid unless they are passed
+ * to {@link #stringChunk}.
  */
 public interface ElementVisitor {
   /** Receives an element of {@code length} bytes starting at {@code from}. */

@@ -96,7 +96,7 @@ final class FieldExpirations {
     return byExpiry.bytesUpTo(limit);
   }
 
-  Chunks capture() {
+  ElementChunks capture() {
     return byExpiry.capture();
   }
 

@@ -376,13 +376,15 @@ public final class HashValue implements Value {
   // ---------------------------------------------------------------- Value methods
 
   @Override
-  public Chunks capture() {
+  public ElementChunks capture() {
     Leaf small = small();
-    Chunks fields =
-        small != null ? Chunks.Leaves.of(small.copy(null), HashValue::emit) : large().capture();
+    ElementChunks fields =
+        small != null
+            ? ElementChunks.Leaves.of(small.copy(null), HashValue::emit)
+            : large().capture();
     return expiringFields == null || expiringFields.size() == 0
         ? fields
-        : new Chunks.Concatenated(fields, expiringFields.capture());
+        : new ElementChunks.Concatenated(fields, expiringFields.capture());
   }
 
   @Override

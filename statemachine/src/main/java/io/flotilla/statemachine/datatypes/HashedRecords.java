@@ -398,8 +398,8 @@ final class HashedRecords {
   }
 
   /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
-  Chunks capture() {
-    return new Chunks.Leaves(leaves.capture(), this::emit);
+  ElementChunks capture() {
+    return new ElementChunks.Leaves(leaves.capture(), this::emit);
   }
 
   /** Bytes of the leaves' arrays. */

@@ -147,9 +147,9 @@ final class IntSet {
   }
 
   /** Captures the integers by copying them; there are few unless the limit has been raised. */
-  Chunks capture() {
+  ElementChunks capture() {
     IntSet captured = copy();
-    return new Chunks() {
+    return new ElementChunks() {
       @Override
       public int count() {
         return (captured.size() + CHUNK_INTEGERS - 1) / CHUNK_INTEGERS;

@@ -200,7 +200,7 @@ final class LeafSequence {
   }
 
   /** Emits the elements of all leaves in order. */
-  void emit(Chunks.Leaves.Decoder decoder, ElementVisitor visitor) {
+  void emit(ElementChunks.Leaves.Decoder decoder, ElementVisitor visitor) {
     for (int position = first(); position != NONE; position = next(position)) {
       decoder.emit(leaf(position), visitor);
     }

@@ -574,10 +574,10 @@ public final class ListValue implements Value {
   // ---------------------------------------------------------------- Value methods
 
   @Override
-  public Chunks capture() {
+  public ElementChunks capture() {
     return small != null
-        ? Chunks.Leaves.of(small.copy(null), ListValue::emit)
-        : new Chunks.Leaves(large().capture(), ListValue::emit);
+        ? ElementChunks.Leaves.of(small.copy(null), ListValue::emit)
+        : new ElementChunks.Leaves(large().capture(), ListValue::emit);
   }
 
   @Override

@@ -268,8 +268,8 @@ final class ScoredRecords {
   }
 
   /** Captures the current records, one chunk per leaf. Later changes do not affect the capture. */
-  Chunks capture() {
-    return new Chunks.Leaves(leaves.capture(), ScoredRecords::emit);
+  ElementChunks capture() {
+    return new ElementChunks.Leaves(leaves.capture(), ScoredRecords::emit);
   }
 
   /** Checks the invariants; for tests. */

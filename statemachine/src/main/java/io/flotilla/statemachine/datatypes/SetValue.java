@@ -280,11 +280,13 @@ public final class SetValue implements Value {
   // ---------------------------------------------------------------- Value methods
 
   @Override
-  public Chunks capture() {
+  public ElementChunks capture() {
     if (integers != null) {
       return integers.capture();
     }
-    return small != null ? Chunks.Leaves.of(small.copy(null), SetValue::emit) : large().capture();
+    return small != null
+        ? ElementChunks.Leaves.of(small.copy(null), SetValue::emit)
+        : large().capture();
   }
 
   @Override

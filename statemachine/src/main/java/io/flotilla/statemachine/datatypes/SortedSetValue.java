@@ -421,9 +421,9 @@ public final class SortedSetValue implements Value {
   // ---------------------------------------------------------------- Value methods
 
   @Override
-  public Chunks capture() {
+  public ElementChunks capture() {
     return small != null
-        ? Chunks.Leaves.of(small.copy(null), SortedSetValue::emit)
+        ? ElementChunks.Leaves.of(small.copy(null), SortedSetValue::emit)
         : order().capture();
   }
 

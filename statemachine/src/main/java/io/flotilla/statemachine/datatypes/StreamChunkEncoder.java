@@ -25,7 +25,7 @@ import java.util.function.Function;
  * records are written individually, with consumer ranks instead of numbers. Each consumer's pending
  * list is rebuilt from them.
  */
-final class StreamChunkEncoder implements Chunks {
+final class StreamChunkEncoder implements ElementChunks {
   private static final int RECORD_BYTES = IdRecords.ID_BYTES + StreamGroup.PAYLOAD_BYTES;
 
   /** Run of chunks of one kind. Built without reading them, as there may be tens of thousands. */

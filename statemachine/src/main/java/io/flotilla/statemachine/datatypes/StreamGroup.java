@@ -53,7 +53,7 @@ public final class StreamGroup {
 
   private final byte[] name;
   private final IdRecords pending;
-  private final GroupTotals totals;
+  private final ConsumerGroupTotals totals;
   private final TreeMap<byte[], StreamConsumer> consumers = new TreeMap<>(Arrays::compareUnsigned);
 
   /** Consumers by number; null for a deleted consumer. */
@@ -66,13 +66,17 @@ public final class StreamGroup {
   private long entriesRead;
   private long consumerNameBytes;
 
-  StreamGroup(byte[] name, StreamId lastId, long entriesRead, GroupTotals totals) {
+  StreamGroup(byte[] name, StreamId lastId, long entriesRead, ConsumerGroupTotals totals) {
     this(name, lastId, entriesRead, new IdRecords(PAYLOAD_BYTES), totals);
     addToTotals(1);
   }
 
   private StreamGroup(
-      byte[] name, StreamId lastId, long entriesRead, IdRecords pending, GroupTotals totals) {
+      byte[] name,
+      StreamId lastId,
+      long entriesRead,
+      IdRecords pending,
+      ConsumerGroupTotals totals) {
     this.name = name;
     this.lastId = lastId;
     this.entriesRead = entriesRead;
@@ -254,7 +258,7 @@ public final class StreamGroup {
     return (int) INT.get(array, payloadAt + 16);
   }
 
-  StreamGroup copy(GroupTotals copyTotals) {
+  StreamGroup copy(ConsumerGroupTotals copyTotals) {
     StreamGroup copy = new StreamGroup(name, lastId, entriesRead, pending.copy(), copyTotals);
     for (StreamConsumer consumer : byNumber) {
       StreamConsumer copied = consumer == null ? null : consumer.copy();

@@ -39,7 +39,7 @@ public final class StreamValue implements Value {
 
   final LeafSequence blocks;
   final TreeMap<byte[], StreamGroup> groups = new TreeMap<>(Arrays::compareUnsigned);
-  private final GroupTotals groupTotals = new GroupTotals();
+  private final ConsumerGroupTotals groupTotals = new ConsumerGroupTotals();
   private StreamId lastId = StreamId.MIN;
   private StreamId maxDeletedId = StreamId.MIN;
   private long entriesAdded;
@@ -466,7 +466,7 @@ public final class StreamValue implements Value {
   // ---------------------------------------------------------------- Value methods
 
   @Override
-  public Chunks capture() {
+  public ElementChunks capture() {
     return new StreamChunkEncoder(this, LeafSequence::capture);
   }
 

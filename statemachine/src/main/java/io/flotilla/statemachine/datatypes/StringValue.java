@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * and embstr are bare, and raw is either long or modified.
  *
  * <p>The capture of a bare string is the array itself. A string modified in place is captured by a
- * {@link StringCapture}, which is notified before bytes are overwritten.
+ * {@link StringSnapshot}, which is notified before bytes are overwritten.
  *
  * <p>Invariant: bytes from {@link #length} to the end of {@link #array} are zero, so that growing
  * by SETRANGE or SETBIT exposes zeros.
@@ -49,7 +49,7 @@ public final class StringValue implements Value {
   private boolean shared;
 
   /** Open captures that must be notified of overwrites, newest first. */
-  private @Nullable StringCapture captures;
+  private @Nullable StringSnapshot captures;
 
   private StringValue(byte[] array, int length, boolean changedInPlace) {
     this.array = array;
@@ -133,7 +133,7 @@ public final class StringValue implements Value {
   private void beforeOverwriting(int from, int to) {
     if (captures != null) {
       captures = captures.pruneFinished();
-      for (StringCapture capture = captures; capture != null; capture = capture.next()) {
+      for (StringSnapshot capture = captures; capture != null; capture = capture.next()) {
         capture.beforeOverwriting(from, to);
       }
     }
@@ -173,11 +173,11 @@ public final class StringValue implements Value {
   }
 
   @Override
-  public Chunks capture() {
+  public ElementChunks capture() {
     if (captures != null) {
       captures = captures.pruneFinished();
     }
-    StringCapture capture = new StringCapture(array, length, changedInPlace ? captures : null);
+    StringSnapshot capture = new StringSnapshot(array, length, changedInPlace ? captures : null);
     if (changedInPlace) {
       captures = capture;
     }

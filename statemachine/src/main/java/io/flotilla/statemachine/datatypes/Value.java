@@ -40,5 +40,5 @@ public sealed interface Value
   void emit(ElementVisitor visitor);
 
   /** Captures the current elements in chunks. Later changes do not affect the capture. */
-  Chunks capture();
+  ElementChunks capture();
 }

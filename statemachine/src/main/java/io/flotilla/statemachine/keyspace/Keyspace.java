@@ -140,7 +140,7 @@ public final class Keyspace {
   }
 
   /** Emits a keyspace event. */
-  public void notifyEvent(EventClass eventClass, String event, byte[] key) {
+  public void notifyEvent(NotificationClass eventClass, String event, byte[] key) {
     stats.countEvent(eventClass);
     events.onEvent(eventClass, event, key);
   }
@@ -359,12 +359,12 @@ public final class Keyspace {
    * Stores a value modified after {@link #modify}, or a new value, and keeps the TTL. A collection
    * that has become empty is deleted, with an additional {@code del} event.
    */
-  public void changed(byte[] key, Value value, EventClass eventClass, String event) {
+  public void changed(byte[] key, Value value, NotificationClass eventClass, String event) {
     KeyEntry entry = live(key);
     if (value.isEmpty()) {
       notifyEvent(eventClass, event, key);
       if (entry != null) {
-        delete(key, entry, EventClass.GENERIC, "del");
+        delete(key, entry, NotificationClass.GENERIC, "del");
       }
       return;
     }
@@ -411,7 +411,7 @@ public final class Keyspace {
   }
 
   /** Replaces any existing value of a key and clears its TTL. */
-  public void put(byte[] key, Value value, EventClass eventClass, String event) {
+  public void put(byte[] key, Value value, NotificationClass eventClass, String event) {
     put(key, value, Expirable.NEVER, eventClass, event);
   }
 
@@ -421,7 +421,7 @@ public final class Keyspace {
    * replaced.
    */
   public void put(
-      byte[] key, Value value, long expiresAtMillis, EventClass eventClass, String event) {
+      byte[] key, Value value, long expiresAtMillis, NotificationClass eventClass, String event) {
     KeyEntry entry = live(key);
     if (entry == null) {
       insert(key, value);
@@ -439,7 +439,7 @@ public final class Keyspace {
   }
 
   /** Removes a key and returns whether it existed. */
-  public boolean remove(byte[] key, EventClass eventClass, String event) {
+  public boolean remove(byte[] key, NotificationClass eventClass, String event) {
     KeyEntry entry = live(key);
     if (entry == null) {
       return false;
@@ -475,7 +475,7 @@ public final class Keyspace {
     beforeWrite(key);
     accessStats.maybeRecordAccess(entry, key);
     schedule(key, entry, expiresAtMillis).version = version;
-    notifyEvent(EventClass.GENERIC, event, key);
+    notifyEvent(NotificationClass.GENERIC, event, key);
     return true;
   }
 
@@ -519,7 +519,7 @@ public final class Keyspace {
       return false;
     }
     if (isKeyDue(entry)) {
-      delete(key, entry, EventClass.EXPIRED, "expired");
+      delete(key, entry, NotificationClass.EXPIRED, "expired");
     } else {
       removeDueFields(key, entry, MAX_SWEPT_FIELDS);
     }
@@ -640,7 +640,7 @@ public final class Keyspace {
         && !hidden.has(slotOf(key))
         && settings.evicts()
         && (settings.policy().evictsAnyKey() || entry.keyExpiresAtMillis() != Expirable.NEVER)) {
-      delete(key, entry, EventClass.EVICTED, "evicted");
+      delete(key, entry, NotificationClass.EVICTED, "evicted");
     }
   }
 
@@ -796,7 +796,7 @@ public final class Keyspace {
       return isLive(entry) ? entry : null;
     }
     if (isKeyDue(entry)) {
-      delete(key, entry, EventClass.EXPIRED, "expired");
+      delete(key, entry, NotificationClass.EXPIRED, "expired");
       return null;
     }
     removeDueFields(key, entry, Long.MAX_VALUE);
@@ -830,9 +830,9 @@ public final class Keyspace {
     beforeWrite(key);
     HashValue hash = (HashValue) entry.value();
     hash.removeExpired(now, limit);
-    notifyEvent(EventClass.HASH, "hexpired", key);
+    notifyEvent(NotificationClass.HASH, "hexpired", key);
     if (hash.isEmpty()) {
-      delete(key, entry, EventClass.GENERIC, "del");
+      delete(key, entry, NotificationClass.GENERIC, "del");
     } else {
       updateSize(key, entry);
       schedule(key, entry, entry.keyExpiresAtMillis()).version = version;
@@ -864,11 +864,11 @@ public final class Keyspace {
     if (table.maybeSplit(range)) {
       onlyRanges[locatedSlot] = null;
     }
-    notifyEvent(EventClass.NEW, "new", key);
+    notifyEvent(NotificationClass.NEW, "new", key);
     touched(key);
   }
 
-  private void delete(byte[] key, KeyEntry entry, EventClass eventClass, String event) {
+  private void delete(byte[] key, KeyEntry entry, NotificationClass eventClass, String event) {
     beforeWrite(key);
     unlink(key, entry);
     notifyEvent(eventClass, event, key);

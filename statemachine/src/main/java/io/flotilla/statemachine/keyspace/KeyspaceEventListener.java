@@ -7,7 +7,7 @@ public interface KeyspaceEventListener {
   KeyspaceEventListener NO_OP = (eventClass, event, key) -> {};
 
   /** Called for each event on a key. */
-  void onEvent(EventClass eventClass, String event, byte[] key);
+  void onEvent(NotificationClass eventClass, String event, byte[] key);
 
   /** Called when a lookup does not find a key. */
   default void missed(byte[] key) {}

@@ -87,7 +87,7 @@ public final class KeyspaceStats {
     }
   }
 
-  void countEvent(EventClass eventClass) {
+  void countEvent(NotificationClass eventClass) {
     switch (eventClass) {
       case EXPIRED -> expired++;
       case EVICTED -> evicted++;

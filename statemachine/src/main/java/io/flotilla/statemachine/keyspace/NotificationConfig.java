@@ -32,7 +32,7 @@ public record NotificationConfig(String letters) {
   }
 
   /** Whether events of this class are published. */
-  public boolean has(EventClass eventClass) {
+  public boolean has(NotificationClass eventClass) {
     return letters.indexOf(eventClass.letter()) >= 0;
   }
 

@@ -15,14 +15,14 @@ import java.util.TreeSet;
 
 /** The function libraries in the metadata: names and sources. The sources are opaque here. */
 final class LibraryRegistry {
-  private final ApplyResults results;
+  private final ApplyResultFactory results;
   private final NavigableMap<String, Library> byName = new TreeMap<>();
   private final SequencedMap<String, Library> deleted = new LinkedHashMap<>();
 
   /** The index of the entry that last replaced the libraries. */
   private long version;
 
-  LibraryRegistry(ApplyResults results) {
+  LibraryRegistry(ApplyResultFactory results) {
     this.results = results;
   }
 
@@ -45,7 +45,8 @@ final class LibraryRegistry {
           "the library has changed since version " + request.getIfLibraryVersion());
     }
     if (current == null && byName.size() >= MetadataLimits.MAX_OBJECTS) {
-      return results.conflict("too many libraries: the limit is " + MetadataLimits.MAX_OBJECTS + "; delete one first");
+      return results.conflict(
+          "too many libraries: the limit is " + MetadataLimits.MAX_OBJECTS + "; delete one first");
     }
     if (request.hasCode()) {
       byName.put(

@@ -144,21 +144,30 @@ final class MetadataRules {
   static @Nullable String validateSetting(PutSetting request) {
     return isInvalidName(request.getName())
             || bytes(request.getValue()) > MetadataLimits.MAX_VALUE_BYTES
-        ? "a setting's name must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes, and its value at most " + MetadataLimits.MAX_VALUE_BYTES
+        ? "a setting's name must have 1 to "
+            + MetadataLimits.MAX_NAME_BYTES
+            + " bytes, and its value at most "
+            + MetadataLimits.MAX_VALUE_BYTES
         : null;
   }
 
   static @Nullable String validateUser(PutUser request) {
     return isInvalidName(request.getName())
             || request.getRules().size() > MetadataLimits.MAX_VALUE_BYTES
-        ? "a username must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes, and the user's rules at most " + MetadataLimits.MAX_VALUE_BYTES
+        ? "a username must have 1 to "
+            + MetadataLimits.MAX_NAME_BYTES
+            + " bytes, and the user's rules at most "
+            + MetadataLimits.MAX_VALUE_BYTES
         : null;
   }
 
   static @Nullable String validateLibrary(PutLibrary request) {
     return isInvalidName(request.getName())
             || request.getCode().size() > MetadataLimits.MAX_LIBRARY_BYTES
-        ? "a library's name must have 1 to " + MetadataLimits.MAX_NAME_BYTES + " bytes, and its code at most " + MetadataLimits.MAX_LIBRARY_BYTES
+        ? "a library's name must have 1 to "
+            + MetadataLimits.MAX_NAME_BYTES
+            + " bytes, and its code at most "
+            + MetadataLimits.MAX_LIBRARY_BYTES
         : null;
   }
 

@@ -68,7 +68,9 @@ public final class MetadataSnapshot {
       throw new Corrupt(
           "metadata snapshot has format "
               + format
-              + ", but this version only reads up to " + FORMAT + ": upgrade this node");
+              + ", but this version only reads up to "
+              + FORMAT
+              + ": upgrade this node");
     }
     int length = in.getInt();
     if (length != bytes.length - HEADER_BYTES - TRAILER_BYTES) {
@@ -82,11 +84,13 @@ public final class MetadataSnapshot {
     }
     try {
       MetadataState state = MetadataState.parseFrom(ByteBuffer.wrap(bytes, HEADER_BYTES, length));
-      if (state.getFeatureLevel() > MetadataMachine.FEATURE_LEVEL) {
+      if (state.getFeatureLevel() > MetadataStateMachine.FEATURE_LEVEL) {
         throw new Corrupt(
             "the metadata snapshot has feature level "
                 + state.getFeatureLevel()
-                + ", but this version only supports up to " + MetadataMachine.FEATURE_LEVEL + ": upgrade this node");
+                + ", but this version only supports up to "
+                + MetadataStateMachine.FEATURE_LEVEL
+                + ": upgrade this node");
       }
       MetadataInvariants.check(state);
       return state;

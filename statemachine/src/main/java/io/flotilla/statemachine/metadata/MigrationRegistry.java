@@ -18,13 +18,13 @@ import java.util.TreeMap;
  * (docs/architecture.md#slot-migration).
  */
 final class MigrationRegistry {
-  private final ApplyResults results;
+  private final ApplyResultFactory results;
   private final ShardRegistry shards;
   private final Operations operations;
   private final NavigableMap<String, Migration> migrations = new TreeMap<>();
   private final LinkedHashSet<String> endedMigrations = new LinkedHashSet<>();
 
-  MigrationRegistry(ApplyResults results, ShardRegistry shards, Operations operations) {
+  MigrationRegistry(ApplyResultFactory results, ShardRegistry shards, Operations operations) {
     this.results = results;
     this.shards = shards;
     this.operations = operations;
@@ -90,7 +90,10 @@ final class MigrationRegistry {
       return results.conflict(blocker);
     }
     if (migrations.size() >= MetadataLimits.MAX_MIGRATIONS) {
-      return results.conflict("too many migrations in progress: the limit is " + MetadataLimits.MAX_MIGRATIONS + "; retry later");
+      return results.conflict(
+          "too many migrations in progress: the limit is "
+              + MetadataLimits.MAX_MIGRATIONS
+              + "; retry later");
     }
     migrations.put(
         request.getId(),

@@ -25,12 +25,12 @@ import org.jspecify.annotations.Nullable;
  * them in the replicated state.
  */
 final class NodeRegistry {
-  private final ApplyResults results;
+  private final ApplyResultFactory results;
   private final Operations operations;
   private final NavigableMap<String, Node> nodes = new TreeMap<>();
   private final SortedSet<String> retiredNodes = new TreeSet<>();
 
-  NodeRegistry(ApplyResults results, Operations operations) {
+  NodeRegistry(ApplyResultFactory results, Operations operations) {
     this.results = results;
     this.operations = operations;
   }
@@ -118,7 +118,9 @@ final class NodeRegistry {
       return results.conflict(
           "the node only supports feature level "
               + node.getFeatureLevel()
-              + ", but the cluster is at " + featureLevel + ": upgrade the node");
+              + ", but the cluster is at "
+              + featureLevel
+              + ": upgrade the node");
     }
     nodes.put(node.getId(), next);
     return results.applied(index);
@@ -134,7 +136,8 @@ final class NodeRegistry {
     }
     long voters = nodes.values().stream().filter(Node::getMetadataVoter).count();
     if (request.getVoter() && voters >= MetadataLimits.MAX_METADATA_VOTERS) {
-      return results.conflict("the metadata group already has the maximum of " + voters + " voters");
+      return results.conflict(
+          "the metadata group already has the maximum of " + voters + " voters");
     }
     if (!request.getVoter() && voters == 1) {
       return results.conflict("the metadata group cannot lose its last voter");
@@ -152,12 +155,16 @@ final class NodeRegistry {
       return results.conflict("node " + request.getNode() + " not found");
     }
     if (existing.getMetadataVoter()) {
-      return results.conflict("node " + existing.getName() + " cannot be removed: it is a voter in the metadata group");
+      return results.conflict(
+          "node " + existing.getName() + " cannot be removed: it is a voter in the metadata group");
     }
     for (Shard shard : shards) {
       if (shard.getReplicasList().contains(existing.getId())) {
         return results.conflict(
-            "node " + existing.getName() + " cannot be removed: it is a replica of shard " + shard.getNumber());
+            "node "
+                + existing.getName()
+                + " cannot be removed: it is a replica of shard "
+                + shard.getNumber());
       }
     }
     nodes.remove(existing.getId());

@@ -66,7 +66,9 @@ final class Operations {
     }
     return running.size() < MetadataLimits.MAX_OPERATIONS
         ? null
-        : "too many operations in progress: the limit is " + MetadataLimits.MAX_OPERATIONS + "; retry later";
+        : "too many operations in progress: the limit is "
+            + MetadataLimits.MAX_OPERATIONS
+            + "; retry later";
   }
 
   private static List<Step> stepsOf(Operation operation) {

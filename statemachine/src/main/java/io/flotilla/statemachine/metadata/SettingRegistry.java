@@ -11,11 +11,11 @@ import java.util.TreeMap;
 
 /** The cluster settings in the metadata, as names and values. */
 final class SettingRegistry {
-  private final ApplyResults results;
+  private final ApplyResultFactory results;
   private final NavigableMap<String, String> settings = new TreeMap<>();
   private long version;
 
-  SettingRegistry(ApplyResults results) {
+  SettingRegistry(ApplyResultFactory results) {
     this.results = results;
   }
 
@@ -45,7 +45,8 @@ final class SettingRegistry {
               + request.getIfSettingsVersion());
     }
     if (added > 0 && settings.size() + added > MetadataLimits.MAX_OBJECTS) {
-      return results.conflict("too many settings: the limit is " + MetadataLimits.MAX_OBJECTS + "; reset one first");
+      return results.conflict(
+          "too many settings: the limit is " + MetadataLimits.MAX_OBJECTS + "; reset one first");
     }
     for (PutSetting change : changes) {
       if (change.hasValue()) {

@@ -27,14 +27,14 @@ import org.jspecify.annotations.Nullable;
  * in the replicated state.
  */
 final class ShardRegistry {
-  private final ApplyResults results;
+  private final ApplyResultFactory results;
   private final NodeRegistry nodes;
   private final NavigableMap<Integer, Shard> shards = new TreeMap<>();
   private final List<Shard> removedShards = new ArrayList<>();
   private final SlotOwners slots = new SlotOwners();
   private long epoch;
 
-  ShardRegistry(ApplyResults results, NodeRegistry nodes) {
+  ShardRegistry(ApplyResultFactory results, NodeRegistry nodes) {
     this.results = results;
     this.nodes = nodes;
   }

@@ -29,11 +29,11 @@ import org.jspecify.annotations.Nullable;
  * enter} is stored in the replicated state, so its text must not change.
  */
 final class TopologyChanges {
-  private final MetadataMachine machine;
+  private final MetadataStateMachine machine;
   private final ShardRegistry shards;
   private final Operations operations;
 
-  TopologyChanges(MetadataMachine machine, ShardRegistry shards, Operations operations) {
+  TopologyChanges(MetadataStateMachine machine, ShardRegistry shards, Operations operations) {
     this.machine = machine;
     this.shards = shards;
     this.operations = operations;

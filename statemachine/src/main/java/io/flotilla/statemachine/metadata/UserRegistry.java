@@ -9,10 +9,10 @@ import java.util.TreeMap;
 
 /** The ACL users in the metadata: names and rules. The rules are opaque here. */
 final class UserRegistry {
-  private final ApplyResults results;
+  private final ApplyResultFactory results;
   private final NavigableMap<String, User> users = new TreeMap<>();
 
-  UserRegistry(ApplyResults results) {
+  UserRegistry(ApplyResultFactory results) {
     this.results = results;
   }
 
@@ -34,7 +34,8 @@ final class UserRegistry {
       return results.conflict("the user has changed since version " + request.getIfUserVersion());
     }
     if (current == null && users.size() >= MetadataLimits.MAX_OBJECTS) {
-      return results.conflict("too many users: the limit is " + MetadataLimits.MAX_OBJECTS + "; delete one first");
+      return results.conflict(
+          "too many users: the limit is " + MetadataLimits.MAX_OBJECTS + "; delete one first");
     }
     if (request.hasRules()) {
       users.put(

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.snapshot;
 
 import io.flotilla.statemachine.bytes.ByteSink;
-import io.flotilla.statemachine.datatypes.Chunks;
+import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.Value;
 import java.util.ArrayDeque;
@@ -19,7 +19,7 @@ final class ChunkedKeyEncoder {
   static final int FRAGMENT_BYTES = 64 * 1024;
 
   private final byte[] header;
-  private final Chunks chunks;
+  private final ElementChunks chunks;
   private final ArrayDeque<Slice> pending = new ArrayDeque<>();
   private boolean started;
   private int chunk;

@@ -1,7 +1,7 @@
 package io.flotilla.statemachine.snapshot;
 
 import io.flotilla.statemachine.bytes.ByteSink;
-import io.flotilla.statemachine.datatypes.Chunks;
+import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -101,7 +101,7 @@ public final class MoveRecordBuffer implements KeyspaceWalk.Visitor {
     private final byte[] key;
     private final long expiresAtMillis;
     private final int tag;
-    private final Chunks chunks;
+    private final ElementChunks chunks;
     private int chunk;
 
     ByElements(byte[] key, Value value, long expiresAtMillis) {

@@ -2,9 +2,9 @@ package io.flotilla.statemachine.amplification;
 
 import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
-import io.flotilla.statemachine.apply.Effects;
-import io.flotilla.statemachine.apply.MachineObserver;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BlockedClientEffects;
+import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.StateMachineObserver;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
@@ -35,7 +35,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /** A shard's state machine that reports the {@link Usage} of each entry and each read. */
-final class MeasuredReplica implements MachineObserver {
+final class MeasuredReplica implements StateMachineObserver {
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final long NOW_MILLIS = 1_700_000_000_000L;
   private static final NodeId NODE = new NodeId("ab".repeat(20));
@@ -48,7 +48,8 @@ final class MeasuredReplica implements MachineObserver {
 
   private static final CommandTable TABLE = tableWithTestMeter();
 
-  private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> digest = check.digest());
+  private final ShardStateMachine machine =
+      new ShardStateMachine(TABLE, 1, check -> digest = check.digest());
   private final List<Reply> served = new ArrayList<>();
   private Meter meter = new Meter();
   private String digest = "";
@@ -59,9 +60,9 @@ final class MeasuredReplica implements MachineObserver {
     machine
         .effects()
         .setListener(effect -> {
-          if (effect instanceof Effects.Effect.Served client) {
+          if (effect instanceof BlockedClientEffects.Effect.Served client) {
             served.add(client.reply());
-          } else if (effect instanceof Effects.Effect.Deferred) {
+          } else if (effect instanceof BlockedClientEffects.Effect.Deferred) {
             served.add(Reply.DEFERRED);
           }
         });
@@ -207,7 +208,7 @@ final class MeasuredReplica implements MachineObserver {
   }
 
   @Override
-  public void onEvent(EventClass eventClass, String event, byte[] key) {}
+  public void onEvent(NotificationClass eventClass, String event, byte[] key) {}
 
   private Reply[] apply(LogEntry entry) {
     return machine.apply(1, machine.appliedIndex() + 1, entry);

@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.apply;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -33,7 +33,7 @@ public final class BudgetedShard {
   private static final NodeId NODE = new NodeId("ab".repeat(20));
   private static final long NOW_MILLIS = 1_700_000_000_000L;
 
-  public final ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+  public final ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
   public final List<Effect> effects = new ArrayList<>();
   public final List<String> events = new ArrayList<>();
 

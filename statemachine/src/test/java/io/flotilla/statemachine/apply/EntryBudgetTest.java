@@ -3,7 +3,7 @@ package io.flotilla.statemachine.apply;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -32,7 +32,7 @@ final class EntryBudgetTest {
   private static final EntryBudget SMALL = new EntryBudget(1_000_000, 80_000, 80_000, 100_000);
   private static final String LARGE = "x".repeat(30_000);
 
-  private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+  private final ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
   private final List<Effect> effects = new ArrayList<>();
 
   private void initialize(int level) {

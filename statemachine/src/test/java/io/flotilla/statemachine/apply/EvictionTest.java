@@ -172,7 +172,7 @@ final class EvictionTest {
 
   @Test
   void evictingStreamUnblocksGroupReader() {
-    List<Effects.Effect> effects = new ArrayList<>();
+    List<BlockedClientEffects.Effect> effects = new ArrayList<>();
     shard.machine().effects().setListener(effects::add);
     policy("allkeys-lru");
     run("XGROUP CREATE s g $ MKSTREAM");

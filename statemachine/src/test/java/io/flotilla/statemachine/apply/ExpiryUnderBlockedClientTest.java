@@ -4,7 +4,7 @@ import static io.flotilla.statemachine.apply.Lines.argv;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.command.CommandTable;
@@ -153,7 +153,7 @@ final class ExpiryUnderBlockedClientTest {
   }
 
   private static final class Replica {
-    final ShardMachine machine = new ShardMachine(TABLE, 7, check -> {});
+    final ShardStateMachine machine = new ShardStateMachine(TABLE, 7, check -> {});
     final List<Effect> effects = new ArrayList<>();
 
     Replica() {

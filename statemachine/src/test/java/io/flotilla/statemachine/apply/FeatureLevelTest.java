@@ -44,7 +44,7 @@ final class FeatureLevelTest {
                               .summary("Reads from level 2 on.")
                               .level(2))))));
 
-  private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+  private final ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
   private long index;
 
   FeatureLevelTest() {

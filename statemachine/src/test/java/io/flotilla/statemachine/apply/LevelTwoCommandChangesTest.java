@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
  * where an older version applies the same log.
  */
 final class LevelTwoCommandChangesTest {
-  private final ShardMachine machine =
-      new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+  private final ShardStateMachine machine =
+      new ShardStateMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
   private long index;
 
   LevelTwoCommandChangesTest() {

@@ -24,7 +24,7 @@ class LookupCountsTest {
   private static final NodeId NODE = new NodeId("ab".repeat(20));
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
-  private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+  private final ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
   private long index;
 
   @BeforeEach

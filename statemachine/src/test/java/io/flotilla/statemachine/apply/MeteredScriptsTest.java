@@ -42,7 +42,7 @@ final class MeteredScriptsTest {
   private static final String OUT_OF_MEMORY = "may take 8388608 bytes";
 
   private final EntryBudget budget = new EntryBudget(1024 * MIB, 16 * MIB, 8 * MIB, STEPS / 2);
-  private ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+  private ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
 
   MeteredScriptsTest() {
     apply(new LogEntry.Genesis(1, new SipHash(1, 2)));
@@ -253,7 +253,7 @@ final class MeteredScriptsTest {
     byte[] snapshot = snapshot();
     List<Boolean> cached = runnableWithoutCompiling(count);
 
-    machine = new ShardMachine(TABLE, 1, check -> {});
+    machine = new ShardStateMachine(TABLE, 1, check -> {});
     machine.restore(new ByteArrayInputStream(snapshot));
 
     assertThat(cached).startsWith(true, false).endsWith(true);

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 final class RestoreMemoryTest {
   private static final int KEYS = 1000;
 
-  private final ShardMachine machine =
-      new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+  private final ShardStateMachine machine =
+      new ShardStateMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
   private long index;
 
   @Test
@@ -75,7 +75,7 @@ final class RestoreMemoryTest {
       Reference.reachabilityFence(export);
     }
 
-    assertThat(atFirstRead.get()).isBetween(0L, (long) ShardMachine.PREFETCH_WINDOW);
+    assertThat(atFirstRead.get()).isBetween(0L, (long) ShardStateMachine.PREFETCH_WINDOW);
     assertThat(machine.keys()).isEqualTo(KEYS);
   }
 

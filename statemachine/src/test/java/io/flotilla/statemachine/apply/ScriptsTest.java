@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.acl.Permissions;
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Sha1;
@@ -41,7 +41,7 @@ final class ScriptsTest {
 
   private final List<String> servedReplies = new ArrayList<>();
   private final List<String> writeCalls = new ArrayList<>();
-  private ShardMachine machine = machine();
+  private ShardStateMachine machine = machine();
   private long index;
 
   ScriptsTest() {
@@ -50,8 +50,8 @@ final class ScriptsTest {
     apply(new LogEntry.Raise(1, 2));
   }
 
-  private ShardMachine machine() {
-    ShardMachine fresh = new ShardMachine(TABLE, 1, check -> {});
+  private ShardStateMachine machine() {
+    ShardStateMachine fresh = new ShardStateMachine(TABLE, 1, check -> {});
     fresh
         .effects()
         .setListener(effect -> {

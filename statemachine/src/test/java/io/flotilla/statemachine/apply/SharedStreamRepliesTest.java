@@ -2,7 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;

@@ -3,7 +3,7 @@ package io.flotilla.statemachine.apply;
 import static io.flotilla.statemachine.apply.Lines.argv;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.Effects.Effect;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
  */
 final class WaitersTest {
   private final List<String> effects = new ArrayList<>();
-  private ShardMachine machine = machine();
+  private ShardStateMachine machine = machine();
   private long term = 1;
   private long index;
 
@@ -40,8 +40,9 @@ final class WaitersTest {
     index = 9;
   }
 
-  private ShardMachine machine() {
-    ShardMachine fresh = new ShardMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
+  private ShardStateMachine machine() {
+    ShardStateMachine fresh =
+        new ShardStateMachine(new CommandTable(CommandGroups.ALL), 1, check -> {});
     fresh
         .effects()
         .setListener(effect ->

@@ -28,7 +28,7 @@ class WatchWithinEntryTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final Command WATCH = requireNonNull(TABLE.find(Ascii.bytes("watch")));
 
-  private final ShardMachine machine = new ShardMachine(TABLE, 1, check -> {});
+  private final ShardStateMachine machine = new ShardStateMachine(TABLE, 1, check -> {});
   private long index;
 
   @BeforeEach

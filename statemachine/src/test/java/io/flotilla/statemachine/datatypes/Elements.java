@@ -40,7 +40,7 @@ final class Elements {
   }
 
   /** Collects a capture's elements. Each sorted set member is followed by its score. */
-  static List<Object> emitted(Chunks chunks) {
+  static List<Object> emitted(ElementChunks chunks) {
     List<Object> emitted = new ArrayList<>();
     chunks.emitAll(collecting(emitted));
     return emitted;

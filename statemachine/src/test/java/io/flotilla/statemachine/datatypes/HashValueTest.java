@@ -219,7 +219,7 @@ class HashValueTest {
     }
     HashValue copy = value.copy();
     Map<String, String> copyModel = new LinkedHashMap<>(model);
-    Chunks captured = value.capture();
+    ElementChunks captured = value.capture();
     Map<String, String> capturedModel = new TreeMap<>(model);
     for (int i = 0; i < distinct; i++) {
       step(random, distinct, value, model);

@@ -144,7 +144,7 @@ class SortedSetValueTest {
     }
     List<String> before = formatted(set);
     SortedSetValue copy = set.copy();
-    Chunks captured = set.capture();
+    ElementChunks captured = set.capture();
     for (int i = 0; i < 300; i++) {
       set.put(Elements.among(random, distinct), score(random, 50), LIMITS);
       set.remove(Elements.among(random, distinct));

@@ -228,7 +228,7 @@ class StreamValueTest {
                 entry.deliveredMillis(), entry.deliveries(), Ascii.text(entry.consumer().name()));
   }
 
-  private static byte[] bytes(StreamValue stream, Chunks chunks) {
+  private static byte[] bytes(StreamValue stream, ElementChunks chunks) {
     ByteSink sink = new ByteSink(1000);
     sink.varint(stream.blockCount());
     chunks.emitAll(visitor(sink));
@@ -289,7 +289,7 @@ class StreamValueTest {
     byte[] before = bytes(stream, new StreamChunkEncoder(stream, LeafSequence::all));
     final int blocks = stream.blockCount();
     final StreamValue copy = stream.copy();
-    Chunks captured = stream.capture();
+    ElementChunks captured = stream.capture();
     change(random, stream, 300);
     stream.trimToLength(stream.size() / 2, random.nextBoolean(), 0);
     stream.validate();

@@ -48,7 +48,7 @@ class FieldExpiryTest {
   @Example
   void readAheadOfReplicatedClockNeedsAdvance() {
     keyspace.beginWrite(1000, 1);
-    keyspace.put(KEY, withFieldTtl(A, 1500), EventClass.HASH, "hset");
+    keyspace.put(KEY, withFieldTtl(A, 1500), NotificationClass.HASH, "hset");
     keyspace.beginRead(1499, 1000);
     assertThat(Objects.requireNonNull(keyspace.read(KEY, DataType.HASH)).size()).isEqualTo(2);
     assertThat(keyspace.needsClockAdvance()).isFalse();
@@ -63,7 +63,7 @@ class FieldExpiryTest {
   @Example
   void sweepRemovesFieldsAndEmptiedKey() {
     keyspace.beginWrite(1000, 1);
-    keyspace.put(KEY, withFieldTtl(A, 1500), EventClass.HASH, "hset");
+    keyspace.put(KEY, withFieldTtl(A, 1500), NotificationClass.HASH, "hset");
     assertThat(due(1499)).isEmpty();
     assertThat(due(1500)).containsExactly("key");
     assertThat(keyspace.firstExpiresAtMillis()).isEqualTo(1500);
@@ -73,7 +73,7 @@ class FieldExpiryTest {
     HashValue left = Objects.requireNonNull(keyspace.modify(KEY, DataType.HASH));
     assertThat(left.size()).isEqualTo(1);
     left.expireAt(B, 1600);
-    keyspace.changed(KEY, left, EventClass.HASH, "hexpire");
+    keyspace.changed(KEY, left, NotificationClass.HASH, "hexpire");
     keyspace.beginWrite(1600, 3);
     assertThat(keyspace.expire(KEY)).isTrue();
     assertThat(keyspace.exists(KEY)).isFalse();
@@ -90,7 +90,7 @@ class FieldExpiryTest {
       many.set(field, A, LIMITS);
       many.expireAt(field, 1500);
     }
-    keyspace.put(KEY, many, EventClass.HASH, "hset");
+    keyspace.put(KEY, many, NotificationClass.HASH, "hset");
     keyspace.beginWrite(1500, 2);
     assertThat(keyspace.expire(KEY)).isTrue();
     assertThat(due(1500)).containsExactly("key");
@@ -104,7 +104,7 @@ class FieldExpiryTest {
   @Example
   void keyTtlIsIndependentOfFieldTtls() {
     keyspace.beginWrite(1000, 1);
-    keyspace.put(KEY, withFieldTtl(A, 1500), EventClass.HASH, "hset");
+    keyspace.put(KEY, withFieldTtl(A, 1500), NotificationClass.HASH, "hset");
     assertThat(keyspace.sizeWithTtl()).isZero();
     keyspace.setExpiresAt(KEY, 1200, "expire");
     assertThat(keyspace.sizeWithTtl()).isEqualTo(1);
@@ -115,10 +115,10 @@ class FieldExpiryTest {
     assertThat(keyspace.firstExpiresAtMillis()).isEqualTo(1500);
     HashValue value = Objects.requireNonNull(keyspace.modify(KEY, DataType.HASH));
     value.persist(A);
-    keyspace.changed(KEY, value, EventClass.HASH, "hpersist");
+    keyspace.changed(KEY, value, NotificationClass.HASH, "hpersist");
     assertThat(keyspace.firstExpiresAtMillis()).isEqualTo(Expirable.NEVER);
     keyspace.setExpiresAt(KEY, 1300, "expire");
-    keyspace.remove(KEY, EventClass.GENERIC, "del");
+    keyspace.remove(KEY, NotificationClass.GENERIC, "del");
     assertThat(keyspace.sizeWithTtl()).isZero();
   }
 
@@ -176,7 +176,7 @@ class FieldExpiryTest {
         default -> assertThat(value.remove(field)).isEqualTo(model.remove(name) != null);
       }
       if (existing != null || !value.isEmpty()) {
-        actual.changed(KEY, value, EventClass.HASH, "test");
+        actual.changed(KEY, value, NotificationClass.HASH, "test");
       }
     }
   }

@@ -31,7 +31,7 @@ class KeyPrefetcherTest {
     for (int i = 0; i < 4_000; i++) {
       byte[] key = Ascii.bytes((i % 2 == 0 ? "key:" : "{tag}:") + i);
       keys.add(key);
-      keyspace.put(key, StringValue.of(key), EventClass.STRING, "set");
+      keyspace.put(key, StringValue.of(key), NotificationClass.STRING, "set");
     }
   }
 
@@ -87,7 +87,7 @@ class KeyPrefetcherTest {
     assertThat(keyspace.exists(upcoming[0])).isTrue();
     keyspace.clear(slot -> true);
     assertThat(keyspace.exists(upcoming[1])).isFalse();
-    keyspace.put(upcoming[2], StringValue.of(upcoming[2]), EventClass.STRING, "set");
+    keyspace.put(upcoming[2], StringValue.of(upcoming[2]), NotificationClass.STRING, "set");
     assertThat(keyspace.exists(Ascii.bytes("new"))).isTrue();
   }
 }

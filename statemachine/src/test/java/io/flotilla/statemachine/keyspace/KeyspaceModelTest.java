@@ -96,14 +96,14 @@ class KeyspaceModelTest {
   private void set(byte[] bytes, String text) {
     String key = Ascii.text(bytes);
     removeIfExpired(key);
-    keyspace.put(bytes, StringValue.of(Ascii.bytes(text)), EventClass.STRING, "set");
+    keyspace.put(bytes, StringValue.of(Ascii.bytes(text)), NotificationClass.STRING, "set");
     model.put(key, new ModelEntry(text, Expirable.NEVER, index));
   }
 
   private void delete(byte[] bytes) {
     String key = Ascii.text(bytes);
     removeIfExpired(key);
-    boolean existed = keyspace.remove(bytes, EventClass.GENERIC, "del");
+    boolean existed = keyspace.remove(bytes, NotificationClass.GENERIC, "del");
     assertThat(existed).isEqualTo(model.remove(key) != null);
     if (existed) {
       lastDeletions.put(HashSlot.of(bytes), index);
@@ -219,7 +219,7 @@ class KeyspaceModelTest {
     for (int i = 0; i < 3000; i++) {
       index++;
       keyspace.beginWrite(now, index);
-      keyspace.put(Ascii.bytes("{t}" + i), value("x"), EventClass.STRING, "set");
+      keyspace.put(Ascii.bytes("{t}" + i), value("x"), NotificationClass.STRING, "set");
     }
     List<Integer> order = new ArrayList<>();
     for (int i = 0; i < 5000; i++) {
@@ -228,11 +228,11 @@ class KeyspaceModelTest {
     java.util.Collections.shuffle(order, random);
     for (int i : order) {
       other.beginWrite(now, ++index);
-      other.put(Ascii.bytes("{t}" + i), value("x"), EventClass.STRING, "set");
+      other.put(Ascii.bytes("{t}" + i), value("x"), NotificationClass.STRING, "set");
     }
     for (int i = 3000; i < 5000; i++) {
       other.beginWrite(now, ++index);
-      other.remove(Ascii.bytes("{t}" + i), EventClass.GENERIC, "del");
+      other.remove(Ascii.bytes("{t}" + i), NotificationClass.GENERIC, "del");
     }
     assertThat(walked(other)).isEqualTo(walked(keyspace));
   }
@@ -256,7 +256,7 @@ class KeyspaceModelTest {
   void expiryAheadOfReplicatedClockIsReported() {
     byte[] key = Ascii.bytes("k");
     keyspace.beginWrite(1000, 1);
-    keyspace.put(key, value("v"), EventClass.STRING, "set");
+    keyspace.put(key, value("v"), NotificationClass.STRING, "set");
     keyspace.setExpiresAt(key, 1500, "expire");
 
     keyspace.beginRead(1499, 1000);

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
-import io.flotilla.statemachine.datatypes.Chunks;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -50,7 +50,7 @@ class KeyspaceWalkTest {
     public KeyspaceWalk.LargeValue large(
         int slot, byte[] key, Value value, long expiresAtMillis, long version) {
       announced++;
-      Chunks chunks = value.capture();
+      ElementChunks chunks = value.capture();
       StringBuilder text = new StringBuilder();
       int[] shown = {0};
       return new KeyspaceWalk.LargeValue() {
@@ -151,13 +151,13 @@ class KeyspaceWalkTest {
           random.nextInt(60) == 0
               ? ("v" + index).repeat(random.nextInt(40_000)) + "v"
               : "v" + index;
-      keyspace.put(key, StringValue.of(Ascii.bytes(text)), EventClass.STRING, "set");
+      keyspace.put(key, StringValue.of(Ascii.bytes(text)), NotificationClass.STRING, "set");
       now.put(name, text.hashCode() + "@" + index + "!-1");
       texts.put(name, text);
     } else if (roll == 9 && random.nextBoolean()) {
       overwrite(random, name, key);
     } else if (roll < 9) {
-      keyspace.remove(key, EventClass.GENERIC, "del");
+      keyspace.remove(key, NotificationClass.GENERIC, "del");
       now.remove(name);
     } else if (keyspace.setExpiresAt(key, 1000 + index, "expire")) {
       now.computeIfPresent(
@@ -174,7 +174,7 @@ class KeyspaceWalkTest {
       byte[] written = Ascii.bytes("" + index);
       int offset = random.nextInt(text.length());
       value.write(offset, written);
-      keyspace.changed(key, value, EventClass.STRING, "setrange");
+      keyspace.changed(key, value, NotificationClass.STRING, "setrange");
       text.replace(offset, Math.min(text.length(), offset + written.length), Ascii.text(written));
       texts.put(name, text.toString());
       now.computeIfPresent(
@@ -195,7 +195,7 @@ class KeyspaceWalkTest {
     keyspace.put(
         Objects.requireNonNull(key.get()),
         StringValue.of(Ascii.bytes("v")),
-        EventClass.STRING,
+        NotificationClass.STRING,
         "set");
     assertThat(keyspace.exists(Ascii.bytes("another"))).isFalse(); // the last key is cached
     KeyspaceWalk finished = Objects.requireNonNull(keyspace.beginWalk(new Collected()));

@@ -23,7 +23,7 @@ class OverwrittenInPlaceTest {
 
   private void set(byte[] value) {
     keyspace.beginWrite(1, 1);
-    keyspace.put(KEY, StringValue.of(value), EventClass.STRING, "set");
+    keyspace.put(KEY, StringValue.of(value), NotificationClass.STRING, "set");
   }
 
   private byte[] get() {

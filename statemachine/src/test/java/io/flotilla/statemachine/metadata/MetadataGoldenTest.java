@@ -176,7 +176,7 @@ final class MetadataGoldenTest {
   @Test
   void historyUsesEveryKind() {
     Set<ChangeCase> used = EnumSet.noneOf(ChangeCase.class);
-    history(MetadataMachine.FEATURE_LEVEL).forEach(e -> used.add(e.getChangeCase()));
+    history(MetadataStateMachine.FEATURE_LEVEL).forEach(e -> used.add(e.getChangeCase()));
     assertThat(used)
         .containsExactlyInAnyOrderElementsOf(
             EnumSet.complementOf(EnumSet.of(ChangeCase.CHANGE_NOT_SET)));
@@ -185,7 +185,7 @@ final class MetadataGoldenTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
   void entriesAndSnapshotMatchGoldenBytes(int level) throws IOException {
-    MetadataMachine machine = new MetadataMachine();
+    MetadataStateMachine machine = new MetadataStateMachine();
     List<String> lines = new ArrayList<>();
     long index = 0;
     for (MetadataEntry entry : history(level)) {
@@ -205,14 +205,14 @@ final class MetadataGoldenTest {
   @ValueSource(ints = {1, 2})
   void goldenBytesAreStillReadable(int level) throws Exception {
     List<String> lines = golden(level);
-    MetadataMachine machine = new MetadataMachine();
+    MetadataStateMachine machine = new MetadataStateMachine();
     for (int i = 0; i < lines.size() - 1; i++) {
       byte[] entry = HexFormat.of().parseHex(lines.get(i).split(" ", 2)[1]);
       machine.apply(i + 1, java.nio.ByteBuffer.wrap(entry));
     }
     byte[] snapshot = HexFormat.of().parseHex(lines.getLast().split(" ", 2)[1]);
     assertThat(MetadataSnapshot.decode(snapshot)).isEqualTo(machine.state());
-    assertThat(MetadataMachine.of(machine.state()).state()).isEqualTo(machine.state());
+    assertThat(MetadataStateMachine.of(machine.state()).state()).isEqualTo(machine.state());
   }
 
   private static List<String> golden(int level) throws IOException {

@@ -86,7 +86,7 @@ final class MetadataPropertiesTest {
 
   @Property(tries = 300)
   void everyChangeKeepsInvariantsAndIsIdempotent(@ForAll("histories") List<MetadataEntry> history) {
-    MetadataMachine machine = new MetadataMachine();
+    MetadataStateMachine machine = new MetadataStateMachine();
     machine.apply(1, Clusters.form());
     long index = 1;
     for (MetadataEntry entry : history) {
@@ -108,15 +108,15 @@ final class MetadataPropertiesTest {
   void restoredMachineMatchesReplayedMachine(
       @ForAll("histories") List<MetadataEntry> history, @ForAll @IntRange(max = 80) int snapshotAt)
       throws Exception {
-    MetadataMachine replayed = new MetadataMachine();
-    MetadataMachine restored = new MetadataMachine();
+    MetadataStateMachine replayed = new MetadataStateMachine();
+    MetadataStateMachine restored = new MetadataStateMachine();
     replayed.apply(1, Clusters.form());
     restored.apply(1, Clusters.form());
     long index = 1;
     for (int i = 0; i < history.size(); i++) {
       if (i == snapshotAt % history.size()) {
         byte[] snapshot = MetadataSnapshot.encode(restored.state());
-        restored = MetadataMachine.of(MetadataSnapshot.decode(snapshot));
+        restored = MetadataStateMachine.of(MetadataSnapshot.decode(snapshot));
       }
       index++;
       assertThat(restored.apply(index, history.get(i)))
@@ -129,7 +129,7 @@ final class MetadataPropertiesTest {
   @Property(tries = 300)
   void snapshotWithFlippedBitIsRejected(
       @ForAll("histories") List<MetadataEntry> history, @ForAll @IntRange(min = 0) int where) {
-    MetadataMachine machine = new MetadataMachine();
+    MetadataStateMachine machine = new MetadataStateMachine();
     machine.apply(1, Clusters.form());
     long index = 1;
     for (MetadataEntry entry : history) {
@@ -144,7 +144,7 @@ final class MetadataPropertiesTest {
 
   @Property(tries = 100)
   void truncatedSnapshotIsRejected(@ForAll @IntRange(min = 0) int length) {
-    MetadataMachine machine = new MetadataMachine();
+    MetadataStateMachine machine = new MetadataStateMachine();
     machine.apply(1, Clusters.form());
     byte[] snapshot = MetadataSnapshot.encode(machine.state());
     byte[] shorter = java.util.Arrays.copyOf(snapshot, length % snapshot.length);

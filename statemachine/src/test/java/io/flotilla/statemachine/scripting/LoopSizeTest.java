@@ -31,7 +31,7 @@ final class LoopSizeTest {
                 "-p",
                 "-cp",
                 "target/classes",
-                "io.flotilla.statemachine.scripting.interpreter.Loop");
+                "io.flotilla.statemachine.scripting.interpreter.DispatchLoop");
 
     assertThat(result).isZero();
     List<String> methods =

@@ -1,8 +1,8 @@
 package io.flotilla.statemachine.scripting;
 
 import com.google.protobuf.ByteString;
-import io.flotilla.statemachine.apply.CheckResult;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Sha1;
@@ -44,9 +44,9 @@ final class ScriptLog {
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('run', function(keys, args) return redis.call('RPUSH', 'results', tostring(select(2, pcall(loadstring(args[1]))))) end)";
 
-  private final List<CheckResult> checks = new ArrayList<>();
-  private final ShardMachine machine =
-      new ShardMachine(new CommandTable(CommandGroups.ALL), 1, checks::add);
+  private final List<ConsistencyCheckResult> checks = new ArrayList<>();
+  private final ShardStateMachine machine =
+      new ShardStateMachine(new CommandTable(CommandGroups.ALL), 1, checks::add);
   private final StringBuilder replies = new StringBuilder();
   private long index;
 
@@ -92,7 +92,7 @@ final class ScriptLog {
     while (machine.hasWork()) {
       machine.step(Integer.MAX_VALUE);
     }
-    CheckResult check = checks.getFirst();
+    ConsistencyCheckResult check = checks.getFirst();
     return check.keys()
         + " keys "
         + check.digest()

@@ -6,8 +6,8 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import io.flotilla.statemachine.scripting.values.LuaError;
-import io.flotilla.statemachine.scripting.values.Overrun;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.Arrays;
 import java.util.List;
@@ -40,7 +40,7 @@ public final class Scripts {
       return text(results(engine, script, budget));
     } catch (LuaError error) {
       return "error: " + error.getMessage();
-    } catch (Overrun overrun) {
+    } catch (BudgetExceeded overrun) {
       return "overrun: " + overrun.message();
     }
   }

@@ -2,9 +2,9 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.CheckResult;
-import io.flotilla.statemachine.apply.Effects.Effect;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -54,7 +54,7 @@ final class ModelShard {
 
   /** One replica, with its in-memory and durable state. */
   final class Replica {
-    private ShardMachine machine = newMachine();
+    private ShardStateMachine machine = newMachine();
     private @Nullable ByteArrayOutputStream writing;
     private long writingIndex;
     private byte @Nullable [] durable;
@@ -63,7 +63,7 @@ final class ModelShard {
     /** The offset of this node's wall clock. */
     long skewMillis;
 
-    ShardMachine machine() {
+    ShardStateMachine machine() {
       return machine;
     }
 
@@ -148,13 +148,13 @@ final class ModelShard {
       }
     }
 
-    private ShardMachine newMachine() {
-      ShardMachine fresh = new ShardMachine(table, 42, this::checked);
+    private ShardStateMachine newMachine() {
+      ShardStateMachine fresh = new ShardStateMachine(table, 42, this::checked);
       fresh.effects().setListener(ModelShard.this::ended);
       return fresh;
     }
 
-    private void checked(CheckResult check) {
+    private void checked(ConsistencyCheckResult check) {
       String known = digests.putIfAbsent(check.checkId(), check.digest());
       if (known != null) {
         assertThat(check.digest())

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
-import io.flotilla.statemachine.apply.CheckResult;
-import io.flotilla.statemachine.apply.Effects;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BlockedClientEffects;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -86,8 +86,8 @@ final class MoveSimulationTest {
     private final Random random;
     private final RandomHistory history;
     private final boolean large;
-    private final ShardMachine reference = machine();
-    private final ShardMachine[] shards = {machine(), machine()};
+    private final ShardStateMachine reference = machine();
+    private final ShardStateMachine[] shards = {machine(), machine()};
     private final List<Runnable> duplicates = new ArrayList<>();
     private int owner;
     private long index;
@@ -100,8 +100,8 @@ final class MoveSimulationTest {
     }
 
     /** All state machines share one seed and one log index counter, so that their PRNGs match. */
-    private static ShardMachine machine() {
-      return new ShardMachine(TABLE, 42, check -> {});
+    private static ShardStateMachine machine() {
+      return new ShardStateMachine(TABLE, 42, check -> {});
     }
 
     long run() throws IOException {
@@ -113,11 +113,11 @@ final class MoveSimulationTest {
           applyEverywhere(entry);
         }
       }
-      for (ShardMachine shard : shards) {
+      for (ShardStateMachine shard : shards) {
         shard
             .effects()
             .setListener(effect -> {
-              if (effect instanceof Effects.Effect.Redirected redirected) {
+              if (effect instanceof BlockedClientEffects.Effect.Redirected redirected) {
                 reference.apply(1, ++index, new LogEntry.Withdraw(0, redirected.waiter().name()));
               }
             });
@@ -300,7 +300,7 @@ final class MoveSimulationTest {
       }
     }
 
-    private static byte[] snapshot(ShardMachine machine) {
+    private static byte[] snapshot(ShardStateMachine machine) {
       ByteArrayOutputStream bytes = new ByteArrayOutputStream();
       machine.beginSnapshot(bytes::writeBytes);
       finishScans(machine);
@@ -308,15 +308,15 @@ final class MoveSimulationTest {
     }
 
     private static String digest(byte[] snapshot) throws IOException {
-      List<CheckResult> found = new ArrayList<>();
-      ShardMachine machine = new ShardMachine(TABLE, 42, found::add);
+      List<ConsistencyCheckResult> found = new ArrayList<>();
+      ShardStateMachine machine = new ShardStateMachine(TABLE, 42, found::add);
       machine.restore(new ByteArrayInputStream(snapshot));
       machine.apply(1, machine.appliedIndex() + 1, new LogEntry.Check(0, 1));
       finishScans(machine);
       return found.getFirst().digest();
     }
 
-    private static void finishScans(ShardMachine machine) {
+    private static void finishScans(ShardStateMachine machine) {
       while (machine.hasWork()) {
         machine.step(1 << 20);
       }

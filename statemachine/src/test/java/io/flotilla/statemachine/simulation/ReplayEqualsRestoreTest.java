@@ -2,8 +2,8 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.CheckResult;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -30,8 +30,8 @@ class ReplayEqualsRestoreTest {
 
   /** A state machine with the last digest that it reported. */
   private static final class Replica {
-    final AtomicReference<CheckResult> last = new AtomicReference<>();
-    final ShardMachine machine = new ShardMachine(TABLE, GROUP, last::set);
+    final AtomicReference<ConsistencyCheckResult> last = new AtomicReference<>();
+    final ShardStateMachine machine = new ShardStateMachine(TABLE, GROUP, last::set);
     long index;
 
     List<String> apply(LogEntry entry) {

@@ -3,8 +3,8 @@ package io.flotilla.statemachine.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.proto.log.MoveStep;
-import io.flotilla.statemachine.apply.Effects.Effect;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -177,7 +177,7 @@ final class ReplicaAgreementSimulationTest {
     }
 
     private void sweep() throws IOException {
-      ShardMachine leader = owner.leader();
+      ShardStateMachine leader = owner.leader();
       boolean wasReady = leader.hasReadyKeys();
       nowMillis += random.nextInt(20);
       Outcome outcome = owner.commit(new LogEntry.Sweep(nowMillis, leader.due(nowMillis, 3)));
@@ -188,7 +188,7 @@ final class ReplicaAgreementSimulationTest {
     }
 
     private void evict() throws IOException {
-      ShardMachine leader = owner.leader();
+      ShardStateMachine leader = owner.leader();
       long before = leader.evictedKeys();
       boolean wasReady = leader.hasReadyKeys();
       List<BatchItem.Watched> victims = leader.evictionCandidates(random.nextInt(2000), nowMillis);

@@ -2,9 +2,9 @@ package io.flotilla.statemachine.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.flotilla.statemachine.apply.CheckResult;
-import io.flotilla.statemachine.apply.Effects.Effect;
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
+import io.flotilla.statemachine.apply.ConsistencyCheckResult;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchItem;
@@ -92,7 +92,7 @@ final class ReplicaTrio {
   }
 
   /** The leader's state machine, for reads and leader decisions. */
-  ShardMachine leader() {
+  ShardStateMachine leader() {
     return leader.machine;
   }
 
@@ -154,12 +154,12 @@ final class ReplicaTrio {
   }
 
   private static final class Replica {
-    private final List<CheckResult> checks = new ArrayList<>();
+    private final List<ConsistencyCheckResult> checks = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
-    final ShardMachine machine;
+    final ShardStateMachine machine;
 
     Replica(CommandTable table) {
-      machine = new ShardMachine(table, 42, checks::add);
+      machine = new ShardStateMachine(table, 42, checks::add);
       machine.effects().setListener(effects::add);
     }
 
@@ -180,7 +180,7 @@ final class ReplicaTrio {
     /** The digest of the CHECK entry that was applied last. */
     String digest() {
       finishWork();
-      CheckResult check = checks.removeLast();
+      ConsistencyCheckResult check = checks.removeLast();
       assertThat(check.index()).isEqualTo(machine.appliedIndex());
       return check.digest();
     }

@@ -13,9 +13,9 @@ import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.KeyspaceWalk;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -114,19 +114,19 @@ final class SnapshotGoldenTest {
       keyspace.beginWrite(1_000, ++index);
       byte[] key = Ascii.bytes("{g}" + entry.getKey());
       long expiresAt = index % 2 == 0 ? -1 : 5_000 + index;
-      keyspace.put(key, entry.getValue(), expiresAt, EventClass.GENERIC, "put");
+      keyspace.put(key, entry.getValue(), expiresAt, NotificationClass.GENERIC, "put");
     }
     HashValue hash = HashValue.empty(HASH);
     for (int i = 0; i < 9_000; i++) {
       hash.set(Ascii.bytes("field:" + i), Ascii.bytes("" + i % 10), LIMITS);
     }
-    keyspace.put(Ascii.bytes("many"), hash, EventClass.GENERIC, "put");
+    keyspace.put(Ascii.bytes("many"), hash, NotificationClass.GENERIC, "put");
     byte[] text = Ascii.bytes("0123456789abcdef".repeat(10_000));
-    keyspace.put(Ascii.bytes("long"), StringValue.of(text), EventClass.GENERIC, "put");
+    keyspace.put(Ascii.bytes("long"), StringValue.of(text), NotificationClass.GENERIC, "put");
     keyspace.put(
         Ascii.bytes("long-in-place"),
         StringValue.changedInPlace(text.clone()),
-        EventClass.GENERIC,
+        NotificationClass.GENERIC,
         "put");
     return keyspace;
   }

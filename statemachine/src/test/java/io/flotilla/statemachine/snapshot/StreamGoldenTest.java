@@ -11,9 +11,9 @@ import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
-import io.flotilla.statemachine.keyspace.EventClass;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.KeyspaceWalk;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -155,7 +155,7 @@ final class StreamGoldenTest {
 
     Keyspace keyspace = new Keyspace(HASH);
     keyspace.beginWrite(1_000, 1);
-    keyspace.put(Ascii.bytes("large"), stream, EventClass.GENERIC, "put");
+    keyspace.put(Ascii.bytes("large"), stream, NotificationClass.GENERIC, "put");
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     ChunkWriter writer = new ChunkWriter(snapshot::writeBytes);
     KeyspaceWalk walk = Objects.requireNonNull(keyspace.beginWalk(writer));

@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.transcripts;
 
-import io.flotilla.statemachine.apply.ShardMachine;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -10,7 +10,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.ids.NodeId;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.LogEntry;
@@ -41,7 +41,7 @@ public final class BareMachine implements Subject {
 
   private final CommandTable table;
   private final List<String> events = new ArrayList<>();
-  private ShardMachine machine;
+  private ShardStateMachine machine;
   private long nowMillis = START_MILLIS;
   private long index;
   private boolean listening;
@@ -54,8 +54,8 @@ public final class BareMachine implements Subject {
     machine = newInitializedMachine();
   }
 
-  private ShardMachine newInitializedMachine() {
-    ShardMachine fresh = empty();
+  private ShardStateMachine newInitializedMachine() {
+    ShardStateMachine fresh = empty();
     fresh.apply(1, 0, new LogEntry.Raise(nowMillis, FeatureLevel.NEWEST));
     fresh.apply(1, ++index, new LogEntry.Genesis(nowMillis, new SipHash(1, 2)));
     fresh.apply(
@@ -68,10 +68,10 @@ public final class BareMachine implements Subject {
     return fresh;
   }
 
-  private ShardMachine empty() {
-    ShardMachine fresh = new ShardMachine(table, GROUP_SEED, check -> {});
+  private ShardStateMachine empty() {
+    ShardStateMachine fresh = new ShardStateMachine(table, GROUP_SEED, check -> {});
     fresh.observer((eventClass, event, key) -> {
-      if (listening && eventClass != EventClass.NEW) {
+      if (listening && eventClass != NotificationClass.NEW) {
         events.add(Transcript.event(event, key));
       }
     });
@@ -95,7 +95,7 @@ public final class BareMachine implements Subject {
 
   /** Replaces the state machine with one restored from its snapshot. */
   public void restoreFromSnapshot() {
-    ShardMachine restored = empty();
+    ShardStateMachine restored = empty();
     try {
       restored.restore(new ByteArrayInputStream(state()));
     } catch (IOException unreadable) {
@@ -105,7 +105,7 @@ public final class BareMachine implements Subject {
   }
 
   /** The underlying state machine, for inspection. */
-  public ShardMachine machine() {
+  public ShardStateMachine machine() {
     return machine;
   }
 

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The marker proves that the entries up to it were fsynced. It lags, so it proves nothing about
  * later entries, which may have been acknowledged too. A bad record beyond the marker is therefore
- * truncated only if the bytes have the shape of a torn write ({@link SegmentBytes#isTornAt}), and
- * always with a warning.
+ * truncated only if the bytes have the shape of a torn write ({@link LogSegmentParser#isTornAt}),
+ * and always with a warning.
  */
 public final class LogPreflight {
   private static final Logger log = LoggerFactory.getLogger(LogPreflight.class);
@@ -61,7 +61,8 @@ public final class LogPreflight {
    * @throws UntrustedDataException if the replica must not start
    */
   public static long inspect(GroupDirectory directory, int entryBytesMax) throws IOException {
-    return new LogPreflight(directory, entryBytesMax + SegmentBytes.ENTRY_ENVELOPE_BYTES).inspect();
+    return new LogPreflight(directory, entryBytesMax + LogSegmentParser.ENTRY_ENVELOPE_BYTES)
+        .inspect();
   }
 
   private long inspect() throws IOException {
@@ -311,7 +312,8 @@ public final class LogPreflight {
     boolean torn;
     try (FileChannel channel = FileChannel.open(s.file, StandardOpenOption.READ)) {
       size = channel.size();
-      SegmentBytes b = new SegmentBytes(channel.map(FileChannel.MapMode.READ_ONLY, 0, size));
+      LogSegmentParser b =
+          new LogSegmentParser(channel.map(FileChannel.MapMode.READ_ONLY, 0, size));
       if (!b.startsWithHeader()) {
         if (last && s.open && next > mark.index() && b.isTornHeader()) {
           log.warn(
@@ -325,13 +327,13 @@ public final class LogPreflight {
         }
         throw untrusted(s.file, "invalid log segment header");
       }
-      int at = SegmentBytes.HEADER_BYTES;
+      int at = LogSegmentParser.HEADER_BYTES;
       while (true) {
         int end = b.recordEnd(at, next);
         if (end < 0) {
           break;
         }
-        if (end - at > recordBytesMax + SegmentBytes.FRAME_BYTES_MAX) {
+        if (end - at > recordBytesMax + LogSegmentParser.FRAME_BYTES_MAX) {
           throw new IOException(
               "group "
                   + group
@@ -342,7 +344,7 @@ public final class LogPreflight {
                   + " has "
                   + (end - at)
                   + " bytes: the log entry size limit was higher when it was written;"
-                      + " restore the previous write.max-command-mebibytes");
+                  + " restore the previous write.max-command-mebibytes");
         }
         at = end;
         next++;
@@ -408,7 +410,7 @@ public final class LogPreflight {
    * @return whether they are a torn record that may be truncated
    */
   private boolean inspectTail(
-      Segment s, SegmentBytes b, int at, long next, boolean last, DurabilityMarker.Mark mark)
+      Segment s, LogSegmentParser b, int at, long next, boolean last, DurabilityMarker.Mark mark)
       throws IOException {
     if (b.onlyZerosFrom(at)) {
       return false;

@@ -73,8 +73,9 @@ public final class RejoinFence {
   private void admit(long term, long index) throws IOException {
     LogPosition fence = read();
     if (term < fence.term() || (term == fence.term() && index < fence.index())) {
-      throw new IOException("the sender's log is behind the position that this rejoining replica must catch"
-          + " up to");
+      throw new IOException(
+          "the sender's log is behind the position that this rejoining replica must catch"
+              + " up to");
     }
   }
 

@@ -1,7 +1,7 @@
 package io.flotilla.node.raft.storage;
 
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.consensus.ReplicatedMachine.PendingSnapshot;
+import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.SnapshotSupersededException;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;

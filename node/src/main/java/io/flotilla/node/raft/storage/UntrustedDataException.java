@@ -24,7 +24,7 @@ public final class UntrustedDataException extends IOException {
             + problem
             + ". This replica may lack acknowledged writes and must not vote again; nothing was changed. The other replicas have the"
             + " data: start this node with an empty data directory and run \"flotilla"
-                + " node replace\". Keep the old directory until that has succeeded");
+            + " node replace\". Keep the old directory until that has succeeded");
   }
 
   /** Combines the messages of several groups. */

@@ -14,7 +14,7 @@ import java.util.Properties;
  * Keeps a hard link to the file that stores the current term and vote, so that they survive a
  * failed write.
  *
- * <p>On a full disk Ratis replaces that file with an empty one; {@link VoteDiskReserve} explains
+ * <p>On a full disk Ratis replaces that file with an empty one; {@link VoteFileSpaceCheck} explains
  * how and makes it rare. The link preserves the last intact file and needs no space. On file
  * systems without hard links it is a copy.
  *

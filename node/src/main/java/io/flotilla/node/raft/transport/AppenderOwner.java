@@ -9,7 +9,7 @@ import io.flotilla.statemachine.ids.NodeId;
  */
 public interface AppenderOwner {
   /** The members that this replica bootstraps while it leads. */
-  NewMembers newMembers();
+  BootstrappingMembers newMembers();
 
   /** The followers whose entries this replica defers while it leads. */
   DeferredFollowers deferredFollowers();

@@ -460,9 +460,7 @@ public final class LinkedAppender extends LogAppenderBase {
     if (first) {
       deferredFollowers.compareAgain();
       log.info(
-          "follower is not responding, retrying: appender={} cause={}",
-          this,
-          cause.getMessage());
+          "follower is not responding, retrying: appender={} cause={}", this, cause.getMessage());
     }
     // Wake the appender thread: the retry has to wait, and the appending thread must not.
     super.notifyLogAppender();
@@ -662,7 +660,7 @@ public final class LinkedAppender extends LogAppenderBase {
         return InstallSnapshotReplyProto.parseFrom(
             response.get(INSTALL_POLL_MILLIS, TimeUnit.MILLISECONDS));
       } catch (TimeoutException e) {
-        if (NewMembers.isBootstrapping(getServer(), getFollower())) {
+        if (BootstrappingMembers.isBootstrapping(getServer(), getFollower())) {
           // The link is up and the follower is busy: verifying and fsyncing a large snapshot takes
           // longer than the staging timeout. It is not a voter yet, so this cannot count toward a
           // quorum.

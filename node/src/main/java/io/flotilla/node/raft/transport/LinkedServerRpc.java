@@ -3,8 +3,8 @@ package io.flotilla.node.raft.transport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.RejoinFence;
-import io.flotilla.node.raft.storage.VoteDiskReserve;
 import io.flotilla.node.raft.storage.VoteFileBackup;
+import io.flotilla.node.raft.storage.VoteFileSpaceCheck;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
@@ -66,7 +66,7 @@ public final class LinkedServerRpc implements RaftServerRpc {
   private final RaftLinks links;
   private final InetSocketAddress address;
   private final Path groups;
-  private final VoteDiskReserve diskReserve;
+  private final VoteFileSpaceCheck diskReserve;
   private final Map<ByteString, VoteFileBackup> voteBackups = new ConcurrentHashMap<>();
 
   /** Addresses of the members of this node's groups. Its monitor also guards the next field. */
@@ -83,7 +83,7 @@ public final class LinkedServerRpc implements RaftServerRpc {
     this.links = links;
     this.address = address;
     this.groups = RaftServerConfigKeys.storageDir(server.getProperties()).getFirst().toPath();
-    this.diskReserve = new VoteDiskReserve(groups);
+    this.diskReserve = new VoteFileSpaceCheck(groups);
     this.queues = new InboundRpcQueues(server, blockingExecutor);
   }
 

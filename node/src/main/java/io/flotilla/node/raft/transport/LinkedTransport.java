@@ -70,7 +70,7 @@ public final class LinkedTransport implements RpcType {
     @Override
     public LogAppender newLogAppender(
         RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
-      NewMembers.onAppenderCreated(server, leader, follower);
+      BootstrappingMembers.onAppenderCreated(server, leader, follower);
       return new LinkedAppender(server, leader, follower, links);
     }
   }

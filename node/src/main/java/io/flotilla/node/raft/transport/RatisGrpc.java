@@ -44,7 +44,7 @@ public final class RatisGrpc implements RpcType {
       @Override
       public LogAppender newLogAppender(
           RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
-        NewMembers.onAppenderCreated(server, leader, follower);
+        BootstrappingMembers.onAppenderCreated(server, leader, follower);
         return new QuietAppender(server, leader, follower);
       }
     };

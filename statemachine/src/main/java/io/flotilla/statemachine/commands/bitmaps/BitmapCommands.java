@@ -17,7 +17,10 @@ public final class BitmapCommands {
           "bitmap",
           AclCategory.BITMAP,
           List.of(
-              SingleBits.specs(), BitSearches.specs(), BitOperations.specs(), BitFields.specs()));
+              SingleBitCommands.specs(),
+              BitSearchCommands.specs(),
+              BitOpCommand.specs(),
+              BitFieldCommands.specs()));
 
   static final Reply.Error OFFSET =
       new Reply.Error("ERR bit offset is not an integer or out of range");

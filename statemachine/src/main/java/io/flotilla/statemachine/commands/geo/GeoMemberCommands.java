@@ -15,7 +15,7 @@ import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
@@ -109,7 +109,7 @@ final class GeoMemberCommands {
       }
     }
     if (added + moved > 0) {
-      context.changed(key, set, EventClass.SORTED_SET, "zadd");
+      context.changed(key, set, NotificationClass.SORTED_SET, "zadd");
     }
     return Reply.integer(ch ? added + moved : added);
   }

@@ -21,7 +21,7 @@ import io.flotilla.statemachine.commands.geo.GeoMatches.Match;
 import io.flotilla.statemachine.commands.geo.GeoMatches.Order;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -445,7 +445,7 @@ final class GeoSearchCommands {
     }
     stored.compactIfFits(context.limits());
     String event = query.variant.isSearch() ? "geosearchstore" : "georadiusstore";
-    context.put(key, stored, EventClass.SORTED_SET, event);
+    context.put(key, stored, NotificationClass.SORTED_SET, event);
     return Reply.integer(found.size());
   }
 }

@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -158,7 +158,7 @@ final class HashExpireCommands {
       }
     }
     if (set + removed > 0) {
-      context.changed(key, hash, EventClass.HASH, removed > 0 ? "hdel" : "hexpire");
+      context.changed(key, hash, NotificationClass.HASH, removed > 0 ? "hdel" : "hexpire");
     }
     return Reply.array(replies);
   }
@@ -238,7 +238,7 @@ final class HashExpireCommands {
       }
     }
     if (changed && hash != null) {
-      context.changed(key, hash, EventClass.HASH, "hpersist");
+      context.changed(key, hash, NotificationClass.HASH, "hpersist");
     }
     return Reply.array(replies);
   }

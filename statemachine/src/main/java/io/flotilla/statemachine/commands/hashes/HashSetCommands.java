@@ -15,7 +15,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -77,7 +77,7 @@ final class HashSetCommands {
     for (int i = 2; i < arguments.count(); i += 2) {
       added += hash.set(arguments.at(i), arguments.at(i + 1), context.limits()) ? 1 : 0;
     }
-    context.changed(key, hash, EventClass.HASH, "hset");
+    context.changed(key, hash, NotificationClass.HASH, "hset");
     return added;
   }
 
@@ -96,7 +96,7 @@ final class HashSetCommands {
     }
     HashValue hash = modifyOrCreate(context, key);
     hash.set(arguments.at(2), arguments.at(3), context.limits());
-    context.changed(key, hash, EventClass.HASH, "hset");
+    context.changed(key, hash, NotificationClass.HASH, "hset");
     return Reply.ONE;
   }
 
@@ -112,7 +112,7 @@ final class HashSetCommands {
       removed += hash.remove(arguments.at(i)) ? 1 : 0;
     }
     if (removed > 0) {
-      context.changed(key, hash, EventClass.HASH, "hdel");
+      context.changed(key, hash, NotificationClass.HASH, "hdel");
     }
     return Reply.integer(removed);
   }

@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HyperLogLog;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
@@ -84,7 +84,7 @@ final class CardinalityCommands {
   private static void store(WriteContext context, byte[] key, HyperLogLog hll) {
     context.meter().store(hll.length());
     hll.invalidateCount();
-    context.changed(key, hll.string(), EventClass.STRING, "pfadd");
+    context.changed(key, hll.string(), NotificationClass.STRING, "pfadd");
   }
 
   private static Reply pfcount(ReadContext context, Arguments arguments) {

@@ -18,7 +18,7 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -140,7 +140,7 @@ final class DumpRestoreCommands {
         return Reply.OK;
       }
     }
-    context.put(key, value, expiresAtMillis, EventClass.GENERIC, "restore");
+    context.put(key, value, expiresAtMillis, NotificationClass.GENERIC, "restore");
     context.keyspace().setAccessStats(key, idle, (int) frequency);
     return Reply.OK;
   }

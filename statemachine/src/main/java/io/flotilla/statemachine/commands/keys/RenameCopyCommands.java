@@ -18,7 +18,7 @@ import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
@@ -87,8 +87,8 @@ final class RenameCopyCommands {
     if (value == null) {
       throw new AssertionError("existing key has no value");
     }
-    context.notifyEvent(EventClass.GENERIC, "rename_from", from);
-    context.put(to, value, expiresAtMillis, EventClass.GENERIC, "rename_to");
+    context.notifyEvent(NotificationClass.GENERIC, "rename_from", from);
+    context.put(to, value, expiresAtMillis, NotificationClass.GENERIC, "rename_to");
   }
 
   private static Reply copy(WriteContext context, Arguments arguments) {
@@ -114,7 +114,8 @@ final class RenameCopyCommands {
       return Reply.ZERO;
     }
     context.meter().store(value.footprint());
-    context.put(to, value.copy(), context.expiresAtMillis(from), EventClass.GENERIC, "copy_to");
+    context.put(
+        to, value.copy(), context.expiresAtMillis(from), NotificationClass.GENERIC, "copy_to");
     return Reply.ONE;
   }
 

@@ -24,7 +24,7 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.ListValue;
 import io.flotilla.statemachine.expiry.Expirable;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -117,7 +117,7 @@ final class SortCommand {
     ListValue list = ListValue.restoring(true);
     sorted.forEach(list::pushRight);
     list.fit(context.limits());
-    context.put(destination, list, Expirable.NEVER, EventClass.LIST, "sortstore");
+    context.put(destination, list, Expirable.NEVER, NotificationClass.LIST, "sortstore");
     return Reply.integer(sorted.size());
   }
 

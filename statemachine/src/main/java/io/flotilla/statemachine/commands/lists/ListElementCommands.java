@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ListValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -151,7 +151,7 @@ final class ListElementCommands {
         || !list.insertAtPivot(pivot, before, arguments.at(4), context.limits())) {
       return Reply.integer(-1);
     }
-    context.changed(key, list, EventClass.LIST, "linsert");
+    context.changed(key, list, NotificationClass.LIST, "linsert");
     return Reply.integer(list.size());
   }
 
@@ -167,7 +167,7 @@ final class ListElementCommands {
     if (removed > 0) {
       list.remove(arguments.at(3), count < 0, removed);
       list.compactAfterShrink(context.limits());
-      context.changed(key, list, EventClass.LIST, "lrem");
+      context.changed(key, list, NotificationClass.LIST, "lrem");
     }
     return Reply.integer(removed);
   }

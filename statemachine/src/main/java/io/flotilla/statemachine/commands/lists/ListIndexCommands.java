@@ -17,7 +17,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ListValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,7 +91,7 @@ final class ListIndexCommands {
       changed.prepareAdd(1, element.length, context.limits());
       changed.set(index, element);
       changed.compactAfterShrink(context.limits());
-      context.changed(key, changed, EventClass.LIST, "lset");
+      context.changed(key, changed, NotificationClass.LIST, "lset");
     }
     return Reply.OK;
   }
@@ -154,7 +154,7 @@ final class ListIndexCommands {
     }
     context.meter().worked((before - list.footprint()) / DROPPED_BYTES_PER_STEP);
     list.compactAfterShrink(context.limits());
-    context.changed(key, list, EventClass.LIST, "ltrim");
+    context.changed(key, list, NotificationClass.LIST, "ltrim");
     return Reply.OK;
   }
 }

@@ -18,7 +18,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ListValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
@@ -105,8 +105,8 @@ final class ListMoveCommands {
     context.meter().worked(COPIES * element.length / Meter.BYTES_PER_STEP);
     target.prepareAdd(1, element.length, context.limits());
     to.push(target, element);
-    context.changed(targetKey, target, EventClass.LIST, to.pushEvent);
-    context.changed(sourceKey, source, EventClass.LIST, from.popEvent);
+    context.changed(targetKey, target, NotificationClass.LIST, to.pushEvent);
+    context.changed(sourceKey, source, NotificationClass.LIST, from.popEvent);
     return Reply.bulk(element);
   }
 }

@@ -17,7 +17,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ListValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -94,7 +94,7 @@ final class ListPopCommands {
         counted
             ? Reply.array(end.pop(list, count, context))
             : Reply.bulk(end.pop(list, context.limits()));
-    context.changed(key, list, EventClass.LIST, end.popEvent);
+    context.changed(key, list, NotificationClass.LIST, end.popEvent);
     return reply;
   }
 
@@ -105,7 +105,7 @@ final class ListPopCommands {
       ListValue list = context.modify(arguments.at(i), DataType.LIST);
       if (list != null) {
         byte[] element = end.pop(list, context.limits());
-        context.changed(arguments.at(i), list, EventClass.LIST, end.popEvent);
+        context.changed(arguments.at(i), list, NotificationClass.LIST, end.popEvent);
         return Reply.array(Reply.bulk(arguments.at(i)), Reply.bulk(element));
       }
     }
@@ -147,7 +147,7 @@ final class ListPopCommands {
       ListValue list = context.modify(arguments.at(i), DataType.LIST);
       if (list != null) {
         List<Reply> popped = end.pop(list, count, context);
-        context.changed(arguments.at(i), list, EventClass.LIST, end.popEvent);
+        context.changed(arguments.at(i), list, NotificationClass.LIST, end.popEvent);
         return Reply.array(Reply.bulk(arguments.at(i)), Reply.array(popped));
       }
     }

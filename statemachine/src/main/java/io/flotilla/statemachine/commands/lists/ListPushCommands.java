@@ -12,7 +12,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.command.WriteFunction;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.ListValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -72,7 +72,7 @@ final class ListPushCommands {
     for (int i = 2; i < arguments.count(); i++) {
       end.push(list, arguments.at(i));
     }
-    context.changed(key, list, EventClass.LIST, end.pushEvent);
+    context.changed(key, list, NotificationClass.LIST, end.pushEvent);
     return Reply.integer(list.size());
   }
 }

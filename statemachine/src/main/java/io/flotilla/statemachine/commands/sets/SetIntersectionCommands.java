@@ -18,7 +18,7 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReplyElements;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.SetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -113,7 +113,7 @@ final class SetIntersectionCommands {
       context.remove(key);
       return Reply.ZERO;
     }
-    context.put(key, result, EventClass.SET, event);
+    context.put(key, result, NotificationClass.SET, event);
     return Reply.integer(result.size());
   }
 

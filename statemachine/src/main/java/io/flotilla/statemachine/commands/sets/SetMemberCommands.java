@@ -20,7 +20,7 @@ import io.flotilla.statemachine.command.ScanOptions;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -89,7 +89,7 @@ final class SetMemberCommands {
       added += set.add(arguments.at(i), context.limits()) ? 1 : 0;
     }
     if (added > 0) {
-      context.changed(key, set, EventClass.SET, "sadd");
+      context.changed(key, set, NotificationClass.SET, "sadd");
     } else if (set.form() != form) {
       context.reencoded(key);
     }
@@ -108,7 +108,7 @@ final class SetMemberCommands {
       removed += set.remove(arguments.at(i)) ? 1 : 0;
     }
     if (removed > 0) {
-      context.changed(key, set, EventClass.SET, "srem");
+      context.changed(key, set, NotificationClass.SET, "srem");
     }
     return Reply.integer(removed);
   }
@@ -131,12 +131,12 @@ final class SetMemberCommands {
       return Reply.ONE;
     }
     source.remove(member);
-    context.changed(sourceKey, source, EventClass.SET, "srem");
+    context.changed(sourceKey, source, NotificationClass.SET, "srem");
     if (target == null) {
       target = SetValue.sizedFor(context.hash(), member, 1, context.limits());
     }
     if (target.add(member, context.limits())) {
-      context.changed(targetKey, target, EventClass.SET, "sadd");
+      context.changed(targetKey, target, NotificationClass.SET, "sadd");
     }
     return Reply.ONE;
   }

@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -97,7 +97,7 @@ final class SetRandomCommands {
         remaining = rebuilt;
       }
     }
-    context.changed(key, remaining, EventClass.SET, "spop");
+    context.changed(key, remaining, NotificationClass.SET, "spop");
     return counted ? new Reply.Set(popped) : popped.get(0);
   }
 

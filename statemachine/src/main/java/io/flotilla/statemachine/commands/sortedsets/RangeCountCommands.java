@@ -12,7 +12,7 @@ import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -85,7 +85,7 @@ final class RangeCountCommands {
     RankRange range = bounds.in(set, context.meter());
     if (range.count() > 0) {
       range.remove(context.meter(), set);
-      context.changed(key, set, EventClass.SORTED_SET, event);
+      context.changed(key, set, NotificationClass.SORTED_SET, event);
     }
     return Reply.integer(range.count());
   }

@@ -13,7 +13,7 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -145,7 +145,7 @@ final class SortedSetAddCommands {
       }
     }
     if (added + updated > 0) {
-      context.changed(key, set, EventClass.SORTED_SET, options.incr ? "zincr" : "zadd");
+      context.changed(key, set, NotificationClass.SORTED_SET, options.incr ? "zincr" : "zadd");
     }
     if (options.incr) {
       return Double.isNaN(last) ? Reply.NIL : new Reply.Double(last);

@@ -19,7 +19,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.SetValue;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.datatypes.Value;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -248,7 +248,7 @@ final class SortedSetAggregateCommands {
       return Reply.ZERO;
     }
     result.compactIfFits(context.limits());
-    context.put(key, result, EventClass.SORTED_SET, command);
+    context.put(key, result, NotificationClass.SORTED_SET, command);
     return Reply.integer(result.size());
   }
 

@@ -19,7 +19,7 @@ import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -135,7 +135,7 @@ final class SortedSetMemberCommands {
     long lookups = arguments.count() - 2 + (SortedSetCosts.LOOKUPS_PER_UPDATE - 1L) * removed;
     context.meter().worked(lookups * lookupSteps);
     if (removed > 0) {
-      context.changed(key, set, EventClass.SORTED_SET, "zrem");
+      context.changed(key, set, NotificationClass.SORTED_SET, "zrem");
     }
     return Reply.integer(removed);
   }

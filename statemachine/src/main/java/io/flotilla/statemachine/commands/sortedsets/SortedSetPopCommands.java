@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
@@ -109,7 +109,7 @@ final class SortedSetPopCommands {
         highest ? new RankRange(set.size() - count, set.size()) : new RankRange(0, count);
     List<Reply> popped = range.replies(context.meter(), set, highest, true);
     range.remove(context.meter(), set);
-    context.changed(key, set, EventClass.SORTED_SET, highest ? "zpopmax" : "zpopmin");
+    context.changed(key, set, NotificationClass.SORTED_SET, highest ? "zpopmax" : "zpopmin");
     return popped;
   }
 

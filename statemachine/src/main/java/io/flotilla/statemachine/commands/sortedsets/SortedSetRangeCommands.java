@@ -18,7 +18,7 @@ import io.flotilla.statemachine.command.SortedSetCosts;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -194,7 +194,7 @@ final class SortedSetRangeCommands {
             : SortedSetValue.empty(context.hash(), true);
     range.forEach(
         set, query.descending, (member, score) -> stored.put(member, score, context.limits()));
-    context.put(target, stored, EventClass.SORTED_SET, "zrangestore");
+    context.put(target, stored, NotificationClass.SORTED_SET, "zrangestore");
     return Reply.integer(stored.size());
   }
 }

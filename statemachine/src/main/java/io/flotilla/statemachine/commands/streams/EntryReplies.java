@@ -1,9 +1,9 @@
 package io.flotilla.statemachine.commands.streams;
 
-import io.flotilla.statemachine.command.EntryRun;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.SharedStreamReplies;
+import io.flotilla.statemachine.command.StreamEntryRun;
 import io.flotilla.statemachine.datatypes.StreamEntry;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
@@ -27,7 +27,7 @@ final class EntryReplies {
   private EntryReplies() {}
 
   /** The first {@code count} entries of a run. */
-  record Page(EntryRun run, int count) {
+  record Page(StreamEntryRun run, int count) {
     Reply reply() {
       return run.prefix(count);
     }
@@ -88,7 +88,8 @@ final class EntryReplies {
     }
     context.meter().worked(StreamCosts.SEEK_STEPS);
     SharedStreamReplies fanOut = context.sharedStreamReplies();
-    EntryRun run = fanOut == null ? new EntryRun() : fanOut.run(key, stream.idFrom(from));
+    StreamEntryRun run =
+        fanOut == null ? new StreamEntryRun() : fanOut.run(key, stream.idFrom(from));
     if (run.size() > 0) {
       from = run.id(run.size() - 1).next();
     }
@@ -106,7 +107,7 @@ final class EntryReplies {
       ReadContext context,
       byte[] key,
       StreamValue stream,
-      EntryRun run,
+      StreamEntryRun run,
       StreamId from,
       long count) {
     Meter meter = context.meter();

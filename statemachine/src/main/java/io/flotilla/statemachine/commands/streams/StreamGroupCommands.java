@@ -20,7 +20,7 @@ import io.flotilla.statemachine.datatypes.StreamConsumer;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.Locale;
@@ -152,7 +152,7 @@ final class StreamGroupCommands {
     StreamConsumer consumer = group.consumer(name);
     if (consumer == null) {
       consumer = group.addConsumer(name, context.nowMillis());
-      context.notifyEvent(EventClass.STREAM, "xgroup-createconsumer", key);
+      context.notifyEvent(NotificationClass.STREAM, "xgroup-createconsumer", key);
     }
     consumer.markSeen(context.nowMillis());
     return consumer;
@@ -217,7 +217,7 @@ final class StreamGroupCommands {
     }
     context.meter().worked(2 * StreamCosts.LOOKUP_STEPS);
     stream.addGroup(arguments.at(3), last, options.entriesRead);
-    context.changed(key, stream, EventClass.STREAM, "xgroup-create");
+    context.changed(key, stream, NotificationClass.STREAM, "xgroup-create");
     return Reply.OK;
   }
 
@@ -235,7 +235,7 @@ final class StreamGroupCommands {
     StreamId last =
         arguments.text(4).equals("$") ? stream.lastId() : StreamIds.idOrMinMaxAt(arguments, 4);
     group.setReadPosition(last, options.entriesRead);
-    context.changed(arguments.at(2), stream, EventClass.STREAM, "xgroup-setid");
+    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-setid");
     return Reply.OK;
   }
 
@@ -246,7 +246,7 @@ final class StreamGroupCommands {
       return Reply.ZERO;
     }
     stream.remove(group);
-    context.changed(arguments.at(2), stream, EventClass.STREAM, "xgroup-destroy");
+    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-destroy");
     return Reply.ONE;
   }
 
@@ -258,7 +258,7 @@ final class StreamGroupCommands {
     }
     reserveConsumer(context, group, arguments.at(4));
     group.addConsumer(arguments.at(4), context.nowMillis());
-    context.changed(arguments.at(2), stream, EventClass.STREAM, "xgroup-createconsumer");
+    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-createconsumer");
     return Reply.ONE;
   }
 
@@ -272,7 +272,7 @@ final class StreamGroupCommands {
     final long pending = consumer.pendingCount();
     context.meter().worked((1 + pending) * StreamCosts.LOOKUP_STEPS);
     group.remove(consumer);
-    context.changed(arguments.at(2), stream, EventClass.STREAM, "xgroup-delconsumer");
+    context.changed(arguments.at(2), stream, NotificationClass.STREAM, "xgroup-delconsumer");
     return Reply.integer(pending);
   }
 }

@@ -221,7 +221,7 @@ final class StreamReadCommands {
     byte[] consumerName = arguments.at(options.groupIndex + 1);
     long nameBytes = (long) groupName.length + consumerName.length;
     context.meter().work((options.streams - 1) * (nameBytes / Meter.BYTES_PER_STEP));
-    List<GroupRead> reads = new ArrayList<>();
+    List<ConsumerGroupRead> reads = new ArrayList<>();
     boolean served = false;
     for (int i = 0; i < options.streams; i++) {
       byte[] key = options.key(arguments, i);
@@ -233,13 +233,13 @@ final class StreamReadCommands {
                 + " in XREADGROUP with GROUP option");
       }
       StreamId after = historyAfter(arguments, options.idIndex(i));
-      reads.add(new GroupRead(key, stream, group, consumerName, after, !options.noack));
+      reads.add(new ConsumerGroupRead(key, stream, group, consumerName, after, !options.noack));
       served |= after != null || stream.lastEntryId().isAfter(group.lastId());
     }
     if (!served && options.blocks && context.featureLevel() < BLOCKING_LEVEL) {
       return nilOrBlock(context, arguments, options, true, arguments.all()); // before any change
     }
-    List<Reply> found = GroupRead.run(context, reads, options.count);
+    List<Reply> found = ConsumerGroupRead.run(context, reads, options.count);
     return found.isEmpty()
         ? nilOrBlock(context, arguments, options, true, arguments.all())
         : new Reply.MapOfPairs(found);

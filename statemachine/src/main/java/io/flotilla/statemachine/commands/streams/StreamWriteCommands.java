@@ -14,7 +14,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StreamId;
 import io.flotilla.statemachine.datatypes.StreamValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
@@ -108,9 +108,9 @@ final class StreamWriteCommands {
     context.meter().worked(StreamCosts.APPEND_STEPS);
     byte[][] all = arguments.all();
     stream.add(id, Arrays.copyOfRange(all, trim.idIndex() + 1, all.length), context.limits());
-    context.changed(key, stream, EventClass.STREAM, "xadd");
+    context.changed(key, stream, NotificationClass.STREAM, "xadd");
     if (trim.apply(stream, context.meter()) > 0) {
-      context.changed(key, stream, EventClass.STREAM, "xtrim");
+      context.changed(key, stream, NotificationClass.STREAM, "xtrim");
     }
     return StreamIds.reply(id);
   }
@@ -144,7 +144,7 @@ final class StreamWriteCommands {
       deleted += stream.delete(id) ? 1 : 0;
     }
     if (deleted > 0) {
-      context.changed(key, stream, EventClass.STREAM, "xdel");
+      context.changed(key, stream, NotificationClass.STREAM, "xdel");
     }
     return Reply.integer(deleted);
   }
@@ -158,7 +158,7 @@ final class StreamWriteCommands {
     }
     long trimmed = trim.apply(stream, context.meter());
     if (trimmed > 0) {
-      context.changed(key, stream, EventClass.STREAM, "xtrim");
+      context.changed(key, stream, NotificationClass.STREAM, "xtrim");
     }
     return Reply.integer(trimmed);
   }
@@ -203,7 +203,7 @@ final class StreamWriteCommands {
         last,
         added == -1 ? stream.entriesAdded() : added,
         maxDeleted.isZero() ? stream.maxDeletedId() : maxDeleted);
-    context.changed(key, stream, EventClass.STREAM, "xsetid");
+    context.changed(key, stream, NotificationClass.STREAM, "xsetid");
     return Reply.OK;
   }
 }

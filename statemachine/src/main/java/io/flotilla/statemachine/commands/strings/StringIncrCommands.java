@@ -16,7 +16,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StringValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -91,7 +91,7 @@ final class StringIncrCommands {
         throw new CommandException(RedisErrors.OVERFLOW);
       }
     }
-    context.changed(key, StringValue.of(Integers.format(sum)), EventClass.STRING, "incrby");
+    context.changed(key, StringValue.of(Integers.format(sum)), NotificationClass.STRING, "incrby");
     return Reply.integer(sum);
   }
 
@@ -104,7 +104,7 @@ final class StringIncrCommands {
       throw new CommandException(RedisErrors.NAN_OR_INFINITY);
     }
     byte[] digits = sum.format();
-    context.changed(key, StringValue.of(digits), EventClass.STRING, "incrbyfloat");
+    context.changed(key, StringValue.of(digits), NotificationClass.STRING, "incrbyfloat");
     return Reply.bulk(digits);
   }
 

@@ -15,7 +15,7 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.expiry.Expirable;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -105,7 +105,7 @@ final class StringSetCommands {
       return old;
     }
     if (keepTtl) {
-      context.changed(key, StringValue.of(arguments.at(2)), EventClass.STRING, "set");
+      context.changed(key, StringValue.of(arguments.at(2)), NotificationClass.STRING, "set");
     } else {
       put(context, key, arguments.at(2));
     }
@@ -147,6 +147,6 @@ final class StringSetCommands {
 
   /** Replaces any existing value with a string, as SET does. */
   static void put(WriteContext context, byte[] key, byte[] value) {
-    context.put(key, StringValue.of(value), EventClass.STRING, "set");
+    context.put(key, StringValue.of(value), NotificationClass.STRING, "set");
   }
 }

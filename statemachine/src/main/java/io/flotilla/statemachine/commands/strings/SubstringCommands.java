@@ -17,7 +17,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.StringValue;
-import io.flotilla.statemachine.keyspace.EventClass;
+import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -62,7 +62,7 @@ final class SubstringCommands {
       context.reserveString(value, (long) value.length() + suffix.length);
       value.append(suffix);
     }
-    context.changed(key, value, EventClass.STRING, "append");
+    context.changed(key, value, NotificationClass.STRING, "append");
     return Reply.integer(value.length());
   }
 
@@ -84,7 +84,7 @@ final class SubstringCommands {
     context.reserveString(value, offset + bytes.length);
     context.pad(offset - value.length());
     value.write((int) offset, bytes);
-    context.changed(key, value, EventClass.STRING, "setrange");
+    context.changed(key, value, NotificationClass.STRING, "setrange");
     return Reply.integer(value.length());
   }
 

@@ -160,8 +160,7 @@ final class CodeBuffer {
     code[jump] = Op.encode(opcode, Op.a(instruction), Op.b(instruction), c);
   }
 
-  FunctionCode finish(
-      Tree.Function tree, ChunkCost cost, FunctionCode[] functions, int[] upvalues) {
+  FunctionCode finish(Ast.Function tree, ChunkCost cost, FunctionCode[] functions, int[] upvalues) {
     return new FunctionCode(
         source,
         cost,

@@ -74,7 +74,7 @@ public final class Compiler {
   }
 
   private static FunctionCode compile(String source, byte[] text, ChunkCost cost) {
-    Tree.Function tree = Parser.parse(new Scanner(source, text));
+    Ast.Function tree = Parser.parse(new Scanner(source, text));
     return new FunctionWriter(source, cost, tree, null).write();
   }
 }

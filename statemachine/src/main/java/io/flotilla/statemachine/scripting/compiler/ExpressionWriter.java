@@ -30,13 +30,13 @@ final class ExpressionWriter {
 
   // ---- operands
 
-  private int operand(Tree.Expression expression) {
-    if (expression instanceof Tree.Local local && function.owns(local.variable())) {
+  private int operand(Ast.Expression expression) {
+    if (expression instanceof Ast.Local local && function.owns(local.variable())) {
       int register = local.variable().register;
       return local.variable().captured ? ~register : register;
     }
-    if (expression instanceof Tree.Parenthesized parenthesized
-        && parenthesized.inner() instanceof Tree.Local) {
+    if (expression instanceof Ast.Parenthesized parenthesized
+        && parenthesized.inner() instanceof Ast.Local) {
       return operand(parenthesized.inner());
     }
     int register = code.reserve(1);
@@ -55,22 +55,20 @@ final class ExpressionWriter {
   }
 
   /** Records the name of an operand of the next instruction, for error messages. */
-  private void name(int operand, Tree.Expression expression) {
+  private void name(int operand, Ast.Expression expression) {
     switch (expression) {
-      case Tree.Parenthesized parenthesized -> name(operand, parenthesized.inner());
-      case Tree.Local local ->
+      case Ast.Parenthesized parenthesized -> name(operand, parenthesized.inner());
+      case Ast.Local local ->
           code.name(
               operand,
               function.owns(local.variable()) ? "local" : "upvalue",
               local.variable().name);
-      case Tree.Global global -> code.name(operand, "global", global.name());
-      case Tree.Index index -> {
+      case Ast.Global global -> code.name(operand, "global", global.name());
+      case Ast.Index index -> {
         code.name(
             operand,
             "field",
-            index.key() instanceof Tree.StringLiteral text
-                ? text.value()
-                : LuaString.constant("?"));
+            index.key() instanceof Ast.StringLiteral text ? text.value() : LuaString.constant("?"));
       }
       default -> {
         // no name
@@ -81,31 +79,31 @@ final class ExpressionWriter {
   // ---- values
 
   /** Evaluates an expression into a register, which may be a variable that the expression uses. */
-  void toRegister(Tree.Expression expression, int target) {
+  void toRegister(Ast.Expression expression, int target) {
     int before = code.firstFree();
     switch (expression) {
-      case Tree.Nil nil -> code.emit(Op.LOAD_NIL, target, 0, 0);
-      case Tree.BooleanLiteral bool -> code.emit(Op.LOAD_BOOLEAN, target, bool.value() ? 1 : 0, 0);
-      case Tree.NumberLiteral number ->
+      case Ast.Nil nil -> code.emit(Op.LOAD_NIL, target, 0, 0);
+      case Ast.BooleanLiteral bool -> code.emit(Op.LOAD_BOOLEAN, target, bool.value() ? 1 : 0, 0);
+      case Ast.NumberLiteral number ->
           code.emit(Op.LOAD_NUMBER, target, 0, code.number(number.value()));
-      case Tree.StringLiteral text ->
+      case Ast.StringLiteral text ->
           code.emit(Op.LOAD_STRING, target, 0, code.string(text.value()));
-      case Tree.Vararg vararg -> code.emit(Op.VARARG, target, 2, 0);
-      case Tree.FunctionValue value ->
+      case Ast.Vararg vararg -> code.emit(Op.VARARG, target, 2, 0);
+      case Ast.FunctionValue value ->
           code.emit(Op.CLOSURE, target, 0, function.function(value.function()));
-      case Tree.Local local -> local(local.variable(), target);
-      case Tree.Global global -> code.emit(Op.GET_GLOBAL, target, 0, code.string(global.name()));
-      case Tree.Index index -> suffixed(index, target, 1);
-      case Tree.Call call -> {
+      case Ast.Local local -> local(local.variable(), target);
+      case Ast.Global global -> code.emit(Op.GET_GLOBAL, target, 0, code.string(global.name()));
+      case Ast.Index index -> suffixed(index, target, 1);
+      case Ast.Call call -> {
         if (isTemporary(target) && target == before - 1) {
           code.release(target); // the result then lands in the target without a move
         }
         move(suffixed(call, -1, 1), target);
       }
-      case Tree.Binary binary -> binary(binary, target);
-      case Tree.Concat concat -> concat(concat, target);
-      case Tree.Logical logic -> logic(logic, target);
-      case Tree.Unary unary -> {
+      case Ast.Binary binary -> binary(binary, target);
+      case Ast.Concat concat -> concat(concat, target);
+      case Ast.Logical logic -> logic(logic, target);
+      case Ast.Unary unary -> {
         int operand = discharge(operand(unary.operand()));
         code.line(unary.line());
         name(0, unary.operand());
@@ -119,8 +117,8 @@ final class ExpressionWriter {
             operand,
             0);
       }
-      case Tree.Parenthesized parenthesized -> toRegister(parenthesized.inner(), target);
-      case Tree.Table table -> table(table, target);
+      case Ast.Parenthesized parenthesized -> toRegister(parenthesized.inner(), target);
+      case Ast.Table table -> table(table, target);
     }
     code.release(before);
   }
@@ -152,7 +150,7 @@ final class ExpressionWriter {
    * Emits a call with the given number of results (-1 for all) and returns the first result
    * register.
    */
-  int call(Tree.Call call, int resultCount) {
+  int call(Ast.Call call, int resultCount) {
     return suffixed(call, -1, resultCount);
   }
 
@@ -163,23 +161,22 @@ final class ExpressionWriter {
    * @param resultCount the number of results of the last call, or -1 for all
    * @return the result register; call results start at the next free register
    */
-  private int suffixed(Tree.Expression root, int target, int resultCount) {
-    List<Tree.Expression> suffixes = new ArrayList<>();
-    Tree.Expression prefix = root;
-    while (prefix instanceof Tree.Index || prefix instanceof Tree.Call) {
+  private int suffixed(Ast.Expression root, int target, int resultCount) {
+    List<Ast.Expression> suffixes = new ArrayList<>();
+    Ast.Expression prefix = root;
+    while (prefix instanceof Ast.Index || prefix instanceof Ast.Call) {
       suffixes.add(prefix);
-      prefix =
-          prefix instanceof Tree.Index index ? index.object() : ((Tree.Call) prefix).function();
+      prefix = prefix instanceof Ast.Index index ? index.object() : ((Ast.Call) prefix).function();
     }
     int result = code.firstFree();
     int current = operand(prefix);
     for (int i = suffixes.size() - 1; i >= 0; i--) {
-      if (suffixes.get(i) instanceof Tree.Index index) {
+      if (suffixes.get(i) instanceof Ast.Index index) {
         int to = i == 0 && target >= 0 ? target : result;
         field(index, current, to);
         current = to;
       } else {
-        invoke((Tree.Call) suffixes.get(i), current, result, i == 0 ? resultCount : 1);
+        invoke((Ast.Call) suffixes.get(i), current, result, i == 0 ? resultCount : 1);
         current = result;
       }
       code.release(result);
@@ -190,7 +187,7 @@ final class ExpressionWriter {
     return current;
   }
 
-  private void field(Tree.Index index, int object, int target) {
+  private void field(Ast.Index index, int object, int target) {
     LuaString name = constantKey(index.key());
     if (name != null) {
       int from = discharge(object);
@@ -211,8 +208,8 @@ final class ExpressionWriter {
    * Returns the key if it can be a constant operand. Long strings cannot, because their lookup is
    * charged.
    */
-  private static @Nullable LuaString constantKey(Tree.Expression key) {
-    return key instanceof Tree.StringLiteral text && text.value().length() < Values.LONG_STRING
+  private static @Nullable LuaString constantKey(Ast.Expression key) {
+    return key instanceof Ast.StringLiteral text && text.value().length() < Values.LONG_STRING
         ? text.value()
         : null;
   }
@@ -225,7 +222,7 @@ final class ExpressionWriter {
     return register;
   }
 
-  private void invoke(Tree.Call call, int callee, int slot, int resultCount) {
+  private void invoke(Ast.Call call, int callee, int slot, int resultCount) {
     LuaString method = call.method();
     if (method == null) {
       int from = discharge(callee);
@@ -255,7 +252,7 @@ final class ExpressionWriter {
    * Evaluates values into consecutive registers. Returns their count, or -1 if it is known only at
    * run time.
    */
-  private int arguments(List<Tree.Expression> values) {
+  private int arguments(List<Ast.Expression> values) {
     for (int i = 0; i < values.size(); i++) {
       if (i == values.size() - 1 && isMultiValued(values.get(i))) {
         expand(values.get(i), -1);
@@ -266,15 +263,15 @@ final class ExpressionWriter {
     return values.size();
   }
 
-  private static boolean isMultiValued(Tree.Expression expression) {
-    return expression instanceof Tree.Call || expression instanceof Tree.Vararg;
+  private static boolean isMultiValued(Ast.Expression expression) {
+    return expression instanceof Ast.Call || expression instanceof Ast.Vararg;
   }
 
   /**
    * Expands a call or {@code ...} into the next registers: the given number of values, or all (-1).
    */
-  private void expand(Tree.Expression expression, int resultCount) {
-    if (expression instanceof Tree.Call call) {
+  private void expand(Ast.Expression expression, int resultCount) {
+    if (expression instanceof Ast.Call call) {
       suffixed(call, -1, resultCount);
     } else {
       code.emit(Op.VARARG, target(code.firstFree()), resultCount + 1, 0);
@@ -286,7 +283,7 @@ final class ExpressionWriter {
    * Evaluates an expression list into new registers, adjusted to the given length and padded with
    * nil.
    */
-  int list(List<Tree.Expression> values, int resultCount) {
+  int list(List<Ast.Expression> values, int resultCount) {
     int first = code.firstFree();
     for (int i = 0; i < values.size(); i++) {
       if (i == values.size() - 1 && isMultiValued(values.get(i))) {
@@ -308,8 +305,8 @@ final class ExpressionWriter {
     return first;
   }
 
-  void returnStatement(List<Tree.Expression> values) {
-    if (values.size() == 1 && values.getFirst() instanceof Tree.Call call) {
+  void returnStatement(List<Ast.Expression> values) {
+    if (values.size() == 1 && values.getFirst() instanceof Ast.Call call) {
       int slot = suffixed(call, -1, -1);
       code.makeTailCall();
       code.emit(Op.RETURN, slot, 0, 0);
@@ -324,17 +321,17 @@ final class ExpressionWriter {
 
   // ---- operators
 
-  private void binary(Tree.Binary root, int target) {
-    List<Tree.Binary> chain = new ArrayList<>();
-    Tree.Expression inner = root;
-    while (inner instanceof Tree.Binary binary) {
+  private void binary(Ast.Binary root, int target) {
+    List<Ast.Binary> chain = new ArrayList<>();
+    Ast.Expression inner = root;
+    while (inner instanceof Ast.Binary binary) {
       chain.add(binary);
       inner = binary.left();
     }
     int scratch = code.firstFree();
     int left = operand(inner);
     for (int i = chain.size() - 1; i >= 0; i--) {
-      Tree.Binary binary = chain.get(i);
+      Ast.Binary binary = chain.get(i);
       int to = i == 0 ? target : scratch;
       if (isComparison(binary.operator())) {
         int jump = compare(binary, left, true);
@@ -356,7 +353,7 @@ final class ExpressionWriter {
     }
   }
 
-  private void arithmetic(Tree.Binary binary, int left, int scratch, int target) {
+  private void arithmetic(Ast.Binary binary, int left, int scratch, int target) {
     int opcode =
         switch (binary.operator()) {
           case PLUS -> Op.ADD;
@@ -368,7 +365,7 @@ final class ExpressionWriter {
         };
     int x;
     int y;
-    if (binary.right() instanceof Tree.NumberLiteral number) {
+    if (binary.right() instanceof Ast.NumberLiteral number) {
       x = discharge(left);
       y = code.number(number.value());
       opcode += Op.ADD_NUMBER - Op.ADD;
@@ -393,12 +390,12 @@ final class ExpressionWriter {
   }
 
   /** Emits a jump that is taken if the comparison has the given outcome. */
-  private int compare(Tree.Binary binary, int left, boolean when) {
+  private int compare(Ast.Binary binary, int left, boolean when) {
     Token operator = binary.operator();
     if (operator == Token.EQUAL || operator == Token.NOT_EQUAL) {
       return equality(binary.right(), left, when == (operator == Token.EQUAL), binary.line());
     }
-    if (binary.right() instanceof Tree.NumberLiteral number) {
+    if (binary.right() instanceof Ast.NumberLiteral number) {
       int constant = code.number(number.value());
       if (constant <= CodeBuffer.MAX_B) {
         int x = discharge(left);
@@ -427,17 +424,17 @@ final class ExpressionWriter {
     };
   }
 
-  private int equality(Tree.Expression right, int left, boolean when, int line) {
-    if (right instanceof Tree.Nil) {
+  private int equality(Ast.Expression right, int left, boolean when, int line) {
+    if (right instanceof Ast.Nil) {
       return code.conditionalJump(Op.IS_NIL, discharge(left), 0, when);
     }
-    if (right instanceof Tree.NumberLiteral number) {
+    if (right instanceof Ast.NumberLiteral number) {
       int constant = code.number(number.value());
       if (constant <= CodeBuffer.MAX_B) {
         return code.conditionalJump(Op.EQUAL_NUMBER, discharge(left), constant, when);
       }
     }
-    if (right instanceof Tree.StringLiteral text) {
+    if (right instanceof Ast.StringLiteral text) {
       int constant = code.string(text.value());
       if (constant <= CodeBuffer.MAX_B) {
         return code.conditionalJump(Op.EQUAL_STRING, discharge(left), constant, when);
@@ -450,11 +447,11 @@ final class ExpressionWriter {
     return code.conditionalJump(Op.EQUAL, x, y, when);
   }
 
-  private void concat(Tree.Concat root, int target) {
+  private void concat(Ast.Concat root, int target) {
     int first = code.firstFree();
-    List<Tree.Expression> parts = new ArrayList<>();
-    Tree.Expression rest = root;
-    while (rest instanceof Tree.Concat concat) {
+    List<Ast.Expression> parts = new ArrayList<>();
+    Ast.Expression rest = root;
+    while (rest instanceof Ast.Concat concat) {
       parts.add(concat.left());
       rest = concat.right();
     }
@@ -468,9 +465,9 @@ final class ExpressionWriter {
   }
 
   /** Compiles {@code and} or {@code or} as a value, with short-circuit evaluation. */
-  private void logic(Tree.Logical root, int target) {
+  private void logic(Ast.Logical root, int target) {
     int result = isTemporary(target) ? target : code.reserve(1);
-    List<Tree.Expression> operands = operands(root);
+    List<Ast.Expression> operands = operands(root);
     List<Integer> exitJumps = new ArrayList<>();
     for (int i = 0; i < operands.size(); i++) {
       toRegister(operands.get(i), result);
@@ -483,10 +480,10 @@ final class ExpressionWriter {
   }
 
   /** Flattens a chain of {@code and}, or of {@code or}, into its operands in source order. */
-  private static List<Tree.Expression> operands(Tree.Logical root) {
-    List<Tree.Expression> operands = new ArrayList<>();
-    Tree.Expression left = root;
-    while (left instanceof Tree.Logical logic && logic.isAnd() == root.isAnd()) {
+  private static List<Ast.Expression> operands(Ast.Logical root) {
+    List<Ast.Expression> operands = new ArrayList<>();
+    Ast.Expression left = root;
+    while (left instanceof Ast.Logical logic && logic.isAnd() == root.isAnd()) {
       operands.add(logic.right());
       left = logic.left();
     }
@@ -495,32 +492,32 @@ final class ExpressionWriter {
   }
 
   /** Emits jumps that are taken if the expression has the given truth value. */
-  void branch(Tree.Expression expression, boolean when, List<Integer> jumps) {
+  void branch(Ast.Expression expression, boolean when, List<Integer> jumps) {
     int before = code.firstFree();
     switch (expression) {
-      case Tree.Parenthesized parenthesized -> branch(parenthesized.inner(), when, jumps);
-      case Tree.Unary unary when unary.operator() == Token.NOT ->
+      case Ast.Parenthesized parenthesized -> branch(parenthesized.inner(), when, jumps);
+      case Ast.Unary unary when unary.operator() == Token.NOT ->
           branch(unary.operand(), !when, jumps);
-      case Tree.BooleanLiteral bool when bool.value() != when -> {
+      case Ast.BooleanLiteral bool when bool.value() != when -> {
         // never taken
       }
-      case Tree.Nil nil when when -> {
+      case Ast.Nil nil when when -> {
         // never taken
       }
-      case Tree.NumberLiteral number when !when -> {
+      case Ast.NumberLiteral number when !when -> {
         // never taken
       }
-      case Tree.StringLiteral text when !when -> {
+      case Ast.StringLiteral text when !when -> {
         // never taken
       }
-      case Tree.BooleanLiteral bool -> jumps.add(code.jump());
-      case Tree.Nil nil -> jumps.add(code.jump());
-      case Tree.NumberLiteral number -> jumps.add(code.jump());
-      case Tree.StringLiteral text -> jumps.add(code.jump());
-      case Tree.Binary binary when isComparison(binary.operator()) ->
+      case Ast.BooleanLiteral bool -> jumps.add(code.jump());
+      case Ast.Nil nil -> jumps.add(code.jump());
+      case Ast.NumberLiteral number -> jumps.add(code.jump());
+      case Ast.StringLiteral text -> jumps.add(code.jump());
+      case Ast.Binary binary when isComparison(binary.operator()) ->
           jumps.add(compare(binary, operand(binary.left()), when));
-      case Tree.Logical logic -> {
-        List<Tree.Expression> operands = operands(logic);
+      case Ast.Logical logic -> {
+        List<Ast.Expression> operands = operands(logic);
         boolean shortCircuitValue = !logic.isAnd();
         List<Integer> exitJumps = when == shortCircuitValue ? jumps : new ArrayList<>();
         for (int i = 0; i < operands.size() - 1; i++) {
@@ -538,11 +535,11 @@ final class ExpressionWriter {
 
   // ---- tables
 
-  private void table(Tree.Table table, int target) {
+  private void table(Ast.Table table, int target) {
     boolean isOnTop = isTemporary(target) && target == code.firstFree() - 1;
     int tableRegister = isOnTop ? target : code.reserve(1);
     int arrayCount = 0;
-    for (Tree.Field item : table.fields()) {
+    for (Ast.Field item : table.fields()) {
       arrayCount += item.key() == null ? 1 : 0;
     }
     int hashCount = table.fields().size() - arrayCount;
@@ -560,7 +557,7 @@ final class ExpressionWriter {
     int flushed = 0;
     int pending = 0;
     for (int i = 0; i < table.fields().size(); i++) {
-      Tree.Field item = table.fields().get(i);
+      Ast.Field item = table.fields().get(i);
       if (item.key() != null) {
         int before = code.firstFree();
         LuaString name = constantKey(item.key());
@@ -605,16 +602,16 @@ final class ExpressionWriter {
    *
    * @param name the key, if it is a constant operand
    */
-  private record Target(Tree.Expression tree, int object, int key, @Nullable LuaString name) {}
+  private record Target(Ast.Expression tree, int object, int key, @Nullable LuaString name) {}
 
-  void assign(List<Tree.Expression> targets, List<Tree.Expression> values) {
+  void assign(List<Ast.Expression> targets, List<Ast.Expression> values) {
     if (targets.size() == 1 && values.size() == 1) {
       assignOne(targets.getFirst(), values.getFirst());
       return;
     }
     List<Target> evaluated = new ArrayList<>();
     boolean needsCopy = assignsVariables(targets);
-    for (Tree.Expression tree : targets) {
+    for (Ast.Expression tree : targets) {
       evaluated.add(target(tree, needsCopy));
     }
     int first = list(values, targets.size());
@@ -623,8 +620,8 @@ final class ExpressionWriter {
     }
   }
 
-  private void assignOne(Tree.Expression tree, Tree.Expression value) {
-    if (tree instanceof Tree.Local local
+  private void assignOne(Ast.Expression tree, Ast.Expression value) {
+    if (tree instanceof Ast.Local local
         && function.owns(local.variable())
         && !local.variable().captured) {
       toRegister(value, local.variable().register);
@@ -634,8 +631,8 @@ final class ExpressionWriter {
     assign(target, operand(value));
   }
 
-  private static boolean assignsVariables(List<Tree.Expression> targets) {
-    return targets.stream().anyMatch(Tree.Local.class::isInstance);
+  private static boolean assignsVariables(List<Ast.Expression> targets) {
+    return targets.stream().anyMatch(Ast.Local.class::isInstance);
   }
 
   /**
@@ -643,8 +640,8 @@ final class ExpressionWriter {
    *
    * @param needsCopy whether the statement may modify variables that they use
    */
-  private Target target(Tree.Expression tree, boolean needsCopy) {
-    if (!(tree instanceof Tree.Index index)) {
+  private Target target(Ast.Expression tree, boolean needsCopy) {
+    if (!(tree instanceof Ast.Index index)) {
       return new Target(tree, 0, 0, null);
     }
     int object = needsCopy ? toTemporary(index.object()) : operand(index.object());
@@ -653,7 +650,7 @@ final class ExpressionWriter {
     return new Target(tree, object, key, name);
   }
 
-  private int toTemporary(Tree.Expression expression) {
+  private int toTemporary(Ast.Expression expression) {
     int register = code.reserve(1);
     toRegister(expression, register);
     return register;
@@ -661,14 +658,14 @@ final class ExpressionWriter {
 
   private void assign(Target target, int value) {
     switch (target.tree()) {
-      case Tree.Local local when !function.owns(local.variable()) ->
+      case Ast.Local local when !function.owns(local.variable()) ->
           code.emit(Op.SET_UPVALUE, discharge(value), function.upvalueIndex(local.variable()), 0);
-      case Tree.Local local when local.variable().captured ->
+      case Ast.Local local when local.variable().captured ->
           code.emit(Op.SET_CELL, local.variable().register, discharge(value), 0);
-      case Tree.Local local -> move(discharge(value), local.variable().register);
-      case Tree.Global global ->
+      case Ast.Local local -> move(discharge(value), local.variable().register);
+      case Ast.Global global ->
           code.emit(Op.SET_GLOBAL, discharge(value), 0, code.string(global.name()));
-      case Tree.Index index -> {
+      case Ast.Index index -> {
         int from = discharge(value);
         int object = discharge(target.object());
         int key = discharge(target.key());

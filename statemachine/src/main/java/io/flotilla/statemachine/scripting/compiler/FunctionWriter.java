@@ -28,7 +28,7 @@ final class FunctionWriter {
   final ExpressionWriter expressions;
   private final String source;
   private final ChunkCost cost;
-  private final Tree.Function tree;
+  private final Ast.Function tree;
   private final @Nullable FunctionWriter enclosing;
   private final List<Variable> upvalues = new ArrayList<>();
   private final List<FunctionCode> functions = new ArrayList<>();
@@ -37,7 +37,7 @@ final class FunctionWriter {
   private final List<List<Integer>> breaks = new ArrayList<>();
 
   FunctionWriter(
-      String source, ChunkCost cost, Tree.Function tree, @Nullable FunctionWriter enclosing) {
+      String source, ChunkCost cost, Ast.Function tree, @Nullable FunctionWriter enclosing) {
     this.source = source;
     this.cost = cost;
     this.tree = tree;
@@ -97,7 +97,7 @@ final class FunctionWriter {
   }
 
   /** Compiles a nested function and returns its index. */
-  int function(Tree.Function inner) {
+  int function(Ast.Function inner) {
     functions.add(new FunctionWriter(source, cost, inner, this).write());
     return functions.size() - 1;
   }
@@ -111,47 +111,47 @@ final class FunctionWriter {
 
   // ---- statements
 
-  private void block(Tree.Block block) {
+  private void block(Ast.Block block) {
     int before = code.activeLocals();
     openBlock(block);
     code.release(before);
   }
 
   /** Compiles a block whose variables keep their registers until the caller releases them. */
-  private void openBlock(Tree.Block block) {
-    for (Tree.Statement statement : block.statements()) {
+  private void openBlock(Ast.Block block) {
+    for (Ast.Statement statement : block.statements()) {
       statement(statement);
       code.release(code.activeLocals());
     }
   }
 
-  private void statement(Tree.Statement statement) {
+  private void statement(Ast.Statement statement) {
     switch (statement) {
-      case Tree.Block block -> block(block);
-      case Tree.LocalStatement local -> {
+      case Ast.Block block -> block(block);
+      case Ast.LocalStatement local -> {
         code.line(local.line());
         int first = expressions.list(local.values(), local.variables().size());
         declare(local.variables(), first);
       }
-      case Tree.LocalFunction local -> localFunction(local);
-      case Tree.Assignment assignment -> {
+      case Ast.LocalFunction local -> localFunction(local);
+      case Ast.Assignment assignment -> {
         code.line(assignment.line());
         expressions.assign(assignment.targets(), assignment.values());
       }
-      case Tree.CallStatement call -> {
+      case Ast.CallStatement call -> {
         code.line(call.call().line());
         expressions.call(call.call(), 0);
       }
-      case Tree.While loop -> whileLoop(loop);
-      case Tree.Repeat loop -> repeatLoop(loop);
-      case Tree.If ifStatement -> ifStatement(ifStatement);
-      case Tree.NumericFor loop -> numericFor(loop);
-      case Tree.GenericFor loop -> genericFor(loop);
-      case Tree.Return returnStatement -> {
+      case Ast.While loop -> whileLoop(loop);
+      case Ast.Repeat loop -> repeatLoop(loop);
+      case Ast.If ifStatement -> ifStatement(ifStatement);
+      case Ast.NumericFor loop -> numericFor(loop);
+      case Ast.GenericFor loop -> genericFor(loop);
+      case Ast.Return returnStatement -> {
         code.line(returnStatement.line());
         expressions.returnStatement(returnStatement.values());
       }
-      case Tree.Break breakStatement -> {
+      case Ast.Break breakStatement -> {
         code.line(breakStatement.line());
         breaks.getLast().add(code.jump());
       }
@@ -172,7 +172,7 @@ final class FunctionWriter {
     variables.forEach(this::boxIfCaptured);
   }
 
-  private void localFunction(Tree.LocalFunction local) {
+  private void localFunction(Ast.LocalFunction local) {
     Variable variable = local.variable();
     code.line(local.line());
     variable.register = code.reserve(1);
@@ -188,7 +188,7 @@ final class FunctionWriter {
     }
   }
 
-  private void ifStatement(Tree.If ifStatement) {
+  private void ifStatement(Ast.If ifStatement) {
     code.line(ifStatement.line());
     List<Integer> endJumps = new ArrayList<>();
     int count = ifStatement.conditions().size();
@@ -208,7 +208,7 @@ final class FunctionWriter {
     code.patchToHere(endJumps);
   }
 
-  private void whileLoop(Tree.While loop) {
+  private void whileLoop(Ast.While loop) {
     code.line(loop.line());
     breaks.add(new ArrayList<>());
     int start = code.pc();
@@ -219,7 +219,7 @@ final class FunctionWriter {
     code.patchToHere(breaks.removeLast());
   }
 
-  private void repeatLoop(Tree.Repeat loop) {
+  private void repeatLoop(Ast.Repeat loop) {
     code.line(loop.line());
     breaks.add(new ArrayList<>());
     int start = code.pc();
@@ -232,14 +232,14 @@ final class FunctionWriter {
     code.patchToHere(exitJumps);
   }
 
-  private void numericFor(Tree.NumericFor loop) {
+  private void numericFor(Ast.NumericFor loop) {
     code.line(loop.line());
     int before = code.activeLocals();
     int counter = code.reserve(1);
     expressions.toRegister(loop.first(), counter);
     expressions.toRegister(loop.last(), code.reserve(1));
-    Tree.Expression step = loop.step();
-    expressions.toRegister(step == null ? new Tree.NumberLiteral(1) : step, code.reserve(1));
+    Ast.Expression step = loop.step();
+    expressions.toRegister(step == null ? new Ast.NumberLiteral(1) : step, code.reserve(1));
     code.activateLocals();
     int prepare = code.pc();
     code.emit(Op.FOR_PREP, counter, 0, 0);
@@ -254,7 +254,7 @@ final class FunctionWriter {
     code.release(before);
   }
 
-  private void genericFor(Tree.GenericFor loop) {
+  private void genericFor(Ast.GenericFor loop) {
     code.line(loop.line());
     int before = code.activeLocals();
     int iterator = expressions.list(loop.values(), 3);

@@ -24,17 +24,17 @@ final class Parser {
   private static final int UNARY_PRECEDENCE = 8;
 
   private final Scanner scanner;
-  private Tree.Function function;
+  private Ast.Function function;
   private int depth;
   private int loopDepth;
 
   private Parser(Scanner scanner) {
     this.scanner = scanner;
-    function = new Tree.Function(null, 0);
+    function = new Ast.Function(null, 0);
   }
 
   /** Parses a chunk into a syntax tree. */
-  static Tree.Function parse(Scanner scanner) {
+  static Ast.Function parse(Scanner scanner) {
     Parser parser = new Parser(scanner);
     parser.function.isVararg = true;
     scanner.advance();
@@ -122,30 +122,30 @@ final class Parser {
     }
   }
 
-  private Tree.Expression resolve(LuaString name) {
-    for (Tree.Function current = function; current != null; current = current.enclosing) {
+  private Ast.Expression resolve(LuaString name) {
+    for (Ast.Function current = function; current != null; current = current.enclosing) {
       Variable variable = current.scope.get(name);
       if (variable != null) {
         variable.captured |= current != function;
-        return new Tree.Local(variable);
+        return new Ast.Local(variable);
       }
     }
-    return new Tree.Global(name);
+    return new Ast.Global(name);
   }
 
   // ---- statements
 
-  private Tree.Block block() {
+  private Ast.Block block() {
     List<Variable> declared = new ArrayList<>();
-    Tree.Block block = openBlock(declared);
+    Ast.Block block = openBlock(declared);
     removeFromScope(declared);
     return block;
   }
 
   /** Parses a block whose variables stay in scope until the caller removes them. */
-  private Tree.Block openBlock(List<Variable> declared) {
+  private Ast.Block openBlock(List<Variable> declared) {
     enterLevel();
-    List<Tree.Statement> statements = new ArrayList<>();
+    List<Ast.Statement> statements = new ArrayList<>();
     boolean last = false;
     while (!last && !endsBlock()) {
       last = scanner.token == Token.RETURN || scanner.token == Token.BREAK;
@@ -153,7 +153,7 @@ final class Parser {
       accept(Token.SEMICOLON);
     }
     depth--;
-    return new Tree.Block(statements);
+    return new Ast.Block(statements);
   }
 
   private boolean endsBlock() {
@@ -163,21 +163,21 @@ final class Parser {
     };
   }
 
-  private Tree.Statement statement(List<Variable> declared) {
+  private Ast.Statement statement(List<Variable> declared) {
     int line = scanner.line;
     return switch (scanner.token) {
       case IF -> ifStatement(line);
       case WHILE -> {
         scanner.advance();
-        Tree.Expression condition = expression();
+        Ast.Expression condition = expression();
         expect(Token.DO);
-        Tree.Block body = loopBody();
+        Ast.Block body = loopBody();
         expectClosing(Token.END, Token.WHILE, line);
-        yield new Tree.While(condition, body, line);
+        yield new Ast.While(condition, body, line);
       }
       case DO -> {
         scanner.advance();
-        Tree.Block body = block();
+        Ast.Block body = block();
         expectClosing(Token.END, Token.DO, line);
         yield body;
       }
@@ -193,29 +193,29 @@ final class Parser {
       case RETURN -> {
         scanner.advance();
         boolean none = endsBlock() || scanner.token == Token.SEMICOLON;
-        yield new Tree.Return(none ? List.of() : expressions(), line);
+        yield new Ast.Return(none ? List.of() : expressions(), line);
       }
       case BREAK -> {
         scanner.advance();
         if (loopDepth == 0) {
           throw scanner.syntaxError("no loop to break");
         }
-        yield new Tree.Break(line);
+        yield new Ast.Break(line);
       }
       default -> expressionStatement(line);
     };
   }
 
-  private Tree.Block loopBody() {
+  private Ast.Block loopBody() {
     loopDepth++;
-    Tree.Block body = block();
+    Ast.Block body = block();
     loopDepth--;
     return body;
   }
 
-  private Tree.Statement ifStatement(int line) {
-    List<Tree.Expression> conditions = new ArrayList<>();
-    List<Tree.Block> blocks = new ArrayList<>();
+  private Ast.Statement ifStatement(int line) {
+    List<Ast.Expression> conditions = new ArrayList<>();
+    List<Ast.Block> blocks = new ArrayList<>();
     do {
       scanner.advance();
       conditions.add(expression());
@@ -226,39 +226,39 @@ final class Parser {
       blocks.add(block());
     }
     expectClosing(Token.END, Token.IF, line);
-    return new Tree.If(conditions, blocks, line);
+    return new Ast.If(conditions, blocks, line);
   }
 
-  private Tree.Statement repeatStatement(int line) {
+  private Ast.Statement repeatStatement(int line) {
     scanner.advance();
     List<Variable> declared = new ArrayList<>();
     loopDepth++;
-    Tree.Block body = openBlock(declared);
+    Ast.Block body = openBlock(declared);
     loopDepth--;
     expectClosing(Token.UNTIL, Token.REPEAT, line);
-    Tree.Expression condition = expression();
+    Ast.Expression condition = expression();
     removeFromScope(declared);
-    return new Tree.Repeat(body, condition, line);
+    return new Ast.Repeat(body, condition, line);
   }
 
-  private Tree.Statement forStatement(int line) {
+  private Ast.Statement forStatement(int line) {
     scanner.advance();
     LuaString first = name();
     // a for loop has three hidden control variables
     function.variables += 3;
-    Tree.Statement loop;
+    Ast.Statement loop;
     switch (scanner.token) {
       case ASSIGN -> {
         scanner.advance();
-        Tree.Expression from = expression();
+        Ast.Expression from = expression();
         expect(Token.COMMA);
-        Tree.Expression to = expression();
-        Tree.Expression step = accept(Token.COMMA) ? expression() : null;
+        Ast.Expression to = expression();
+        Ast.Expression step = accept(Token.COMMA) ? expression() : null;
         expect(Token.DO);
         List<Variable> variables = List.of(declare(first));
-        Tree.Block body = loopBody();
+        Ast.Block body = loopBody();
         removeFromScope(variables);
-        loop = new Tree.NumericFor(variables.getFirst(), from, to, step, body, line);
+        loop = new Ast.NumericFor(variables.getFirst(), from, to, step, body, line);
       }
       case COMMA, IN -> {
         List<LuaString> names = new ArrayList<>(List.of(first));
@@ -266,13 +266,13 @@ final class Parser {
           names.add(name());
         }
         expect(Token.IN);
-        List<Tree.Expression> values = expressions();
+        List<Ast.Expression> values = expressions();
         expect(Token.DO);
         List<Variable> variables = new ArrayList<>();
         names.forEach(name -> variables.add(declare(name)));
-        Tree.Block body = loopBody();
+        Ast.Block body = loopBody();
         removeFromScope(variables);
-        loop = new Tree.GenericFor(variables, values, body, line);
+        loop = new Ast.GenericFor(variables, values, body, line);
       }
       default -> throw scanner.syntaxError("'=' or 'in' expected");
     }
@@ -281,9 +281,9 @@ final class Parser {
     return loop;
   }
 
-  private Tree.Statement functionStatement(int line) {
+  private Ast.Statement functionStatement(int line) {
     scanner.advance();
-    Tree.Expression target = resolve(name());
+    Ast.Expression target = resolve(name());
     while (scanner.token == Token.DOT) {
       target = field(target);
     }
@@ -291,17 +291,17 @@ final class Parser {
     if (method) {
       target = field(target);
     }
-    Tree.Expression value = new Tree.FunctionValue(body(method, line));
-    return new Tree.Assignment(List.of(target), List.of(value), line);
+    Ast.Expression value = new Ast.FunctionValue(body(method, line));
+    return new Ast.Assignment(List.of(target), List.of(value), line);
   }
 
-  private Tree.Statement localFunction(List<Variable> declared, int line) {
+  private Ast.Statement localFunction(List<Variable> declared, int line) {
     Variable variable = declare(name());
     declared.add(variable);
-    return new Tree.LocalFunction(variable, body(false, line), line);
+    return new Ast.LocalFunction(variable, body(false, line), line);
   }
 
-  private Tree.Statement localStatement(List<Variable> declared, int line) {
+  private Ast.Statement localStatement(List<Variable> declared, int line) {
     List<LuaString> names = new ArrayList<>();
     do {
       names.add(name());
@@ -309,19 +309,19 @@ final class Parser {
         throw tooMany(MAX_LOCALS, "local variables");
       }
     } while (accept(Token.COMMA));
-    List<Tree.Expression> values = accept(Token.ASSIGN) ? expressions() : List.of();
+    List<Ast.Expression> values = accept(Token.ASSIGN) ? expressions() : List.of();
     List<Variable> variables = new ArrayList<>();
     names.forEach(name -> variables.add(declare(name)));
     declared.addAll(variables);
-    return new Tree.LocalStatement(variables, values, line);
+    return new Ast.LocalStatement(variables, values, line);
   }
 
-  private Tree.Statement expressionStatement(int line) {
-    Tree.Expression first = suffixed();
-    if (first instanceof Tree.Call call) {
-      return new Tree.CallStatement(call);
+  private Ast.Statement expressionStatement(int line) {
+    Ast.Expression first = suffixed();
+    if (first instanceof Ast.Call call) {
+      return new Ast.CallStatement(call);
     }
-    List<Tree.Expression> targets = new ArrayList<>();
+    List<Ast.Expression> targets = new ArrayList<>();
     targets.add(assignable(first));
     while (accept(Token.COMMA)) {
       targets.add(assignable(suffixed()));
@@ -330,13 +330,13 @@ final class Parser {
       }
     }
     expect(Token.ASSIGN);
-    return new Tree.Assignment(targets, expressions(), line);
+    return new Ast.Assignment(targets, expressions(), line);
   }
 
-  private Tree.Expression assignable(Tree.Expression target) {
-    if (target instanceof Tree.Local
-        || target instanceof Tree.Global
-        || target instanceof Tree.Index) {
+  private Ast.Expression assignable(Ast.Expression target) {
+    if (target instanceof Ast.Local
+        || target instanceof Ast.Global
+        || target instanceof Ast.Index) {
       return target;
     }
     throw scanner.syntaxError("syntax error");
@@ -344,11 +344,11 @@ final class Parser {
 
   // ---- functions
 
-  private Tree.Function body(boolean method, int line) {
-    Tree.Function outer = function;
+  private Ast.Function body(boolean method, int line) {
+    Ast.Function outer = function;
     int outerLoopDepth = loopDepth;
     loopDepth = 0;
-    function = new Tree.Function(outer, line);
+    function = new Ast.Function(outer, line);
     if (method) {
       function.parameters.add(declare(LuaString.constant("self")));
     }
@@ -369,7 +369,7 @@ final class Parser {
     function.body = block();
     function.lastLine = scanner.line;
     expectClosing(Token.END, Token.FUNCTION, line);
-    Tree.Function parsed = function;
+    Ast.Function parsed = function;
     function = outer;
     loopDepth = outerLoopDepth;
     return parsed;
@@ -377,15 +377,15 @@ final class Parser {
 
   // ---- expressions
 
-  private List<Tree.Expression> expressions() {
-    List<Tree.Expression> all = new ArrayList<>();
+  private List<Ast.Expression> expressions() {
+    List<Ast.Expression> all = new ArrayList<>();
     do {
       all.add(expression());
     } while (accept(Token.COMMA));
     return all;
   }
 
-  private Tree.Expression expression() {
+  private Ast.Expression expression() {
     return expression(0);
   }
 
@@ -404,14 +404,14 @@ final class Parser {
   }
 
   /** Parses a subexpression whose operators have a precedence above the limit. */
-  private Tree.Expression expression(int limit) {
+  private Ast.Expression expression(int limit) {
     enterLevel();
-    Tree.Expression left = unary();
+    Ast.Expression left = unary();
     Token operator = scanner.token;
     while (precedence(operator) > limit) {
       scanner.advance();
       boolean rightAssociative = operator == Token.CONCAT || operator == Token.POWER;
-      Tree.Expression right = expression(precedence(operator) - (rightAssociative ? 1 : 0));
+      Ast.Expression right = expression(precedence(operator) - (rightAssociative ? 1 : 0));
       left = combine(operator, left, right);
       operator = scanner.token;
     }
@@ -419,59 +419,59 @@ final class Parser {
     return left;
   }
 
-  private Tree.Expression unary() {
+  private Ast.Expression unary() {
     Token operator = scanner.token;
     if (operator != Token.NOT && operator != Token.MINUS && operator != Token.LENGTH) {
       return simple();
     }
     scanner.advance();
-    Tree.Expression operand = expression(UNARY_PRECEDENCE);
-    Tree.NumberLiteral number = operator == Token.MINUS ? number(operand) : null;
+    Ast.Expression operand = expression(UNARY_PRECEDENCE);
+    Ast.NumberLiteral number = operator == Token.MINUS ? number(operand) : null;
     return number != null
-        ? new Tree.NumberLiteral(-number.value())
-        : new Tree.Unary(operator, operand, scanner.previousLine);
+        ? new Ast.NumberLiteral(-number.value())
+        : new Ast.Unary(operator, operand, scanner.previousLine);
   }
 
-  private Tree.Expression combine(Token operator, Tree.Expression left, Tree.Expression right) {
+  private Ast.Expression combine(Token operator, Ast.Expression left, Ast.Expression right) {
     int line = scanner.previousLine;
     return switch (operator) {
       case AND, OR -> {
         Boolean known = constantTruthValue(left);
         boolean isAnd = operator == Token.AND;
         yield known != null && known == isAnd
-            ? new Tree.Parenthesized(right)
-            : new Tree.Logical(isAnd, left, right);
+            ? new Ast.Parenthesized(right)
+            : new Ast.Logical(isAnd, left, right);
       }
-      case CONCAT -> new Tree.Concat(left, right, line);
+      case CONCAT -> new Ast.Concat(left, right, line);
       default -> {
-        Tree.Expression folded = fold(operator, number(left), number(right));
-        yield folded == null ? new Tree.Binary(operator, left, right, line) : folded;
+        Ast.Expression folded = fold(operator, number(left), number(right));
+        yield folded == null ? new Ast.Binary(operator, left, right, line) : folded;
       }
     };
   }
 
   /** The truth value of a constant; null if it is known only at run time. */
-  private static @Nullable Boolean constantTruthValue(Tree.Expression expression) {
+  private static @Nullable Boolean constantTruthValue(Ast.Expression expression) {
     return switch (expression) {
-      case Tree.Nil nil -> false;
-      case Tree.BooleanLiteral bool -> bool.value();
-      case Tree.NumberLiteral number -> true;
-      case Tree.StringLiteral text -> true;
+      case Ast.Nil nil -> false;
+      case Ast.BooleanLiteral bool -> bool.value();
+      case Ast.NumberLiteral number -> true;
+      case Ast.StringLiteral text -> true;
       default -> null;
     };
   }
 
-  private static Tree.@Nullable NumberLiteral number(Tree.Expression expression) {
-    Tree.Expression inner = expression;
-    while (inner instanceof Tree.Parenthesized parenthesized) {
+  private static Ast.@Nullable NumberLiteral number(Ast.Expression expression) {
+    Ast.Expression inner = expression;
+    while (inner instanceof Ast.Parenthesized parenthesized) {
       inner = parenthesized.inner();
     }
-    return inner instanceof Tree.NumberLiteral number ? number : null;
+    return inner instanceof Ast.NumberLiteral number ? number : null;
   }
 
   /** Constant folding; returns null unless the result is a number known at compile time. */
-  private static Tree.@Nullable Expression fold(
-      Token operator, Tree.@Nullable NumberLiteral left, Tree.@Nullable NumberLiteral right) {
+  private static Ast.@Nullable Expression fold(
+      Token operator, Ast.@Nullable NumberLiteral left, Ast.@Nullable NumberLiteral right) {
     if (left == null || right == null) {
       return null;
     }
@@ -487,31 +487,31 @@ final class Parser {
           case POWER -> Values.power(x, y);
           default -> Double.NaN;
         };
-    return Double.isNaN(result) ? null : new Tree.NumberLiteral(result);
+    return Double.isNaN(result) ? null : new Ast.NumberLiteral(result);
   }
 
-  private Tree.Expression simple() {
+  private Ast.Expression simple() {
     int line = scanner.line;
-    Tree.Expression value;
+    Ast.Expression value;
     switch (scanner.token) {
-      case NUMBER -> value = new Tree.NumberLiteral(scanner.number);
-      case STRING -> value = new Tree.StringLiteral(scanner.content);
-      case NIL -> value = new Tree.Nil();
-      case TRUE -> value = new Tree.BooleanLiteral(true);
-      case FALSE -> value = new Tree.BooleanLiteral(false);
+      case NUMBER -> value = new Ast.NumberLiteral(scanner.number);
+      case STRING -> value = new Ast.StringLiteral(scanner.content);
+      case NIL -> value = new Ast.Nil();
+      case TRUE -> value = new Ast.BooleanLiteral(true);
+      case FALSE -> value = new Ast.BooleanLiteral(false);
       case ELLIPSIS -> {
         if (!function.isVararg) {
           throw scanner.syntaxError("cannot use '...' outside a vararg function");
         }
         function.usesVararg = true;
-        value = new Tree.Vararg();
+        value = new Ast.Vararg();
       }
       case LEFT_BRACE -> {
         return table();
       }
       case FUNCTION -> {
         scanner.advance();
-        return new Tree.FunctionValue(body(false, line));
+        return new Ast.FunctionValue(body(false, line));
       }
       default -> {
         return suffixed();
@@ -521,13 +521,13 @@ final class Parser {
     return value;
   }
 
-  private Tree.Expression suffixed() {
-    Tree.Expression value;
+  private Ast.Expression suffixed() {
+    Ast.Expression value;
     int line = scanner.line;
     if (scanner.token == Token.NAME) {
       value = resolve(name());
     } else if (accept(Token.LEFT_PAREN)) {
-      value = new Tree.Parenthesized(expression());
+      value = new Ast.Parenthesized(expression());
       expectClosing(Token.RIGHT_PAREN, Token.LEFT_PAREN, line);
     } else {
       throw scanner.syntaxError("unexpected symbol");
@@ -537,9 +537,9 @@ final class Parser {
         case DOT -> value = field(value);
         case LEFT_BRACKET -> {
           scanner.advance();
-          Tree.Expression key = expression();
+          Ast.Expression key = expression();
           expect(Token.RIGHT_BRACKET);
-          value = new Tree.Index(value, key, scanner.previousLine);
+          value = new Ast.Index(value, key, scanner.previousLine);
         }
         case COLON -> {
           scanner.advance();
@@ -553,18 +553,18 @@ final class Parser {
     }
   }
 
-  private Tree.Expression field(Tree.Expression object) {
+  private Ast.Expression field(Ast.Expression object) {
     scanner.advance();
     LuaString name = name();
-    return new Tree.Index(object, new Tree.StringLiteral(name), scanner.previousLine);
+    return new Ast.Index(object, new Ast.StringLiteral(name), scanner.previousLine);
   }
 
-  private Tree.Expression call(Tree.Expression callee, @Nullable LuaString method) {
+  private Ast.Expression call(Ast.Expression callee, @Nullable LuaString method) {
     int line = scanner.line;
-    List<Tree.Expression> arguments;
+    List<Ast.Expression> arguments;
     switch (scanner.token) {
       case STRING -> {
-        arguments = List.of(new Tree.StringLiteral(scanner.content));
+        arguments = List.of(new Ast.StringLiteral(scanner.content));
         scanner.advance();
       }
       case LEFT_BRACE -> arguments = List.of(table());
@@ -578,13 +578,13 @@ final class Parser {
       }
       default -> throw scanner.syntaxError("function arguments expected");
     }
-    return new Tree.Call(callee, method, arguments, line);
+    return new Ast.Call(callee, method, arguments, line);
   }
 
-  private Tree.Expression table() {
+  private Ast.Expression table() {
     int line = scanner.line;
     expect(Token.LEFT_BRACE);
-    List<Tree.Field> fields = new ArrayList<>();
+    List<Ast.Field> fields = new ArrayList<>();
     while (scanner.token != Token.RIGHT_BRACE) {
       fields.add(tableField());
       if (!accept(Token.COMMA) && !accept(Token.SEMICOLON)) {
@@ -592,19 +592,19 @@ final class Parser {
       }
     }
     expectClosing(Token.RIGHT_BRACE, Token.LEFT_BRACE, line);
-    return new Tree.Table(fields, line);
+    return new Ast.Table(fields, line);
   }
 
-  private Tree.Field tableField() {
-    Tree.Expression key = null;
+  private Ast.Field tableField() {
+    Ast.Expression key = null;
     if (scanner.token == Token.NAME && scanner.isBeforeAssignment()) {
-      key = new Tree.StringLiteral(name());
+      key = new Ast.StringLiteral(name());
       expect(Token.ASSIGN);
     } else if (accept(Token.LEFT_BRACKET)) {
       key = expression();
       expect(Token.RIGHT_BRACKET);
       expect(Token.ASSIGN);
     }
-    return new Tree.Field(key, expression());
+    return new Ast.Field(key, expression());
   }
 }

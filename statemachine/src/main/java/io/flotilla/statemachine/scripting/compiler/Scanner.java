@@ -1,8 +1,8 @@
 package io.flotilla.statemachine.scripting.compiler;
 
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -227,7 +227,7 @@ final class Scanner {
     while (isLetter(peek(0)) || isDigit(peek(0))) {
       position++;
     }
-    Double value = NumberText.parse(Arrays.copyOfRange(text, start, position));
+    Double value = CNumberFormat.parse(Arrays.copyOfRange(text, start, position));
     if (value == null) {
       throw error("malformed number", lexeme());
     }

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /** A local variable. */
 final class Variable {
   final LuaString name;
-  final Tree.Function owner;
+  final Ast.Function owner;
 
   /** The variable of the same name that this one shadows. */
   final @Nullable Variable shadowed;
@@ -17,7 +17,7 @@ final class Variable {
   /** Its register, while code for its scope is being generated. */
   int register = -1;
 
-  Variable(LuaString name, Tree.Function owner, @Nullable Variable shadowed) {
+  Variable(LuaString name, Ast.Function owner, @Nullable Variable shadowed) {
     this.name = name;
     this.owner = owner;
     this.shadowed = shadowed;

@@ -11,8 +11,8 @@ import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.BudgetExceeded;
 import io.flotilla.statemachine.scripting.values.LuaError;
-import io.flotilla.statemachine.scripting.values.Overrun;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +37,8 @@ public final class FunctionLibrary {
   /** The globals visible to a library's top level. */
   private static final Globals TOP_LEVEL =
       LuaEngine.REDIS.restrictedTo(
-          RedisLibrary.withoutCommands().function("register_function", Registrations::register));
+          RedisLibrary.withoutCommands()
+              .function("register_function", FunctionRegistrations::register));
 
   private static final Host UNREACHABLE =
       new Host() {
@@ -85,10 +86,10 @@ public final class FunctionLibrary {
     String errorPrefix = "ERR Error registering functions: ";
     Budget budget = new Budget(MAX_STEPS, MAX_BYTES);
     try {
-      return Registrations.all(TOP_LEVEL.start(budget, UNREACHABLE), code);
+      return FunctionRegistrations.all(TOP_LEVEL.start(budget, UNREACHABLE), code);
     } catch (LuaError error) {
       throw new CommandException(errorPrefix + RedisLibrary.errorMessage(error));
-    } catch (Overrun overrun) {
+    } catch (BudgetExceeded overrun) {
       throw new CommandException(
           errorPrefix
               + "ERR "
@@ -120,7 +121,7 @@ public final class FunctionLibrary {
    * Calls one of the library's functions.
    *
    * @throws LuaError if the function fails
-   * @throws Overrun if the budget is exhausted
+   * @throws BudgetExceeded if the budget is exhausted
    */
   public Reply call(
       RegisteredFunction function,
@@ -129,7 +130,7 @@ public final class FunctionLibrary {
       List<byte[]> keys,
       List<byte[]> arguments) {
     Interpreter lua = TOP_LEVEL.start(budget, host);
-    Object callback = Registrations.callback(lua, code, function);
+    Object callback = FunctionRegistrations.callback(lua, code, function);
     LuaEngine.REDIS.exposeAllGlobals(lua);
     @Nullable Object[] results =
         lua.run(callback, RedisLibrary.table(budget, keys), RedisLibrary.table(budget, arguments));

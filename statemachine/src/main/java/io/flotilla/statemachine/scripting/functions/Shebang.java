@@ -74,8 +74,8 @@ public final class Shebang {
     if (name == null) {
       throw new CommandException("ERR Library name was not given");
     }
-    if (!Registrations.isValidName(name)) {
-      throw new CommandException("ERR " + Registrations.BAD_NAME);
+    if (!FunctionRegistrations.isValidName(name)) {
+      throw new CommandException("ERR " + FunctionRegistrations.BAD_NAME);
     }
     String engine = tokens.getFirst().substring(2);
     if (!engine.equalsIgnoreCase("lua")) {

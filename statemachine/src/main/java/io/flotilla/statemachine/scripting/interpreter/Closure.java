@@ -9,12 +9,12 @@ final class Closure extends LuaFunction {
   static final int FOOTPRINT_BYTES = 48;
 
   final FunctionCode code;
-  final Cell[] cells;
+  final UpvalueCell[] cells;
 
   /** The last mark epoch that counted it. */
   int markEpoch;
 
-  Closure(FunctionCode code, Cell[] cells, Budget budget) {
+  Closure(FunctionCode code, UpvalueCell[] cells, Budget budget) {
     super(budget.nextObjectId());
     this.code = code;
     this.cells = cells;

@@ -114,8 +114,8 @@ public final class Coroutine implements LuaObject {
   }
 
   /** Casts a register value that the compiler guarantees to be a cell. */
-  static Cell cell(@Nullable Object value) {
-    return (Cell) Objects.requireNonNull(value);
+  static UpvalueCell cell(@Nullable Object value) {
+    return (UpvalueCell) Objects.requireNonNull(value);
   }
 
   /** Stores a value in a slot. */

@@ -39,7 +39,7 @@ final class Frame {
   }
 
   /** The running function's upvalues. */
-  Cell[] cells() {
+  UpvalueCell[] cells() {
     return Objects.requireNonNull(closure).cells;
   }
 }

@@ -3,10 +3,10 @@ package io.flotilla.statemachine.scripting.interpreter;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import io.flotilla.statemachine.scripting.compiler.OperandName;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -19,15 +19,15 @@ import org.jspecify.annotations.Nullable;
  * State of one script invocation, from its first instruction to its result: globals, budget,
  * coroutines, and the entry points for calls from Java into Lua.
  *
- * <p><b>Call nesting.</b> Lua functions that call each other share one {@link Loop} and keep their
- * frames on the heap, so they can nest thousands deep without using the Java stack. The Java stack
- * grows only when Java code calls back into Lua: {@code pcall}, a metamethod, the function passed
- * to {@code table.sort} or {@code string.gsub}, or a resumed coroutine. Each adds one nesting
- * level, up to {@value #MAX_NESTING} ("C stack overflow", as in Redis, where it is the C stack). No
- * script can therefore overflow the Java stack.
+ * <p><b>Call nesting.</b> Lua functions that call each other share one {@link DispatchLoop} and
+ * keep their frames on the heap, so they can nest thousands deep without using the Java stack. The
+ * Java stack grows only when Java code calls back into Lua: {@code pcall}, a metamethod, the
+ * function passed to {@code table.sort} or {@code string.gsub}, or a resumed coroutine. Each adds
+ * one nesting level, up to {@value #MAX_NESTING} ("C stack overflow", as in Redis, where it is the
+ * C stack). No script can therefore overflow the Java stack.
  *
  * <p><b>Errors.</b> A {@link LuaError} propagates to the nearest {@code pcall} or resume, which
- * unwinds the stacks. A {@link io.flotilla.statemachine.scripting.values.Overrun} propagates
+ * unwinds the stacks. A {@link io.flotilla.statemachine.scripting.values.BudgetExceeded} propagates
  * through those too and leaves this object unusable.
  */
 public final class Interpreter {
@@ -49,8 +49,8 @@ public final class Interpreter {
   private final Host host;
   private final Map<Class<?>, Object> states = new LinkedHashMap<>();
   private final Coroutine main;
-  private final Semantics semantics;
-  private final Loop loop;
+  private final InstructionSemantics semantics;
+  private final DispatchLoop loop;
 
   /** The active library call at each nesting level. */
   private final List<Call> calls = new ArrayList<>();
@@ -75,15 +75,15 @@ public final class Interpreter {
     main = new Coroutine(budget);
     main.state = Coroutine.State.RUNNING;
     running = main;
-    semantics = new Semantics(this);
-    loop = new Loop(this, semantics);
+    semantics = new InstructionSemantics(this);
+    loop = new DispatchLoop(this, semantics);
   }
 
   /**
    * Runs a compiled script, or any function, and returns its results.
    *
    * @throws LuaError if it fails; includes the script position
-   * @throws io.flotilla.statemachine.scripting.values.Overrun if the budget is exhausted
+   * @throws io.flotilla.statemachine.scripting.values.BudgetExceeded if the budget is exhausted
    */
   public @Nullable Object[] run(Object function, @Nullable Object... arguments) {
     try {
@@ -96,7 +96,7 @@ public final class Interpreter {
   /** Instantiates a compiled chunk as a closure of this invocation. */
   public Object load(FunctionCode chunk) {
     budget.chargeBytes(Closure.footprint(0));
-    return new Closure(chunk, new Cell[0], budget);
+    return new Closure(chunk, new UpvalueCell[0], budget);
   }
 
   /** The globals of this invocation. Set {@code KEYS} and {@code ARGV} here before running it. */
@@ -113,7 +113,7 @@ public final class Interpreter {
     return host;
   }
 
-  Semantics semantics() {
+  InstructionSemantics semantics() {
     return semantics;
   }
 
@@ -436,7 +436,7 @@ public final class Interpreter {
       return invoke(metamethod, value);
     }
     if (!(value instanceof LuaString)) {
-      budget.chargeSteps(NumberText.steps(value instanceof Double number ? number : 1));
+      budget.chargeSteps(CNumberFormat.steps(value instanceof Double number ? number : 1));
       budget.chargeLibraryBytes(TOSTRING_BYTES);
     }
     return Values.tostring(value);

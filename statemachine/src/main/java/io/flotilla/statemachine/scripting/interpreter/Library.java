@@ -54,7 +54,8 @@ import java.util.Map;
  * first: one step per element, per {@value Budget#BYTES_PER_STEP} bytes copied or compared, or per
  * roughly ten nanoseconds of other work. Charge memory before allocating it: {@link Call#newTable},
  * {@link LuaTable#put} and {@link LuaBuffer} do so automatically; use {@link Call#chargeBytes} for
- * the rest. Never catch {@link io.flotilla.statemachine.scripting.values.Overrun} or {@code Error}.
+ * the rest. Never catch {@link io.flotilla.statemachine.scripting.values.BudgetExceeded} or {@code
+ * Error}.
  *
  * <p><b>Tables</b> are accessed raw, without metamethods ({@code get}, {@code put}). {@code for
  * (int i = table.next(-1); i >= 0; i = table.next(i))} iterates in {@code pairs} order, with {@code

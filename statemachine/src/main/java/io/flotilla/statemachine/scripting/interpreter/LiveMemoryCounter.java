@@ -73,9 +73,9 @@ final class LiveMemoryCounter {
         function.markEpoch = epoch;
         gray.push(function);
       }
-      case Cell cell when cell.markEpoch != epoch -> {
+      case UpvalueCell cell when cell.markEpoch != epoch -> {
         cell.markEpoch = epoch;
-        bytes += Cell.FOOTPRINT_BYTES;
+        bytes += UpvalueCell.FOOTPRINT_BYTES;
         mark(cell.value);
       }
       case null, default -> {}

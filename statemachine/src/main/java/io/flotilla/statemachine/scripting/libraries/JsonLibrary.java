@@ -4,7 +4,7 @@ import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LibraryFunction;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
-import io.flotilla.statemachine.scripting.values.LuaPointer;
+import io.flotilla.statemachine.scripting.values.LightUserdata;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
 import io.flotilla.statemachine.scripting.values.Values;
@@ -107,7 +107,7 @@ public final class JsonLibrary {
   static Library library() {
     Library library =
         Library.named("cjson")
-            .value("null", LuaPointer.NULL)
+            .value("null", LightUserdata.NULL)
             .value("_NAME", LuaString.constant("cjson"))
             .value("_VERSION", LuaString.constant("2.1.0"));
     FUNCTIONS.forEach((name, function) ->
@@ -124,7 +124,7 @@ public final class JsonLibrary {
         table.put(
             LuaString.of(name),
             new LibraryFunction(name, call.budget(), each -> function.run(each, settings))));
-    table.put(LuaString.of("null"), LuaPointer.NULL);
+    table.put(LuaString.of("null"), LightUserdata.NULL);
     call.push(table);
   }
 

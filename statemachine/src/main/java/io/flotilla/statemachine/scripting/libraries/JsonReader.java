@@ -3,11 +3,11 @@ package io.flotilla.statemachine.scripting.libraries;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.libraries.JsonLibrary.Settings;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
+import io.flotilla.statemachine.scripting.values.LightUserdata;
 import io.flotilla.statemachine.scripting.values.LuaError;
-import io.flotilla.statemachine.scripting.values.LuaPointer;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -235,7 +235,7 @@ final class JsonReader {
     } else if (matchesLiteral("false")) {
       setToken(Token.T_BOOLEAN, 5, false);
     } else if (matchesLiteral("null")) {
-      setToken(Token.T_NULL, 4, LuaPointer.NULL);
+      setToken(Token.T_NULL, 4, LightUserdata.NULL);
     } else if (settings.decodesInvalid == 1
         && (byteAt(position) == '+' || StrtodScanner.isInfOrNan(text, position))) {
       number();
@@ -252,7 +252,7 @@ final class JsonReader {
     Double number =
         end == position || !allowed
             ? null
-            : NumberText.parse(Arrays.copyOfRange(text, position, end));
+            : CNumberFormat.parse(Arrays.copyOfRange(text, position, end));
     if (number == null) {
       fail("invalid number", position);
     } else {

@@ -3,10 +3,10 @@ package io.flotilla.statemachine.scripting.libraries;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.libraries.JsonLibrary.Settings;
-import io.flotilla.statemachine.scripting.values.LuaPointer;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
+import io.flotilla.statemachine.scripting.values.LightUserdata;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -68,7 +68,7 @@ final class JsonWriter {
     call.chargeSteps(1);
     switch (value) {
       case null -> buffer.add("null");
-      case LuaPointer nullPointer -> buffer.add("null");
+      case LightUserdata nullPointer -> buffer.add("null");
       case Boolean bool -> buffer.add(bool ? "true" : "false");
       case Double number -> number(number);
       case LuaString string -> string(string);
@@ -126,7 +126,7 @@ final class JsonWriter {
   }
 
   private void number(double number) {
-    call.chargeSteps(NumberText.steps(number));
+    call.chargeSteps(CNumberFormat.steps(number));
     if (JsonLibrary.isInvalid(number)) {
       switch (settings.encodesInvalid) {
         case 0 -> throw call.error(JsonLibrary.serializeError(number, "must not be NaN or Inf"));
@@ -136,8 +136,8 @@ final class JsonWriter {
     } else {
       buffer.add(
           settings.numberPrecision == 14
-              ? NumberText.format(number)
-              : NumberText.general(number, settings.numberPrecision, false));
+              ? CNumberFormat.format(number)
+              : CNumberFormat.general(number, settings.numberPrecision, false));
     }
   }
 

@@ -7,10 +7,10 @@ import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.List;
 import java.util.function.Function;
@@ -130,8 +130,8 @@ public final class RedisLibrary {
         && (number != 0 || 1 / number > 0)) {
       return Ascii.bytes(Long.toString((long) number));
     }
-    call.chargeSteps(2L * NumberText.steps(number));
-    return Ascii.bytes(NumberText.general(number, 17, false));
+    call.chargeSteps(2L * CNumberFormat.steps(number));
+    return Ascii.bytes(CNumberFormat.general(number, 17, false));
   }
 
   /** Converts a script's return value to a reply. */

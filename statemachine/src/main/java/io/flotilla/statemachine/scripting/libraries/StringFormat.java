@@ -3,8 +3,8 @@ package io.flotilla.statemachine.scripting.libraries;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import io.flotilla.statemachine.scripting.values.LuaString;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.Arrays;
 import java.util.Locale;
@@ -173,9 +173,9 @@ final class StringFormat {
     call.chargeSteps(STEPS_PER_FLOAT + digits / 2 + Math.abs(Math.getExponent(value)) / 10);
     String text =
         switch (letter | 0x20) {
-          case 'e' -> NumberText.exponential(value, digits);
-          case 'f' -> NumberText.fixed(value, digits);
-          default -> NumberText.general(value, digits, has('#'));
+          case 'e' -> CNumberFormat.exponential(value, digits);
+          case 'f' -> CNumberFormat.fixed(value, digits);
+          default -> CNumberFormat.general(value, digits, has('#'));
         };
     boolean negative = text.startsWith("-");
     String magnitude = negative ? text.substring(1) : text;

@@ -1,6 +1,6 @@
 package io.flotilla.statemachine.scripting.libraries;
 
-import io.flotilla.statemachine.scripting.values.NumberText;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import org.jspecify.annotations.Nullable;
 
 /** Parses an unsigned 64-bit integer in any base, like C's {@code strtoul}. */
@@ -40,7 +40,7 @@ final class StrtoulParser {
 
   private static int skipSpace(byte[] bytes, int from) {
     int position = from;
-    while (position < bytes.length && NumberText.isSpace(bytes[position])) {
+    while (position < bytes.length && CNumberFormat.isSpace(bytes[position])) {
       position++;
     }
     return position;

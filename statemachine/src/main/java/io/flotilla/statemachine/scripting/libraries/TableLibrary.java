@@ -3,10 +3,10 @@ package io.flotilla.statemachine.scripting.libraries;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
+import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import io.flotilla.statemachine.scripting.values.LuaFunction;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
-import io.flotilla.statemachine.scripting.values.NumberText;
 import io.flotilla.statemachine.scripting.values.Values;
 import org.jspecify.annotations.Nullable;
 
@@ -43,8 +43,8 @@ public final class TableLibrary {
         call.chargeSteps(1);
         buffer.add(part);
       } else if (value instanceof Double number) {
-        call.chargeSteps(NumberText.steps(number));
-        buffer.add(NumberText.format(number));
+        call.chargeSteps(CNumberFormat.steps(number));
+        buffer.add(CNumberFormat.format(number));
       } else {
         throw call.error(
             "invalid value (" + Values.type(value) + ") at index " + i + " in table for 'concat'");

@@ -202,8 +202,8 @@ public final class Budget {
     }
   }
 
-  private Overrun outOfMemory() {
-    return new Overrun("script needs more than " + maxBytes + " bytes of memory");
+  private BudgetExceeded outOfMemory() {
+    return new BudgetExceeded("script needs more than " + maxBytes + " bytes of memory");
   }
 
   /** The remaining steps. */
@@ -216,8 +216,8 @@ public final class Budget {
     return maxSteps - stepsLeft;
   }
 
-  private Overrun outOfSteps() {
-    return new Overrun("script ran for more than " + maxSteps + " steps");
+  private BudgetExceeded outOfSteps() {
+    return new BudgetExceeded("script ran for more than " + maxSteps + " steps");
   }
 
   /**

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  * The Java representation of Lua values, and the basic operations on all of them.
  *
  * <table>
- *  <caption>Lua types and their Java representations</caption> <tr><td>nil</td><td>{@code null}</td></tr> <tr><td>boolean</td><td>{@code Boolean.TRUE}, {@code Boolean.FALSE}</td></tr> <tr><td>number</td><td>{@code Double}</td></tr> <tr><td>string</td><td>{@link LuaString}</td></tr> <tr><td>table</td><td>{@link LuaTable}</td></tr> <tr><td>function</td><td>{@link LuaFunction}</td></tr> <tr><td>userdata</td><td>{@link LuaPointer}</td></tr> <tr><td>thread</td><td>the interpreter's coroutine: any other {@link LuaObject}</td></tr>
+ *  <caption>Lua types and their Java representations</caption> <tr><td>nil</td><td>{@code null}</td></tr> <tr><td>boolean</td><td>{@code Boolean.TRUE}, {@code Boolean.FALSE}</td></tr> <tr><td>number</td><td>{@code Double}</td></tr> <tr><td>string</td><td>{@link LuaString}</td></tr> <tr><td>table</td><td>{@link LuaTable}</td></tr> <tr><td>function</td><td>{@link LuaFunction}</td></tr> <tr><td>userdata</td><td>{@link LightUserdata}</td></tr> <tr><td>thread</td><td>the interpreter's coroutine: any other {@link LuaObject}</td></tr>
  * </table>
  */
 @SuppressWarnings("ReferenceEquality") // sentinel and identity comparisons
@@ -50,7 +50,7 @@ public final class Values {
       case LuaString s -> "string";
       case LuaTable t -> "table";
       case LuaFunction f -> "function";
-      case LuaPointer p -> "userdata";
+      case LightUserdata p -> "userdata";
       default -> "thread";
     };
   }
@@ -79,7 +79,7 @@ public final class Values {
     if (value instanceof Double number) {
       return number;
     }
-    return value instanceof LuaString text ? NumberText.parse(text.bytes()) : null;
+    return value instanceof LuaString text ? CNumberFormat.parse(text.bytes()) : null;
   }
 
   /** Coerces a string or number to a string; otherwise null. */
@@ -87,7 +87,7 @@ public final class Values {
     if (value instanceof LuaString text) {
       return text;
     }
-    return value instanceof Double number ? LuaString.of(NumberText.format(number)) : null;
+    return value instanceof Double number ? LuaString.of(CNumberFormat.format(number)) : null;
   }
 
   /**
@@ -109,7 +109,9 @@ public final class Values {
       return LuaString.of(type(value) + ": " + Ascii.text(hex));
     }
     return LuaString.of(
-        value instanceof LuaPointer ? "userdata: (nil)" : value == null ? "nil" : value.toString());
+        value instanceof LightUserdata
+            ? "userdata: (nil)"
+            : value == null ? "nil" : value.toString());
   }
 
   /** {@code x ^ y} as in C: one to any power is one, even where Java returns NaN. */

@@ -1,0 +1,70 @@
+package io.flotilla.node.consensus;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state machine that a Raft group drives: a shard's or the metadata state machine, wrapped in
+ * the node's wiring.
+ *
+ * <p>All methods are called on the group's {@link ShardLoop}, one at a time and in log order. An
+ * exception thrown by any of them terminates the process; the state machine reports its own errors
+ * as replies, never as exceptions.
+ */
+public interface ReplicatedStateMachine {
+  /**
+   * Applies the committed entry at (term, index).
+   *
+   * @param entry its bytes; read-only and valid during the call
+   * @param own the proposal, if this replica proposed the entry in the current process and still
+   *     tracks it
+   */
+  void apply(long term, long index, ByteBuffer entry, @Nullable Proposal own);
+
+  /**
+   * Advances past an entry that carries nothing for the state machine (Raft's configuration and
+   * metadata entries).
+   */
+  void pass(long term, long index);
+
+  /** Called when the local division's view of the leader changes. */
+  void leaderChanged(ShardLog.@Nullable LeaderHint leader, boolean selfIsLeader);
+
+  /** Called when the local division, as leader, becomes ready to serve. */
+  default void leaderReady() {}
+
+  /**
+   * Whether a snapshot taken now would contain the whole state. If not, that changes with a later
+   * entry.
+   */
+  default boolean canSnapshot() {
+    return true;
+  }
+
+  /**
+   * Starts a point-in-time snapshot at the last applied position. It is written on another thread
+   * while the state machine keeps applying entries.
+   */
+  PendingSnapshot beginSnapshot();
+
+  /**
+   * Replaces the whole state with a snapshot written by {@link PendingSnapshot#writeTo}. If this
+   * throws, the old state may be lost and the caller must not use the state machine again.
+   */
+  void restore(LogPosition position, InputStream snapshot) throws IOException;
+
+  /** A point-in-time snapshot in progress. */
+  interface PendingSnapshot {
+    /** The log position of the snapshot. */
+    LogPosition position();
+
+    /** Writes the snapshot. Called once, off the loop; may block. */
+    void writeTo(OutputStream out) throws IOException;
+
+    /** Releases the snapshot, whether or not it was written. Idempotent and thread-safe. */
+    void close();
+  }
+}

@@ -1,0 +1,216 @@
+package io.flotilla.node.resp;
+
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks and limits the memory used by unsent replies across all connections of a node.
+ *
+ * <p>It counts encoded bytes, which are in direct buffers, and large replies, which stay on the
+ * heap until they are sent. A reply or long string shared by several connections counts once.
+ *
+ * <p>Thread-safe.
+ */
+public final class ReplyMemoryLimit {
+  /**
+   * A connection with this many unsent bytes gets no further replies. The value is far above the
+   * replies expected by a client that sends a whole pipeline before reading, because such a client
+   * would otherwise deadlock with the node.
+   */
+  public static final long CONNECTION_BYTES = 64L << 20;
+
+  /** The per-connection limit while the node is at its limit. */
+  public static final long CONNECTION_BYTES_WHEN_FULL = 64 << 10;
+
+  /** Strings of at least this length are deduplicated across replies. */
+  private static final int SHARED_STRING_BYTES = 16 << 10;
+
+  /** Shorter strings are deduplicated within one reply once it reaches this size. */
+  private static final int REPEATS_FROM_BYTES = 1 << 20;
+
+  private static final int MAX_REPEATED_STRINGS = 1 << 14;
+
+  static final int MIN_CHUNK_BYTES = 4 << 10;
+  private static final int MAX_CHUNK_BYTES = 256 << 10;
+
+  /** One chunk uses at most this fraction of the memory left for chunks. */
+  private static final int CHUNK_FRACTION = 128;
+
+  private final AtomicLong buffered = new AtomicLong();
+  private volatile long limitBytes;
+  private volatile long hardLimitBytes = Long.MAX_VALUE;
+
+  /** Keyed by the identity of the reply or string. Guarded by this. */
+  private final IdentityHashMap<Object, Held> held = new IdentityHashMap<>();
+
+  private volatile long heldBytes;
+
+  /** A reply or long string, with its reference count. */
+  static final class Held {
+    private final Object content;
+    private final long bytes;
+    private final long length;
+    private final List<Held> strings = new ArrayList<>(0);
+    private int holders;
+
+    private Held(Object content, long bytes, long length) {
+      this.content = content;
+      this.bytes = bytes;
+      this.length = length;
+    }
+
+    /** Its approximate length on the wire. */
+    long length() {
+      return length;
+    }
+  }
+
+  /** Creates an empty tracker. */
+  public ReplyMemoryLimit(long limitBytes) {
+    this.limitBytes = limitBytes;
+  }
+
+  /** The memory used by unsent replies. */
+  public long bytes() {
+    return buffered.get() + heldBytes;
+  }
+
+  /** The usage at which large reads wait. */
+  public long limitBytes() {
+    return limitBytes;
+  }
+
+  /** The usage above which clients are disconnected even if they are reading. */
+  public long hardLimitBytes() {
+    return hardLimitBytes;
+  }
+
+  /** Changes both limits. */
+  public void limit(long bytes, long hardBytes) {
+    limitBytes = bytes;
+    hardLimitBytes = hardBytes;
+  }
+
+  /**
+   * Whether a connection with this many unsent bytes must send some before it gets more replies.
+   */
+  boolean isOverLimit(long unsentBytes) {
+    return unsentBytes >= CONNECTION_BYTES_WHEN_FULL
+        && (unsentBytes >= CONNECTION_BYTES || bytes() >= limitBytes);
+  }
+
+  /**
+   * How much of a large reply to encode at a time. Each client that stops reading holds one chunk,
+   * so chunks shrink as the buffers approach a quarter of the limit.
+   */
+  int chunkBytes() {
+    return Math.clamp(
+        (limitBytes / 4 - buffered.get()) / CHUNK_FRACTION, MIN_CHUNK_BYTES, MAX_CHUNK_BYTES);
+  }
+
+  void addBuffered(long deltaBytes) {
+    buffered.addAndGet(deltaBytes);
+  }
+
+  /** Counts a reply until {@link #release}. */
+  Held hold(Reply reply) {
+    Held known = holdAgain(reply);
+    if (known != null) {
+      return known;
+    }
+    Measurement measured = new Measurement();
+    measured.add(reply);
+    return holdMeasured(reply, measured);
+  }
+
+  private synchronized @Nullable Held holdAgain(Object content) {
+    Held known = held.get(content);
+    if (known != null) {
+      known.holders++;
+    }
+    return known;
+  }
+
+  private synchronized Held holdMeasured(Reply reply, Measurement measured) {
+    Held known = holdAgain(reply);
+    if (known != null) {
+      return known;
+    }
+    Held whole = add(new Held(reply, measured.bytes, measured.length));
+    for (byte[] string : measured.longStrings) {
+      Held shared = holdAgain(string);
+      whole.strings.add(
+          shared != null ? shared : add(new Held(string, string.length, string.length)));
+    }
+    return whole;
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
+  private synchronized Held add(Held first) {
+    first.holders = 1;
+    held.put(first.content, first);
+    heldBytes += first.bytes;
+    return first;
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
+  synchronized void release(Held reply) {
+    if (--reply.holders == 0) {
+      held.remove(reply.content);
+      heldBytes -= reply.bytes;
+      reply.strings.forEach(this::release);
+    }
+  }
+
+  /** One holder's equal share of a reply's memory. */
+  synchronized long shareOf(Held reply) {
+    long bytes = reply.bytes;
+    for (Held string : reply.strings) {
+      bytes += string.bytes / string.holders;
+    }
+    return bytes / reply.holders;
+  }
+
+  /** Measures a reply in one pass. */
+  private static final class Measurement {
+    final List<byte[]> longStrings = new ArrayList<>(1);
+
+    /** The reply's heap usage, excluding its long strings. */
+    long bytes;
+
+    long length;
+    private @Nullable Set<byte[]> seen;
+
+    void add(Reply reply) {
+      long own = ReplyParts.ownLength(reply);
+      length += own;
+      bytes += ReplySize.ELEMENT_BYTES;
+      byte[] string = ReplyParts.string(reply);
+      if (string == null) {
+        bytes += own;
+        ReplyParts.elements(reply).forEach(this::add);
+      } else if (string.length >= SHARED_STRING_BYTES) {
+        longStrings.add(string);
+      } else if (string.length <= ReplySize.ELEMENT_BYTES || !isRepeated(string)) {
+        bytes += string.length;
+      }
+    }
+
+    private boolean isRepeated(byte[] string) {
+      if (bytes < REPEATS_FROM_BYTES) {
+        return false;
+      }
+      if (seen == null) {
+        seen = Collections.newSetFromMap(new IdentityHashMap<>());
+      }
+      return seen.size() < MAX_REPEATED_STRINGS ? !seen.add(string) : seen.contains(string);
+    }
+  }
+}

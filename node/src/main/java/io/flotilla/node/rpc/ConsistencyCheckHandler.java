@@ -1,0 +1,17 @@
+package io.flotilla.node.rpc;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.LogPosition;
+import java.time.Duration;
+
+/** This node's part in a consistency check. The node must belong to a cluster. */
+public interface ConsistencyCheckHandler {
+  /** Commits a CHECK entry in a group that this node leads. */
+  LogPosition check(GroupId group, long checkId, Duration timeout);
+
+  /** Returns the digest that the local replica computed at that CHECK entry. */
+  Digest digest(GroupId group, long checkId, Duration timeout);
+
+  /** A digest and the log index at which it was computed. */
+  record Digest(long index, String hex) {}
+}

@@ -1,0 +1,31 @@
+package io.flotilla.node.rpc;
+
+import io.flotilla.proto.nodes.LoadRequest;
+import io.flotilla.proto.nodes.LoadResponse;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Executes imports and forwarded commands on this node. The node must belong to a cluster, except
+ * to report its limits.
+ */
+public interface ImportHandler {
+  /**
+   * Executes an import batch in a group that this node leads, and returns an outcome for each item.
+   */
+  LoadResponse load(LoadRequest request, Duration timeout);
+
+  /** Returns the maximum argument length of a command forwarded to another node. */
+  int commandBytesMax();
+
+  /** Same, for an element that cannot be split: the maximum that any client may write. */
+  default int elementBytesMax() {
+    return commandBytesMax();
+  }
+
+  /**
+   * Creates the users of an ACL file and returns their names, or throws the error that a client
+   * would receive.
+   */
+  List<String> importUsers(String file);
+}

@@ -1,0 +1,96 @@
+package io.flotilla.node.server;
+
+import static io.flotilla.node.server.MemberAccess.shard;
+
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.rdbimport.LocalImportExecutor;
+import io.flotilla.node.replicas.ReplicaRegistry;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.ImportHandler;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.LoadRequest;
+import io.flotilla.proto.nodes.LoadResponse;
+import io.flotilla.statemachine.command.FeatureLevel;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** Executes imports and forwarded commands on the running node. */
+final class LocalImportHandler implements ImportHandler {
+  private final NodeConfig config;
+  private final Node self;
+  private final MemberAccess access;
+  private final ClusterViews views;
+  private final NodeMemory memory;
+  private final DiskGuard disk;
+  private final Supplier<ClientServer> clientServer;
+
+  LocalImportHandler(
+      NodeConfig config,
+      Node self,
+      MemberAccess access,
+      ClusterViews views,
+      NodeMemory memory,
+      DiskGuard disk,
+      Supplier<ClientServer> clientServer) {
+    this.config = config;
+    this.self = self;
+    this.access = access;
+    this.views = views;
+    this.memory = memory;
+    this.disk = disk;
+    this.clientServer = clientServer;
+  }
+
+  @Override
+  public LoadResponse load(LoadRequest request, Duration timeout) {
+    if (disk.isFull() && !request.getBounded()) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "disk-full",
+          "the disk of node " + self.getName() + " is nearly full: free some space");
+    }
+    if (memory.isFull() && !request.getBounded()) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "memory-full",
+          "the memory of node " + self.getName() + " is nearly full: delete keys or raise -Xmx");
+    }
+    try {
+      return LocalImportExecutor.run(
+          shard(access.member(), ReplicaRegistry.groupId(request.getGroupId())),
+          clientServer.get().loops().home(),
+          clientServer.get().table(),
+          request,
+          timeout);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new AdminException(Kind.UNKNOWN_OUTCOME, "interrupted", "the node is shutting down");
+    }
+  }
+
+  @Override
+  public int commandBytesMax() {
+    return SettingsMapping.wholeValueBytesMax(config);
+  }
+
+  @Override
+  public int elementBytesMax() {
+    boolean chunked = views.get().featureLevel() > FeatureLevel.FIRST;
+    return chunked
+        ? (int)
+            Math.min(
+                SettingsMapping.commandBytesMax(config),
+                clientServer.get().sessionContext().requestMemory().maxBytes())
+        : commandBytesMax();
+  }
+
+  @Override
+  public List<String> importUsers(String file) {
+    return clientServer.get().users().load(file);
+  }
+}

@@ -1,0 +1,102 @@
+package io.flotilla.node.server;
+
+import static io.flotilla.node.server.MemberAccess.shard;
+import static io.flotilla.node.server.MemberAccess.waitFor;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.AdminException.Kind;
+import io.flotilla.node.rpc.MigrationHandler;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.MoveStanding;
+import io.flotilla.proto.nodes.SurveyResponse;
+import io.flotilla.proto.nodes.WeighResponse;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** Measures slots and commits slot migration steps on the running node. */
+final class LocalMigrationHandler implements MigrationHandler {
+  private final Node self;
+  private final NodeRuntimeState state;
+  private final MemberAccess access;
+  private final NodeMemory memory;
+  private final DiskGuard disk;
+  private final Supplier<ClientServer> clientServer;
+
+  LocalMigrationHandler(
+      Node self,
+      NodeRuntimeState state,
+      MemberAccess access,
+      NodeMemory memory,
+      DiskGuard disk,
+      Supplier<ClientServer> clientServer) {
+    this.self = self;
+    this.state = state;
+    this.access = access;
+    this.memory = memory;
+    this.disk = disk;
+    this.clientServer = clientServer;
+  }
+
+  @Override
+  public MoveStanding commitMoveStep(GroupId group, MoveStep step, Duration timeout) {
+    ShardReplica shard = shard(access.member(), group);
+    if (step.getStepCase() == MoveStep.StepCase.STEP_NOT_SET || !shard.supportsChunking()) {
+      throw new AdminException(
+          Kind.FORBIDDEN_NOW,
+          "old-level",
+          "the shard does not support this migration step yet; see 'flotilla upgrade" + " status'");
+    }
+    return waitFor(shard.commitMoveStep(step), timeout);
+  }
+
+  @Override
+  public WeighResponse weigh(SlotSet slots, Duration timeout) {
+    WeighResponse.Builder weights =
+        WeighResponse.newBuilder().setEvicts(memory.dataLimit().evicts()).setRoomBytes(freeBytes());
+    for (ShardReplica shard : access.member().shards().shards()) {
+      weights.putBytesByGroup(
+          shard.group().toString(),
+          waitFor(shard.onLoop(machine -> machine.moves().bytesOf(slots)), timeout));
+    }
+    return weights.build();
+  }
+
+  private long freeBytes() {
+    return memory.isFull() || disk.isFull() ? 0 : memory.dataLimit().freeBytes();
+  }
+
+  @Override
+  public SurveyResponse survey(boolean load, Duration timeout) throws InterruptedException {
+    SurveyResponse.Builder survey =
+        SurveyResponse.newBuilder().setNodeId(self.getId()).setRoomBytes(freeBytes());
+    List<Long> zeros = Collections.nCopies(HashSlot.COUNT, 0L);
+    survey
+        .addAllKeys(zeros)
+        .addAllBytes(zeros)
+        .addAllCommands(load ? clientServer.get().sessionContext().slotLoad().measure() : zeros);
+    ClusterMember member = state.member();
+    for (ShardReplica shard : member == null ? List.<ShardReplica>of() : member.shards().shards()) {
+      var unused =
+          waitFor(
+              shard.onLoop(machine -> {
+                shard.slots().served().stream()
+                    .forEach(slot ->
+                        survey
+                            .setKeys(slot, machine.keysInSlot(slot))
+                            .setBytes(slot, machine.moves().bytesOf(slot)));
+                return survey;
+              }),
+              timeout);
+    }
+    return survey.build();
+  }
+}

@@ -1,0 +1,48 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.config.ConfigKey;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.rpc.SettingsHandler;
+import io.flotilla.proto.admin.Setting;
+import io.flotilla.proto.admin.SettingScope;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** Lists the settings of the running node. */
+final class LocalSettingsHandler implements SettingsHandler {
+  private final NodeConfig config;
+  private final Supplier<ClientServer> clientServer;
+
+  LocalSettingsHandler(NodeConfig config, Supplier<ClientServer> clientServer) {
+    this.config = config;
+    this.clientServer = clientServer;
+  }
+
+  @Override
+  public List<Setting> nodeSettings() {
+    List<Setting> settings = new ArrayList<>();
+    for (ConfigKey<?> key : ConfigKeys.all()) {
+      Setting setting =
+          Setting.newBuilder()
+              .setName(key.name())
+              .setValue(config.text(key))
+              .setDefaultValue(key.defaultText())
+              .setDescription(key.description())
+              .setScope(SettingScope.SETTING_SCOPE_NODE)
+              .build();
+      settings.add(setting);
+      for (String alias : key.aliases()) {
+        settings.add(
+            setting.toBuilder().setName(alias).setDescription("Alias of " + key + ".").build());
+      }
+    }
+    return settings;
+  }
+
+  @Override
+  public List<ClusterSetting> clusterSettings() {
+    return clientServer.get().clusterSettings();
+  }
+}

@@ -1,0 +1,210 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.acl.LocalAclUsers;
+import io.flotilla.node.config.ConfigKeys;
+import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.raft.GroupStatus;
+import io.flotilla.node.raft.RaftHost;
+import io.flotilla.node.rpc.StatusHandler;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.ReplicaRole;
+import io.flotilla.proto.admin.ReplicaStatus;
+import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.nodes.LocalStatusResponse;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Reports the identity and status of the running node. */
+final class LocalStatusHandler implements StatusHandler {
+  /**
+   * Maximum time a status request waits for a shard's state machine before omitting its key count.
+   */
+  private static final Duration STATS_TIMEOUT = Duration.ofMillis(200);
+
+  private final NodeConfig config;
+  private final Node self;
+  private final NodeRuntimeState state;
+  private final MemberAccess access;
+  private final DataDirectory directory;
+  private final LocalAclUsers users;
+  private final NodeMemory memory;
+  private final DiskGuard disk;
+  private final Supplier<ClientServer> clientServer;
+
+  LocalStatusHandler(
+      NodeConfig config,
+      Node self,
+      NodeRuntimeState state,
+      MemberAccess access,
+      DataDirectory directory,
+      LocalAclUsers users,
+      NodeMemory memory,
+      DiskGuard disk,
+      Supplier<ClientServer> clientServer) {
+    this.config = config;
+    this.self = self;
+    this.state = state;
+    this.access = access;
+    this.directory = directory;
+    this.users = users;
+    this.memory = memory;
+    this.disk = disk;
+    this.clientServer = clientServer;
+  }
+
+  @Override
+  public Identity identity() {
+    ClusterMember member = state.member();
+    Membership membership = directory.membership();
+    return Identity.newBuilder()
+        .setNodeId(self.getId())
+        .setName(self.getName())
+        .setClusterId(membership == null ? "" : membership.getClusterId())
+        .setPhase(
+            member == null && membership == null ? NodePhase.NODE_PHASE_UNFORMED : state.phase())
+        .setVersion(NodeRuntimeState.VERSION)
+        .setFeatureLevel(self.getFeatureLevel())
+        .setClient(endpoint(self.getClient()))
+        .setRaft(endpoint(self.getRaft()))
+        .setPeer(endpoint(self.getPeer()))
+        .setAdmin(endpoint(self.getAdmin()))
+        .setHttp(endpoint(self.getHttp()))
+        .setPid(ProcessHandle.current().pid())
+        .build();
+  }
+
+  private static io.flotilla.proto.admin.Endpoint endpoint(io.flotilla.proto.metadata.Endpoint e) {
+    return io.flotilla.proto.admin.Endpoint.newBuilder()
+        .setHost(e.getHost())
+        .setPort(e.getPort())
+        .build();
+  }
+
+  @Override
+  public LocalStatusResponse status() {
+    ClusterMember member = access.member();
+    LocalStatusResponse.Builder b =
+        LocalStatusResponse.newBuilder().setUsersVersion(users.enforcedVersion());
+    Runtime runtime = Runtime.getRuntime();
+    NodeStatus.Builder node =
+        NodeStatus.newBuilder()
+            .setNodeId(self.getId())
+            .setName(self.getName())
+            .setReachable(true)
+            .setPhase(state.phase())
+            .setVersion(NodeRuntimeState.VERSION)
+            .setFeatureLevel(self.getFeatureLevel())
+            .setUptimeSeconds(state.uptimeSeconds())
+            .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
+            .setHeapMaxBytes(runtime.maxMemory())
+            .setClientConnections(clientServer.get().connections())
+            .setPid(ProcessHandle.current().pid());
+    config.of(ConfigKeys.RAFT_SKIP_ENTRIES).forEach(e -> node.addPassEntries(e.toString()));
+    try {
+      var store = java.nio.file.Files.getFileStore(directory.path());
+      node.setDiskFreeBytes(store.getUsableSpace()).setDiskTotalBytes(store.getTotalSpace());
+    } catch (IOException e) {
+      node.setDiskFreeBytes(0);
+    }
+    if (memory.isFull()) {
+      node.addShortOf("memory");
+    }
+    if (disk.isFull()) {
+      node.addShortOf("disk");
+    }
+    b.setNode(node);
+    List<GroupId> groups = new ArrayList<>(member.groups().visible());
+    List<@Nullable CompletableFuture<ShardStats>> statsFutures = new ArrayList<>();
+    for (GroupId group : groups) {
+      ShardReplica shard = member.shards().shard(group);
+      statsFutures.add(
+          shard == null
+              ? null
+              : shard.onLoop(
+                  m -> new ShardStats(m.keys(), m.featureLevel(), m.librariesVersion())));
+    }
+    long deadline = System.nanoTime() + STATS_TIMEOUT.toNanos();
+    for (int i = 0; i < groups.size(); i++) {
+      CompletableFuture<ShardStats> future = statsFutures.get(i);
+      ShardStats stats = ShardStats.UNKNOWN;
+      if (future != null) {
+        try {
+          stats = future.get(Math.max(1, deadline - System.nanoTime()), TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+        } catch (TimeoutException | ExecutionException e) {
+          stats = ShardStats.UNKNOWN; // The shard loop is busy; do not delay the status for it.
+        }
+      }
+      LocalStatusResponse.LocalReplica replica = replica(member.raft(), groups.get(i), stats);
+      if (replica != null) {
+        b.addReplicas(replica);
+      }
+    }
+    return b.build();
+  }
+
+  /** Statistics reported by a shard's state machine. */
+  private record ShardStats(long keys, int featureLevel, long librariesVersion) {
+    static final ShardStats UNKNOWN = new ShardStats(0, 0, 0);
+  }
+
+  private LocalStatusResponse.@Nullable LocalReplica replica(
+      RaftHost raft, GroupId group, ShardStats stats) {
+    GroupStatus status = raft.status(group);
+    if (status == null) {
+      return null;
+    }
+    ShardLog log = raft.log(group);
+    boolean voter = status.voters().stream().anyMatch(p -> p.node().hex().equals(self.getId()));
+    LocalStatusResponse.LocalReplica.Builder b =
+        LocalStatusResponse.LocalReplica.newBuilder()
+            .setGroupId(group.toString())
+            .setReady(log != null && log.isLeaderReady())
+            .setLibrariesVersion(stats.librariesVersion())
+            .setStatus(
+                ReplicaStatus.newBuilder()
+                    .setNodeId(self.getId())
+                    .setNodeName(self.getName())
+                    .setReachable(true)
+                    .setRole(
+                        switch (status.role()) {
+                          case LEADER -> ReplicaRole.REPLICA_ROLE_LEADER;
+                          case CANDIDATE -> ReplicaRole.REPLICA_ROLE_CANDIDATE;
+                          case FOLLOWER -> ReplicaRole.REPLICA_ROLE_FOLLOWER;
+                          case LISTENER -> ReplicaRole.REPLICA_ROLE_LISTENER;
+                        })
+                    .setTerm(status.term())
+                    .setCommittedIndex(status.committed())
+                    .setAppliedIndex(status.applied().index())
+                    .setSnapshotIndex(status.snapshot())
+                    .setVoter(voter)
+                    .setKeys(stats.keys())
+                    .setFeatureLevel(stats.featureLevel())
+                    .setWaitsMillis(status.pendingMillis()));
+    status.voters().forEach(p -> b.addVoters(p.node().hex()));
+    status.listeners().forEach(p -> b.addListeners(p.node().hex()));
+    var leader = status.leader();
+    if (leader != null) {
+      b.setLeaderId(leader.node().hex()).setLeaderTerm(leader.term());
+    }
+    return b.build();
+  }
+}

@@ -1,0 +1,81 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.proto.admin.NodePhase;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a node's state that changes during its life: its phase, whether it is draining, and
+ * the components that it gains by joining a cluster. Any thread may read it.
+ */
+final class NodeRuntimeState {
+  static final String VERSION =
+      Objects.requireNonNullElse(
+          NodeRuntimeState.class.getPackage().getImplementationVersion(), "0.1.0-dev");
+
+  private final long startedNanos = System.nanoTime();
+  private final long startedMillis = System.currentTimeMillis();
+  private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
+  private volatile @Nullable ClusterMember member;
+  private volatile boolean draining;
+
+  NodePhase phase() {
+    return phase;
+  }
+
+  /** Returns null until the node has joined a cluster and opened its replicas. */
+  @Nullable ClusterMember member() {
+    return member;
+  }
+
+  boolean isDraining() {
+    return draining;
+  }
+
+  long startedMillis() {
+    return startedMillis;
+  }
+
+  long uptimeSeconds() {
+    return TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startedNanos);
+  }
+
+  @Nullable ShardReplica replicaOf(GroupId shard) {
+    ClusterMember joined = member();
+    return joined == null ? null : joined.shards().shard(shard);
+  }
+
+  @Nullable ShardSize sizeOf(GroupId shard) {
+    ShardReplica replica = replicaOf(shard);
+    return replica == null ? null : replica.size();
+  }
+
+  boolean leads(GroupId shard) {
+    ShardReplica replica = replicaOf(shard);
+    return replica != null && replica.isLeading();
+  }
+
+  void markJoined(ClusterMember newMember) {
+    member = newMember;
+  }
+
+  /** Ends the loading phase. */
+  void markStarted() {
+    phase = draining ? NodePhase.NODE_PHASE_DRAINED : NodePhase.NODE_PHASE_SERVING;
+  }
+
+  void setDraining(boolean drain) {
+    draining = drain;
+    if (phase == NodePhase.NODE_PHASE_SERVING || phase == NodePhase.NODE_PHASE_DRAINED) {
+      phase = drain ? NodePhase.NODE_PHASE_DRAINED : NodePhase.NODE_PHASE_SERVING;
+    }
+  }
+
+  void markStopping() {
+    phase = NodePhase.NODE_PHASE_STOPPING;
+  }
+}

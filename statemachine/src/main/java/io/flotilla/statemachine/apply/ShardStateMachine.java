@@ -1,0 +1,704 @@
+package io.flotilla.statemachine.apply;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.protobuf.ByteString;
+import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.EvictionSampler;
+import io.flotilla.statemachine.keyspace.Keyspace;
+import io.flotilla.statemachine.keyspace.MemorySettings;
+import io.flotilla.statemachine.keyspace.NotificationConfig;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
+import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.snapshot.ChunkReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A shard's state machine: applies the log to the keyspace.
+ *
+ * <p><b>Determinism.</b> The reply and the new state of entry <i>i</i> are a pure function of
+ * (state <i>i</i> − 1, bytes of entry <i>i</i>). {@link #apply} reads only the group, the term, the
+ * index, the entry and the state: no wall clock, no local randomness, no unreplicated settings. A
+ * replica restored from a snapshot behaves exactly like one that replayed the log.
+ *
+ * <p><b>Time.</b> The replicated clock is the largest timestamp of all entries so far; it does not
+ * advance while an entry is applied. A read uses a <i>now</i> that may be ahead of it ({@link
+ * #read}).
+ *
+ * <p><b>Ownership.</b> Each command's slot is checked here, when the command takes effect; the
+ * result is {@link Reply.Elsewhere} if this shard does not own the slot. The state machine serves
+ * nothing before its Genesis and an Own entry.
+ *
+ * <p><b>Errors.</b> A client error becomes a reply. Any other exception is a bug that would occur
+ * on every replica, and is propagated: the caller stops the process rather than let replicas
+ * diverge (docs/decisions).
+ *
+ * <p>Confined to the shard loop.
+ */
+public final class ShardStateMachine {
+  /**
+   * Number of commands whose keys are prefetched together: about as many cache misses as a CPU can
+   * overlap.
+   */
+  public static final int PREFETCH_WINDOW = 32;
+
+  private static final Reply[] NO_REPLIES = {};
+
+  /** Reply to a chunked command with missing chunks. The command was not run. */
+  public static final Reply CHUNKS_LOST =
+      Reply.error(
+          "TRYAGAIN the shard changed its leader while this large command was on its way; it was not run");
+
+  private final long seed;
+  private final CommandExecutor executor;
+  private final WatchedVersions watchedVersions;
+  private final BlockingService blocking;
+  private final PointInTimeScans scans;
+  private final SlotMoves moves;
+  private final BlockedClientEffects effects = new BlockedClientEffects();
+  private final PrefetchHints prefetchHints = new PrefetchHints();
+  private final BatchReads reads = new BatchReads();
+  private int newWaiters;
+  private int lastLoggedPosition;
+  private long changesAtSnapshot; // keyspace change count when the last snapshot started
+
+  /** The commands of the items in the current prefetch window, by offset in the window. */
+  private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
+
+  private ShardState state = new ShardState();
+  private Keyspace keyspace = state.databases().at(Databases.FIRST);
+
+  /**
+   * Creates an empty state machine.
+   *
+   * @param table all commands
+   * @param groupSeed the group's contribution to PRNG seeds; the same on all replicas of the shard
+   * @param checks receives the results of CHECK entries, during {@link #step}
+   */
+  public ShardStateMachine(
+      CommandTable table, long groupSeed, Consumer<ConsistencyCheckResult> checks) {
+    this.seed = groupSeed;
+    this.executor = new CommandExecutor(table, state);
+    this.watchedVersions = new WatchedVersions(executor);
+    this.blocking = new BlockingService(executor, effects, groupSeed, state);
+    this.scans = new PointInTimeScans(checks);
+    this.moves = new SlotMoves(executor, blocking, state);
+  }
+
+  // ---------------------------------------------------------------- the log
+
+  /**
+   * Applies the entry at this log position. Effects on blocked clients are queued in {@link
+   * #effects}.
+   *
+   * @return for a batch, one reply per item, in order ({@link Reply.Waits} for a client that
+   *     blocks, {@link Reply.Deferred} for an item that did not fit the budget); otherwise an empty
+   *     array
+   * @throws IllegalStateException if the entry raises the shard to a feature level that this
+   *     version does not support; the replica must stop, because it would interpret later entries
+   *     differently from the others
+   */
+  public Reply[] apply(long entryTerm, long entryIndex, LogEntry entry) {
+    return apply(entryTerm, entryIndex, entry, BatchItemListener.UNTIMED);
+  }
+
+  /** Applies the entry and notifies the listener after each item of a batch. */
+  public Reply[] apply(
+      long entryTerm, long entryIndex, LogEntry entry, BatchItemListener listener) {
+    skip(entryTerm, entryIndex);
+    state.replicatedTimeMillis = Math.max(state.replicatedTimeMillis, entry.timestampMillis());
+    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    state.chunkedCommands.dropAbandoned(state.replicatedTimeMillis);
+    executor.beginEntry(
+        entry instanceof LogEntry.Batch batch && batch.budget() != null
+            ? batch.budget()
+            : EntryBudget.UNLIMITED);
+    Reply[] replies = run(entry, listener);
+    serveAfterEntry();
+    return replies;
+  }
+
+  /** Below feature level 3, keys that a sweep made ready stay ready: see {@link #hasReadyKeys}. */
+  private void serveAfterEntry() {
+    if (state.featureLevel >= FeatureLevel.SERVE_AFTER_EVERY_ENTRY) {
+      blocking.serve();
+    }
+  }
+
+  /**
+   * Only the leader sees a read in a batch, so a read must not affect when blocked clients are
+   * served.
+   */
+  private void serveAfter(BatchItem item) {
+    if (!(item instanceof BatchItem.LocalRead)) {
+      blocking.serve();
+    }
+  }
+
+  private Reply[] run(LogEntry entry, BatchItemListener listener) {
+    switch (entry) {
+      case LogEntry.Batch batch -> {
+        return replies(batch.items(), listener);
+      }
+      case LogEntry.Advance advance -> {}
+      case LogEntry.Sweep sweep -> sweep.keys().forEach(keyspace::expire);
+      case LogEntry.Evict evict -> evict(evict.keys());
+      case LogEntry.Genesis genesis -> {
+        if (!state.isInitialized()) {
+          state.initialize(genesis.hash());
+          rebind();
+        }
+      }
+      case LogEntry.Own own -> own.slots().forEach(state.ownership::own);
+      case LogEntry.Check check -> scans.beginCheck(check.checkId(), state);
+      case LogEntry.Settle settle -> {
+        if (state.settings.update(settle.version(), settle.settings())) {
+          rebind();
+        }
+      }
+      case LogEntry.Libraries all -> state.libraries.replace(all.version(), all.texts());
+      case LogEntry.Move move -> moves.apply(move.step());
+      case LogEntry.Chunk chunk ->
+          state.chunkedCommands.add(
+              chunk.chunkedId(), chunk.chunkIndex(), chunk.content(), state.replicatedTimeMillis);
+      case LogEntry.Unpack unpack -> {
+        ByteString data = state.chunkedCommands.take(unpack.chunkedId());
+        if (!data.isEmpty()) {
+          return run(EntryCodec.decode(data.asReadOnlyByteBuffer()), listener);
+        }
+      }
+      case LogEntry.Raise raise -> raise(raise.featureLevel());
+      case LogEntry.Withdraw withdraw -> blocking.withdraw(withdraw.waiter());
+    }
+    return NO_REPLIES;
+  }
+
+  /** Advances past an entry that has no data for the state machine. */
+  public void skip(long entryTerm, long entryIndex) {
+    if (entryIndex <= state.index) {
+      throw new IllegalStateException(
+          "entry " + entryIndex + " is out of order: last applied index is " + state.index);
+    }
+    if (entryTerm != state.term) {
+      blocking.dropAll();
+      state.chunkedCommands.endTerm();
+    }
+    state.term = entryTerm;
+    state.index = entryIndex;
+  }
+
+  private void evict(List<BatchItem.Watched> keys) {
+    for (BatchItem.Watched each : keys) {
+      long before = keyspace.stats().evicted();
+      keyspace.evict(each.key(), each.version());
+      if (keyspace.stats().evicted() != before) {
+        moves.evicted(each.key());
+      }
+    }
+    blocking.serve();
+  }
+
+  private void raise(int level) {
+    if (level > FeatureLevel.NEWEST) {
+      throw new IllegalStateException(
+          "the shard was raised to feature level "
+              + level
+              + ", but this version only supports up to "
+              + FeatureLevel.NEWEST);
+    }
+    state.featureLevel = Math.max(state.featureLevel, level);
+    rebind();
+  }
+
+  /**
+   * Updates all components that reference the state, after its keyspace, settings or feature level
+   * changed.
+   */
+  private void rebind() {
+    keyspace = state.databases().at(Databases.FIRST);
+    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    keyspace.events(executor.observer());
+    keyspace.accessStats().settings(state.settings.memory(state.featureLevel));
+    executor.rebind(state);
+    blocking.rebind(state);
+    moves.rebind(state);
+  }
+
+  private Reply[] replies(List<BatchItem> items, BatchItemListener listener) {
+    Reply[] replies = new Reply[items.size()];
+    newWaiters = 0;
+    reads.beginBatch();
+    int logged = 0; // unlogged reads must not shift the PRNG seeds of logged items
+    for (int i = 0; i < replies.length; i++) {
+      int offset = i % PREFETCH_WINDOW;
+      if (offset == 0) {
+        for (int j = i; j < Math.min(i + PREFETCH_WINDOW, replies.length); j++) {
+          upcoming[j - i] = addPrefetchHint(items.get(j));
+        }
+        prefetch();
+      }
+      if (executor.isExhausted()) {
+        Arrays.fill(replies, i, replies.length, Reply.DEFERRED);
+        break;
+      }
+      BatchItem item = items.get(i);
+      if (item instanceof BatchItem.Chunked chunked) {
+        ByteString packed = state.chunkedCommands.take(chunked.chunkedId());
+        item = packed.isEmpty() ? chunked : EntryCodec.unpack(packed);
+        upcoming[offset] =
+            item instanceof BatchItem.Single single ? executor.find(single.argv()) : null;
+      }
+      executor.caller(item.caller());
+      trackAccess(executor.observer().usesKeys(i));
+      switch (item) {
+        case BatchItem.Chunked lost -> {
+          logged++;
+          replies[i] = CHUNKS_LOST;
+        }
+        case BatchItem.Single single -> {
+          executor.begin(false, DeterministicRandom.seed(seed, state.index, logged++));
+          executor.overLimit(single.overLimit());
+          replies[i] = executor.call(upcoming[offset], single.argv());
+          executor.end();
+          if (replies[i] instanceof Reply.Waits) {
+            blocking.add(new Waiter.Name(state.index, logged - 1), executor.blockingCondition());
+            newWaiters++;
+          }
+        }
+        case BatchItem.Transaction transaction -> {
+          executor.begin(true, DeterministicRandom.seed(seed, state.index, logged++));
+          replies[i] = executor.call(transaction);
+          executor.end();
+        }
+        case BatchItem.LocalRead read -> replies[i] = readInBatch(items, i, read);
+      }
+      lastLoggedPosition = item instanceof BatchItem.LocalRead ? lastLoggedPosition : i;
+      executor.observer().itemEnded(i, replies[i]);
+      serveAfter(item);
+      listener.itemCompleted();
+    }
+    return replies;
+  }
+
+  private Reply readInBatch(List<BatchItem> items, int position, BatchItem.LocalRead read) {
+    if (reads.isExhausted() && executor.observer().mayDeferRead(position)) {
+      return Reply.DEFERRED;
+    }
+    long randomSeed = DeterministicRandom.seed(seed, state.index, ~position);
+    Reply reply =
+        readAtReplicatedTime(read.command(), read.argv(), randomSeed, reads.nextLimitBytes());
+    reads.charge(executor.lastRead());
+    boolean mayServe = !state.blocked.waiters.isEmpty();
+    return watchedVersions.adjusted(items, position, state.index, mayServe, reply);
+  }
+
+  private Reply readAtReplicatedTime(
+      Command command, byte[][] argv, long randomSeed, long limitBytes) {
+    Reply reply = executor.read(command, argv, state.replicatedTimeMillis, randomSeed, limitBytes);
+    if (reply == null) {
+      throw new AssertionError("a read at the replicated clock's time needed a clock advance");
+    }
+    keyspace.beginWrite(state.replicatedTimeMillis, state.index);
+    return reply;
+  }
+
+  /**
+   * The position of the item that exhausted the budget of the last applied batch, or −1 if none
+   * did. All later items were deferred.
+   */
+  public int exhaustedAt() {
+    return executor.isExhausted() ? lastLoggedPosition : -1;
+  }
+
+  /**
+   * Whether the last applied batch may have deferred reads or produced a large volume of replies.
+   */
+  public boolean areBatchReadsExhausted() {
+    return reads.isExhausted();
+  }
+
+  /** Starts a cost estimate, on the current state, for a batch that has no budget in the log. */
+  public CostEstimate estimate(EntryBudget budget) {
+    // A read does not modify the keyspace, even if a key has expired.
+    keyspace.beginRead(state.replicatedTimeMillis, state.replicatedTimeMillis);
+    trackAccess(false);
+    return new CostEstimate(
+        executor,
+        keyspace,
+        budget,
+        state.settings.maxSteps(),
+        (command, argv) ->
+            requireNonNull(
+                executor.read(
+                    command, argv, state.replicatedTimeMillis, seed, budget.replyBytes())));
+  }
+
+  /**
+   * Records the item's key for prefetching. Returns the command of a single-command item, or null.
+   */
+  private @Nullable Command addPrefetchHint(BatchItem item) {
+    return switch (item) {
+      case BatchItem.Single single -> {
+        Command command = executor.find(single.argv());
+        if (command != null) {
+          addPrefetchHint(command, single.argv());
+        }
+        yield command;
+      }
+      case BatchItem.LocalRead read -> {
+        addPrefetchHint(read.command(), read.argv());
+        yield null;
+      }
+      case BatchItem.Transaction transaction -> null;
+      case BatchItem.Chunked chunked -> null;
+    };
+  }
+
+  /**
+   * Records an upcoming command for {@link #prefetch}, at most {@link #PREFETCH_WINDOW} per
+   * prefetch. Only affects performance.
+   */
+  public void addPrefetchHint(Command command, byte[][] argv) {
+    prefetchHints.add(command, argv);
+  }
+
+  /** Prefetches the keys of the recorded commands together. */
+  public void prefetch() {
+    prefetchHints.prefetch(keyspace);
+  }
+
+  /** The shard's slot migration handler. */
+  public SlotMoves moves() {
+    return moves;
+  }
+
+  /** The effects of applied entries on blocked clients. */
+  public BlockedClientEffects effects() {
+    return effects;
+  }
+
+  /** Sets the observer. */
+  public void observer(StateMachineObserver observer) {
+    executor.observer(observer);
+    keyspace.events(observer);
+  }
+
+  /** The keyspace notification settings as of the last entry. */
+  public NotificationConfig notificationConfig() {
+    return state.settings.notificationConfig();
+  }
+
+  /** Sets the listener for write calls. */
+  void writeCallListener(WriteCallListener listener) {
+    executor.writeCallListener(listener);
+  }
+
+  /** The number of commands in the last applied batch that returned {@link Reply.Waits}. */
+  public int newWaiters() {
+    return newWaiters;
+  }
+
+  /** Whether this client is blocked. Its ID is not useful on another replica. */
+  public boolean isBlocked(Waiter.Name name) {
+    return state.blocked.waiters.find(name) != null;
+  }
+
+  /**
+   * Whether a blocked client's key has changed and the client has not been served yet. Between
+   * entries this happens only at feature level 2, from a sweep until the next logged command,
+   * eviction or freeze. Ready keys and their order affect later results but are not part of a
+   * snapshot, so a replica must not take one meanwhile.
+   */
+  public boolean hasReadyKeys() {
+    return state.blocked.waiters.hasWaiterOnReadyKey();
+  }
+
+  // ---------------------------------------------------------------- reads
+
+  /**
+   * Executes a read on the current state.
+   *
+   * @param nowMillis the time of the read, in Unix milliseconds; the replicated clock is used if it
+   *     is later
+   * @param randomSeed PRNG seed for commands with random replies
+   * @return the reply, or null if the read encountered an expiration time between the replicated
+   *     clock and now; an {@link LogEntry.Advance} to at least {@code nowMillis} must then be
+   *     applied before retrying with the same time
+   */
+  public @Nullable Reply read(Command command, byte[][] argv, long nowMillis, long randomSeed) {
+    return read(command, argv, Permissions.ALL, nowMillis, randomSeed);
+  }
+
+  /** Executes a read whose scripts are restricted to the caller's permissions. */
+  public @Nullable Reply read(
+      Command command, byte[][] argv, Permissions caller, long nowMillis, long randomSeed) {
+    executor.caller(caller);
+    return executor.read(command, argv, nowMillis, randomSeed, reads.limitBytes());
+  }
+
+  /** Limits the memory for the reply and the temporary results of each subsequent read. */
+  public void limitReads(long replyBytes) {
+    reads.limit(replyBytes);
+  }
+
+  /** The size of the last read's reply, bytes that it shares with the keyspace included. */
+  public long lastReadBytes() {
+    return executor.lastRead().replyBytes;
+  }
+
+  /** The limit on the work of one command, script or transaction, in steps. */
+  public long maxSteps() {
+    return state.settings.maxSteps();
+  }
+
+  /** The work of the last read, in steps of about 10 ns. */
+  public long lastReadSteps() {
+    return executor.lastRead().steps;
+  }
+
+  /**
+   * Sets whether a client of this replica may read the replies of subsequent entries. If not, large
+   * replies are not built, and {@link #apply} returns placeholders for them.
+   */
+  public void repliesNeeded(boolean needed) {
+    executor.repliesNeeded(needed);
+  }
+
+  /** The replicated clock: the largest timestamp of all applied entries, in Unix milliseconds. */
+  public long replicatedTimeMillis() {
+    return state.replicatedTimeMillis;
+  }
+
+  /** The index of the last entry applied or skipped, −1 before the first. */
+  public long appliedIndex() {
+    return state.index;
+  }
+
+  /** The term of the last entry applied or skipped, −1 before the first. */
+  public long appliedTerm() {
+    return state.term;
+  }
+
+  /** Whether the shard has applied its Genesis entry. */
+  public boolean isInitialized() {
+    return state.isInitialized();
+  }
+
+  /** Whether the shard serves this slot. */
+  public boolean owns(int slot) {
+    return state.ownership.owns(slot);
+  }
+
+  /** The slots that the shard serves, in order, as ranges with one epoch each. */
+  public List<LogEntry.SlotRange> owned() {
+    return state.ownership.ranges();
+  }
+
+  /** The version of the current settings. */
+  public long settingsVersion() {
+    return state.settings.version();
+  }
+
+  /** The version of the current function libraries. */
+  public long librariesVersion() {
+    return state.libraries.version();
+  }
+
+  /** Statistics on the cached scripts and functions. */
+  public ScriptCounts scriptCounts() {
+    return ScriptCounts.of(state);
+  }
+
+  /** The current feature level. */
+  public int featureLevel() {
+    return state.featureLevel;
+  }
+
+  /** The number of keys, including expired keys that have not been swept yet. */
+  public long keys() {
+    return keyspace.size();
+  }
+
+  /** The number of keys with a TTL. */
+  public int keysWithTtl() {
+    return keyspace.sizeWithTtl();
+  }
+
+  /** See {@link Keyspace#meanExpiresAtMillis}. */
+  public long meanExpiresAtMillis() {
+    return keyspace.meanExpiresAtMillis();
+  }
+
+  /** The number of key changes since this replica's last snapshot. */
+  public long changesSinceSnapshot() {
+    return keyspace.stats().changes() - changesAtSnapshot;
+  }
+
+  /** The number of keys that expired since this replica started or since {@link #resetCounts}. */
+  public long expiredKeys() {
+    return keyspace.stats().expired();
+  }
+
+  /** The number of successful key lookups by this replica's reads, over the same period. */
+  public long keyspaceHits() {
+    return keyspace.stats().hits();
+  }
+
+  /** The number of failed key lookups by this replica's reads, over the same period. */
+  public long keyspaceMisses() {
+    return keyspace.stats().misses();
+  }
+
+  /** Resets the expired, evicted, hit and miss counters. */
+  public void resetCounts() {
+    keyspace.stats().reset();
+  }
+
+  /** The number of keys in a slot. */
+  public int keysInSlot(int slot) {
+    return slot >= 0 && slot < HashSlot.COUNT ? keyspace.sizeOfSlot(slot) : 0;
+  }
+
+  /** Whether any read at this time may be slow, because it has to skip expired hash fields. */
+  public boolean mayHideFields(long nowMillis) {
+    return keyspace.mayHideFields(Math.max(nowMillis, state.replicatedTimeMillis));
+  }
+
+  /**
+   * The earliest expiration time of any key in Unix milliseconds, or −1. The leader's next sweep is
+   * due then.
+   */
+  public long firstExpiresAtMillis() {
+    return keyspace.firstExpiresAtMillis();
+  }
+
+  /**
+   * Returns up to {@code limit} keys that expire at or before this time, for the leader's {@link
+   * LogEntry.Sweep}.
+   */
+  public List<byte[]> due(long nowMillis, int limit) {
+    List<byte[]> keys = new ArrayList<>();
+    keyspace.due(nowMillis, limit, keys::add);
+    return keys;
+  }
+
+  // ---------------------------------------------------------------- memory
+
+  /** See {@link Keyspace#bytes}. */
+  public long bytes() {
+    return keyspace.bytes();
+  }
+
+  /** The memory settings as of the last entry. */
+  public MemorySettings memorySettings() {
+    return keyspace.accessStats().settings();
+  }
+
+  /** Whether the eviction policy allows evicting any key. */
+  public boolean canEvict() {
+    return keyspace.canEvict();
+  }
+
+  /**
+   * Selects keys totaling about this many bytes for the leader's {@link LogEntry.Evict}, best
+   * candidates first; see {@link EvictionSampler}.
+   */
+  public List<BatchItem.Watched> evictionCandidates(long bytes, long nowMillis) {
+    List<BatchItem.Watched> keys = new ArrayList<>();
+    DeterministicRandom random =
+        new DeterministicRandom(DeterministicRandom.seed(seed, state.index, nowMillis));
+    new EvictionSampler(keyspace, nowMillis, random::next)
+        .choose(bytes, (key, version) -> keys.add(new BatchItem.Watched(key, version)));
+    return keys;
+  }
+
+  /** The number of keys evicted since this replica started or since {@link #resetCounts}. */
+  public long evictedKeys() {
+    return keyspace.stats().evicted();
+  }
+
+  /** Sets whether the next read counts as an access to its keys. */
+  public void trackAccess(boolean on) {
+    keyspace.accessStats().counting(on);
+  }
+
+  // ---------------------------------------------------------------- snapshots and checks
+
+  /**
+   * Advances the running snapshot or check by about this many bytes, and returns whether work
+   * remains. While {@link #hasWork}, the shard loop calls this when idle and between entries.
+   */
+  public boolean step(int byteBudget) {
+    return scans.step(byteBudget);
+  }
+
+  /** Whether a snapshot or a check is in progress. */
+  public boolean hasWork() {
+    return scans.hasWork();
+  }
+
+  /**
+   * Starts a snapshot of the current state. Its chunks go to the consumer in order, during {@link
+   * #step} and {@link #apply}. Only one snapshot can run at a time. It is exact unless {@link
+   * #hasReadyKeys}.
+   *
+   * @throws IllegalStateException if a snapshot is already in progress
+   */
+  public ShardSnapshot beginSnapshot(Consumer<byte[]> chunks) {
+    ShardSnapshot snapshot = scans.beginSnapshot(state, chunks);
+    changesAtSnapshot = keyspace.stats().changes();
+    return snapshot;
+  }
+
+  /** Cancels the running snapshot, if any. */
+  public void cancelSnapshot() {
+    scans.cancelSnapshot();
+  }
+
+  /**
+   * Replaces the whole state with a snapshot. The old state is dropped first, because the heap may
+   * not hold both. The new state takes effect only after it is fully read and verified.
+   *
+   * @throws IOException if the stream fails; the state machine is then empty
+   * @throws io.flotilla.statemachine.bytes.ByteSource.CorruptException if this is not a complete
+   *     snapshot that this release can read; the state machine is then empty
+   */
+  public void restore(InputStream in) throws IOException {
+    dropState();
+    ShardState fresh = new ShardState();
+    new ChunkReader(in, fresh.chunkedCommands::restoreChunk).read(fresh::restore);
+    Keyspace restored = fresh.databases().at(Databases.FIRST);
+    fresh.blocked.recoverReadyKeys(restored);
+    restored.hide(fresh.moving.slots());
+    state = fresh;
+    rebind();
+    changesAtSnapshot = keyspace.stats().changes();
+  }
+
+  private void dropState() {
+    Keyspace old = keyspace;
+    scans.cancelCheck();
+    scans.cancelSnapshot();
+    state = new ShardState();
+    rebind();
+    changesAtSnapshot = 0;
+    // An aborted snapshot or export still refers to the keyspace until its owner notices.
+    old.discard();
+  }
+}

@@ -1,0 +1,54 @@
+package io.flotilla.statemachine.apply;
+
+import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
+import io.flotilla.statemachine.reply.Reply;
+
+/**
+ * Observes the commands that a state machine runs, for Pub/Sub, keyspace notifications and
+ * client-side caching.
+ *
+ * <p>Replicated state does not depend on the observer, so replicas may have different ones, or
+ * none. Each event belongs to the item or blocked client whose end is reported next. Called on the
+ * shard loop.
+ */
+public interface StateMachineObserver extends KeyspaceEventListener {
+  /** No-op observer. */
+  StateMachineObserver NONE = (eventClass, event, key) -> {};
+
+  /** Called before a read-only command runs: alone, in a transaction or in a script. */
+  default void readStarted(Command command, byte[][] argv) {}
+
+  /** Called after that command has run. */
+  default void readEnded() {}
+
+  /** Called after a command invoked by a script has run. */
+  default void scriptCalled(Command command, byte[][] argv, Reply reply) {}
+
+  /** Called when a script calls PUBLISH or SPUBLISH. */
+  default void published(byte[] channel, byte[] text, boolean inShard) {}
+
+  /** Called when the caller's ACL permissions deny a script's command. */
+  default void denied(Denial denial) {}
+
+  /** Called after the item at this position in the batch has run. */
+  default void itemEnded(int position, Reply reply) {}
+
+  /** Called after a blocked client's command has been re-executed. */
+  default void waiterEnded(Waiter.Name waiter, Reply reply) {}
+
+  /**
+   * Whether the read at this position in its batch may be deferred to a later entry, because no
+   * write from its connection follows it in this one.
+   */
+  default boolean mayDeferRead(int position) {
+    return false;
+  }
+
+  /** Whether the item at this position in its batch counts as an access to its keys. */
+  default boolean usesKeys(int position) {
+    return true;
+  }
+}

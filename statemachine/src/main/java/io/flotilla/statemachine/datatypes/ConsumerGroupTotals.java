@@ -1,0 +1,13 @@
+package io.flotilla.statemachine.datatypes;
+
+/** Running sums over the consumer groups of one stream, so that no write has to visit them all. */
+final class ConsumerGroupTotals {
+  /** The groups' part of {@link Value#footprint}. */
+  long footprint;
+
+  /** The groups' part of {@link Value#bytesUpTo}. */
+  long bytes;
+
+  /** The groups' part of {@link Value#weight}. */
+  long weight;
+}

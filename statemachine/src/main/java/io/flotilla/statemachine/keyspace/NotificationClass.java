@@ -1,0 +1,38 @@
+package io.flotilla.statemachine.keyspace;
+
+/** The class of a keyspace notification, with its letter in {@code notify-keyspace-events}. */
+public enum NotificationClass {
+  /** DEL, EXPIRE, RENAME and other commands for any type. */
+  GENERIC('g'),
+  /** String commands. */
+  STRING('$'),
+  /** List commands. */
+  LIST('l'),
+  /** Set commands. */
+  SET('s'),
+  /** Hash commands. */
+  HASH('h'),
+  /** Sorted set commands. */
+  SORTED_SET('z'),
+  /** Stream commands. */
+  STREAM('t'),
+  /** A key that was removed because it expired. */
+  EXPIRED('x'),
+  /** A key that was evicted to free memory. */
+  EVICTED('e'),
+  /** A key that did not exist before. */
+  NEW('n'),
+  /** A key that a read did not find. */
+  MISSED('m');
+
+  private final char letter;
+
+  NotificationClass(char letter) {
+    this.letter = letter;
+  }
+
+  /** The letter in {@code notify-keyspace-events}. */
+  public char letter() {
+    return letter;
+  }
+}

@@ -1,7 +1,0 @@
-package io.flotilla.statemachine.scripting.values;
-
-/** The only userdata that scripts can encounter: {@code cjson.null}, a null light userdata. */
-public enum LuaPointer {
-  /** C's NULL. */
-  NULL
-}
