@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
  * interruption, or to rerun the whole command.
  *
  * <p>This class holds the options and decides where an import starts. {@link ImportValidator},
- * {@link ImportTransfer} and {@link ImportReports} implement the stages.
+ * {@link RdbUpload} and {@link ImportReports} implement the stages.
  */
 @Command(
     name = "import",
@@ -205,8 +205,8 @@ public class ImportCommand extends ClusterCommand {
         .check(dump, begin(), report);
   }
 
-  ImportTransfer transfer() {
-    return new ImportTransfer(context, () -> connection.open(context, RPC_TIMEOUT));
+  RdbUpload transfer() {
+    return new RdbUpload(context, () -> connection.open(context, RPC_TIMEOUT));
   }
 
   private boolean load(DumpFile dump, ImportReport.Builder report) {

@@ -30,7 +30,7 @@ final class ImportValidator {
   private static final int TRAILER_BYTES = 9;
 
   private final CliContext context;
-  private final ImportTransfer transfer;
+  private final RdbUpload transfer;
   private final Path file;
   private final boolean skipInvalid;
 
@@ -40,7 +40,7 @@ final class ImportValidator {
    * @param file the dump's name as the user gave it, for messages
    * @param skipInvalid whether to accept a dump with data that cannot be loaded
    */
-  ImportValidator(CliContext context, ImportTransfer transfer, Path file, boolean skipInvalid) {
+  ImportValidator(CliContext context, RdbUpload transfer, Path file, boolean skipInvalid) {
     this.context = context;
     this.transfer = transfer;
     this.file = file;

@@ -593,7 +593,7 @@ final class NodeReplacement {
                 new AdminException(
                     Kind.UNAVAILABLE,
                     "no-successor",
-                    "the old node is its leader, and no other voter is responding"));
+                    "the node being replaced leads the group, and no other voter is reachable to take over"));
     NodeRpcClient.remote(
         leaderView.leader().getName(),
         () ->

@@ -1,6 +1,6 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.shard.hooks.Subscribers;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 
@@ -11,7 +11,7 @@ import io.flotilla.statemachine.keyspace.NotificationConfig;
  * <p>A publishing client is throttled while the event loops are behind, but a shard must never
  * wait. If it gets too far ahead, the subscribers are closed, like any that miss a message.
  */
-public final class ShardMessages implements Subscribers {
+public final class ShardMessages implements PubSubListener {
   private final PubSubBroker broker;
   private final PubSubPeers peers;
 

@@ -103,7 +103,7 @@ public final class RaftHost implements AutoCloseable {
   /**
    * Opens the server with all groups in its directory.
    *
-   * @throws UntrustedDataException if a replica's files do not match what this node acknowledged
+   * @throws CorruptStorageException if a replica's files do not match what this node acknowledged
    * @throws IOException if the directory or the address cannot be used
    */
   public static RaftHost open(RaftHostOptions options, StateMachineFactory machines, Halt halt)

@@ -63,7 +63,7 @@ public final class SurvivingReplica {
   /**
    * Returns all replicas of a node, validated as at startup.
    *
-   * @throws UntrustedDataException if one does not match what the node acknowledged
+   * @throws CorruptStorageException if one does not match what the node acknowledged
    */
   public static List<SurvivingReplica> inspect(Path dir, RaftSettings settings) throws IOException {
     Path groups = dir.resolve(GroupDirectories.GROUPS_DIRECTORY).toAbsolutePath();

@@ -135,9 +135,9 @@ final class ClusterLibraries {
           LibrarySet updated = (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
           if (updated.all().stream().mapToLong(FunctionLibrary::codeBytes).sum() > MAX_CODE_BYTES) {
             throw new CommandException(
-                "ERR the libraries of a cluster may compile to at most "
+                "ERR the compiled size of all function libraries must not exceed "
                     + MAX_CODE_BYTES
-                    + " bytes in total");
+                    + " bytes");
           }
           return updated;
         });

@@ -40,7 +40,7 @@ import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.raft.RaftHostOptions;
 import io.flotilla.node.raft.RaftSettings;
 import io.flotilla.node.raft.StateMachineFactory;
-import io.flotilla.node.raft.storage.UntrustedDataException;
+import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.replicas.DigestResults;
 import io.flotilla.node.replicas.ReplicaRegistry;
@@ -362,7 +362,7 @@ public final class RunningNode implements AutoCloseable {
     NodeExitCode code =
         switch (e) {
           case UnusableDirectoryException u -> NodeExitCode.DIRECTORY_UNUSABLE;
-          case UntrustedDataException u -> NodeExitCode.UNTRUSTED_DATA;
+          case CorruptStorageException u -> NodeExitCode.UNTRUSTED_DATA;
           default ->
               rootOf(e) instanceof BindException
                   ? NodeExitCode.PORT_UNAVAILABLE

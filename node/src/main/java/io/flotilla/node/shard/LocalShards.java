@@ -6,14 +6,14 @@ import io.flotilla.node.consensus.GroupTerm;
 import io.flotilla.node.consensus.ProposalException;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
-import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.NoListeners;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.node.shard.hooks.ShardMemoryQuotas;
-import io.flotilla.node.shard.hooks.Subscribers;
 import io.flotilla.node.shard.readindex.ReadIndexRequest;
 import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReadIndexTransport;
@@ -65,8 +65,8 @@ public final class LocalShards implements AutoCloseable {
   final ProposalSettings settings;
   final Clocks clocks;
   final ProposalCounters counters = new ProposalCounters();
-  volatile Subscribers subscribers = NoListeners.INSTANCE;
-  volatile ClientCaches caches = NoListeners.INSTANCE;
+  volatile PubSubListener subscribers = NoListeners.INSTANCE;
+  volatile ClientTrackingListener caches = NoListeners.INSTANCE;
   volatile @Nullable ScriptCallListener scriptCallListener;
   volatile boolean sweepsPaused;
 
@@ -143,7 +143,7 @@ public final class LocalShards implements AutoCloseable {
   }
 
   /** Sets the event listeners for shards opened from now on. */
-  public void setListeners(Subscribers newSubscribers, ClientCaches newCaches) {
+  public void setListeners(PubSubListener newSubscribers, ClientTrackingListener newCaches) {
     subscribers = newSubscribers;
     caches = newCaches;
   }

@@ -1,7 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
-import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
@@ -282,7 +282,7 @@ public abstract class Request {
 
   /** Its client's ID. Called on the shard loop. */
   protected long clientId() {
-    return ClientCaches.NO_CLIENT;
+    return ClientTrackingListener.NO_CLIENT;
   }
 
   /** Whether it counts as an access to its keys. Called on the shard loop. */

@@ -1,11 +1,11 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.shard.hooks.ClientCaches;
-import io.flotilla.node.shard.hooks.ClientCaches.KeyUse;
-import io.flotilla.node.shard.hooks.ClientCaches.Use;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
+import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
-import io.flotilla.node.shard.hooks.Subscribers;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.StateMachineObserver;
@@ -55,8 +55,8 @@ final class ShardEventPublisher implements StateMachineObserver {
 
   private final GroupId shard;
   private final ShardStateMachine machine;
-  private final Subscribers subscribers;
-  private final ClientCaches caches;
+  private final PubSubListener subscribers;
+  private final ClientTrackingListener caches;
   private final Function<Waiter.Name, @Nullable Request> waiters;
   private @Nullable ScriptCallListener scriptCallListener;
 
@@ -90,8 +90,8 @@ final class ShardEventPublisher implements StateMachineObserver {
   ShardEventPublisher(
       GroupId shard,
       ShardStateMachine machine,
-      Subscribers subscribers,
-      ClientCaches caches,
+      PubSubListener subscribers,
+      ClientTrackingListener caches,
       Function<Waiter.Name, @Nullable Request> waiters) {
     this.shard = shard;
     this.machine = machine;
@@ -144,7 +144,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     }
   }
 
-  /** See {@link ClientCaches#invalidateAll}. */
+  /** See {@link ClientTrackingListener#invalidateAll}. */
   void invalidateCaches(boolean asLeader) {
     caches.invalidateAll(shard, asLeader);
   }
@@ -322,7 +322,7 @@ final class ShardEventPublisher implements StateMachineObserver {
     }
     if (!uses.isEmpty()) {
       caches.keysAccessed(
-          shard, own, origin == null ? ClientCaches.NO_CLIENT : origin.clientId(), uses);
+          shard, own, origin == null ? ClientTrackingListener.NO_CLIENT : origin.clientId(), uses);
     }
     if (cleared) {
       invalidateCaches(own);

@@ -2,7 +2,7 @@ package io.flotilla.node.tracking;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.session.Session;
-import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -25,7 +25,7 @@ import java.util.Set;
  * <p>Thread-safe under a single lock, which commands do not take while no client is tracking. Keys
  * are Latin-1 strings, one char per byte.
  */
-public final class TrackingTable implements ClientCaches {
+public final class TrackingTable implements ClientTrackingListener {
   /** Approximate memory per client key or prefix, excluding its bytes. */
   private static final long OVERHEAD_BYTES = 300;
 
@@ -128,15 +128,15 @@ public final class TrackingTable implements ClientCaches {
 
   @Override
   public synchronized void keysAccessed(
-      GroupId shard, boolean asLeader, long client, List<ClientCaches.KeyUse> uses) {
+      GroupId shard, boolean asLeader, long client, List<ClientTrackingListener.KeyUse> uses) {
     Map<Broadcast, Set<String>> broadcasts = new LinkedHashMap<>();
-    for (ClientCaches.KeyUse each : uses) {
+    for (ClientTrackingListener.KeyUse each : uses) {
       String key = Ascii.text(each.key());
-      if (each.use() == ClientCaches.Use.READ) {
+      if (each.use() == ClientTrackingListener.Use.READ) {
         trackRead(shard, client, key);
         continue;
       }
-      long author = each.use() == ClientCaches.Use.WRITTEN ? client : NO_CLIENT;
+      long author = each.use() == ClientTrackingListener.Use.WRITTEN ? client : NO_CLIENT;
       invalidate(key, author);
       prefixes.forEachOf(
           key,

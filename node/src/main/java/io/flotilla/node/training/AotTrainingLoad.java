@@ -121,7 +121,7 @@ final class AotTrainingLoad {
     try {
       load.run();
     } catch (IOException e) {
-      System.out.println("training: the load ended early: " + e);
+      System.out.println("AOT training: the load ended early: " + e);
     }
     return load.replies;
   }
@@ -221,7 +221,7 @@ final class AotTrainingLoad {
       StringBuilder line = new StringBuilder();
       for (int c = in.read(); c != '\n'; c = in.read()) {
         if (c < 0) {
-          throw new IOException("the node closed the connection");
+          throw new IOException("the temporary node for the AOT cache closed the connection");
         }
         if (c != '\r') {
           line.append((char) c);

@@ -59,7 +59,7 @@ public final class AotTrainingRun {
             .unstarted(() -> {
               try {
                 TimeUnit.SECONDS.sleep(SECONDS_MAX);
-                System.err.println("training: not done after " + SECONDS_MAX + " s");
+                System.err.println("AOT training: not done after " + SECONDS_MAX + " s");
                 Runtime.getRuntime().halt(NodeExitCode.HALTED.code);
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -70,7 +70,7 @@ public final class AotTrainingRun {
       run(Path.of(arguments[0]), Arrays.asList(arguments).subList(1, arguments.length));
       System.exit(NodeExitCode.STOPPED.code);
     } catch (IOException | ConfigException | ExecutionException | RuntimeException e) {
-      System.err.println("training: " + e);
+      System.err.println("AOT training: " + e);
       // Halt without writing the cache, which would reflect a broken cluster.
       Runtime.getRuntime().halt(NodeExitCode.HALTED.code);
     }
@@ -97,7 +97,7 @@ public final class AotTrainingRun {
       }
       int served = all(threads, loads).stream().mapToInt(i -> i).sum();
       int exitCode = trained.get();
-      System.out.println("training: " + served + " replies; the CLI exited with " + exitCode);
+      System.out.println("AOT training: " + served + " replies; the CLI exited with " + exitCode);
       all(
           threads,
           nodes.stream()

@@ -7,10 +7,10 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
-import io.flotilla.node.raft.storage.UntrustedDataException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -124,7 +124,7 @@ class GroupRemovalTest {
         Files.delete(file);
       }
     }
-    assertThatThrownBy(() -> open(raftDir)).isInstanceOf(UntrustedDataException.class);
+    assertThatThrownBy(() -> open(raftDir)).isInstanceOf(CorruptStorageException.class);
     open(raftDir, leaves);
     assertThat(directoryOf(raftDir, leaves)).doesNotExist();
     assertThat(directoryOf(raftDir, stays)).exists();

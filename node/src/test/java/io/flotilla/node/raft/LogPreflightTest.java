@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.DurabilityMarker;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.LogPreflight;
-import io.flotilla.node.raft.storage.UntrustedDataException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
@@ -76,7 +76,7 @@ class LogPreflightTest {
 
   private void assertRejected(String... fragments) {
     assertThatThrownBy(this::inspect)
-        .isInstanceOf(UntrustedDataException.class)
+        .isInstanceOf(CorruptStorageException.class)
         .hasMessageContaining(group.toString())
         .hasMessageContaining("flotilla node replace")
         .satisfies(e -> assertThat(e.getMessage()).contains(fragments));
@@ -349,7 +349,7 @@ class LogPreflightTest {
   void oversizedEntryErrorNamesSetting() {
     assertThatThrownBy(() -> LogPreflight.inspect(directory, 500))
         .isInstanceOf(IOException.class)
-        .isNotInstanceOf(UntrustedDataException.class)
+        .isNotInstanceOf(CorruptStorageException.class)
         .hasMessageContaining("write.max-command-mebibytes");
   }
 
@@ -370,7 +370,7 @@ class LogPreflightTest {
                 (reason, cause) -> {
                   throw new AssertionError(reason);
                 }))
-        .isInstanceOf(UntrustedDataException.class);
+        .isInstanceOf(CorruptStorageException.class);
     assertThat(Files.readAllBytes(open())).isEqualTo(before);
   }
 }

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.RejoinFence;
-import io.flotilla.node.raft.storage.UntrustedDataException;
 import io.flotilla.node.raft.transport.InboundRpcQueue;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
@@ -124,7 +124,7 @@ final class RejoinFenceTest {
     assertThatThrownBy(() -> fence.admitCandidate(last(5, 99))).isInstanceOf(IOException.class);
     assertThatThrownBy(() -> fence.admitCandidate(last(4, 200))).isInstanceOf(IOException.class);
     Files.write(dir.resolve("floor"), new byte[24]);
-    assertThatThrownBy(() -> fence.isReachedBy(0)).isInstanceOf(UntrustedDataException.class);
+    assertThatThrownBy(() -> fence.isReachedBy(0)).isInstanceOf(CorruptStorageException.class);
   }
 
   private static TermIndexProto last(long term, long index) {

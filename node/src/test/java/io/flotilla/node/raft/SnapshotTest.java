@@ -6,10 +6,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
-import io.flotilla.node.raft.storage.UntrustedDataException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -219,7 +219,7 @@ class SnapshotTest {
       Path snapshot = snapshots(cluster.groupDirectory(node, group)).getFirst();
       flipBit(snapshot, Files.size(snapshot) / 2);
       assertThatThrownBy(() -> cluster.start(node))
-          .isInstanceOf(UntrustedDataException.class)
+          .isInstanceOf(CorruptStorageException.class)
           .hasMessageContaining(group.toString())
           .hasMessageContaining(snapshot.getFileName().toString())
           .hasMessageContaining("checksum")

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.raft.storage.CorruptStorageException;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.LogPreflight;
-import io.flotilla.node.raft.storage.UntrustedDataException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -204,7 +204,7 @@ final class TornLogTailTest {
 
   private void assertRejected(byte[] disk, String... fragments) {
     assertThatThrownBy(() -> inspect(disk))
-        .isInstanceOf(UntrustedDataException.class)
+        .isInstanceOf(CorruptStorageException.class)
         .hasMessageContainingAll(fragments);
     assertThat(segment).hasBinaryContent(disk);
   }

@@ -34,7 +34,7 @@ final class FunctionCommandsTest {
 
       client.expect(
           "FUNCTION LOAD " + library("d", "d", dense),
-          "(error) ERR the libraries of a cluster may compile to at most 8388608 bytes in total");
+          "(error) ERR the compiled size of all function libraries must not exceed 8388608 bytes");
     }
   }
 

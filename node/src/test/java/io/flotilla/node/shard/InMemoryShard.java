@@ -3,11 +3,11 @@ package io.flotilla.node.shard;
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
-import io.flotilla.node.shard.hooks.ClientCaches;
+import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.shard.hooks.PubSubListener;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
-import io.flotilla.node.shard.hooks.Subscribers;
 import io.flotilla.statemachine.apply.BlockedClientEffects.Effect;
 import io.flotilla.statemachine.apply.ServedSlots;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -57,8 +57,8 @@ public final class InMemoryShard implements LocalShard {
       CommandTable table,
       int firstSlot,
       int lastSlot,
-      Subscribers subscribers,
-      ClientCaches caches) {
+      PubSubListener subscribers,
+      ClientTrackingListener caches) {
     this.group = group;
     this.machine = new ShardStateMachine(table, 1, check -> {});
     machine.effects().setListener(this::onEffect);

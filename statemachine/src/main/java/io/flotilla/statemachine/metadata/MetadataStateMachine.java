@@ -112,7 +112,7 @@ public final class MetadataStateMachine {
       decoded = MetadataEntry.parseFrom(entry);
     } catch (InvalidProtocolBufferException e) {
       throw new IllegalStateException(
-          "metadata entry " + index + " cannot be read: " + e.getMessage(), e);
+          "metadata log entry " + index + " is corrupt: " + e.getMessage(), e);
     }
     return apply(index, decoded);
   }

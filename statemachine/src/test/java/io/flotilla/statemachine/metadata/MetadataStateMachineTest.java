@@ -337,7 +337,7 @@ final class MetadataStateMachineTest {
         .hasMessageContaining("feature level");
     assertThatThrownBy(() -> machine.apply(1, ByteBuffer.wrap(new byte[] {(byte) 0xff, 1, 2})))
         .isInstanceOf(IllegalStateException.class)
-        .hasMessageContaining("cannot be read");
+        .hasMessageContaining("is corrupt");
   }
 
   @Test

@@ -71,7 +71,7 @@ public final class GroupDirectories {
   /**
    * Validates all replicas before Ratis opens any.
    *
-   * @throws UntrustedDataException if a replica's files do not match what this node acknowledged
+   * @throws CorruptStorageException if a replica's files do not match what this node acknowledged
    */
   public void inspect(int entryBytesMax) throws IOException {
     List<String> errors = new ArrayList<>();
@@ -87,13 +87,13 @@ public final class GroupDirectories {
           markForDeletion(directory.group());
           continue;
         }
-      } catch (UntrustedDataException e) {
+      } catch (CorruptStorageException e) {
         errors.add(String.valueOf(e.getMessage()));
       }
       directory.create();
     }
     if (!errors.isEmpty()) {
-      throw new UntrustedDataException(String.join("\n", errors));
+      throw new CorruptStorageException(String.join("\n", errors));
     }
   }
 

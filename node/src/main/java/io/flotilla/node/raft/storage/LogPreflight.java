@@ -58,7 +58,7 @@ public final class LogPreflight {
    *
    * @param entryBytesMax the largest entry that the log may hold
    * @return the last log index; -1 if there is none
-   * @throws UntrustedDataException if the replica must not start
+   * @throws CorruptStorageException if the replica must not start
    */
   public static long inspect(GroupDirectory directory, int entryBytesMax) throws IOException {
     return new LogPreflight(directory, entryBytesMax + LogSegmentParser.ENTRY_ENVELOPE_BYTES)
@@ -427,8 +427,8 @@ public final class LogPreflight {
             : "entry " + next + ", at byte " + at + ", is damaged and followed by other data");
   }
 
-  private UntrustedDataException untrusted(Path file, @Nullable String problem) {
-    return new UntrustedDataException(
+  private CorruptStorageException untrusted(Path file, @Nullable String problem) {
+    return new CorruptStorageException(
         group, file, problem == null ? "the file cannot be read" : problem);
   }
 }

@@ -85,7 +85,7 @@ public final class RejoinFence {
     }
     ByteBuffer fence = ByteBuffer.wrap(Files.readAllBytes(file));
     if (fence.remaining() != 3 * Long.BYTES || fence.getLong() != checksum(fence)) {
-      throw new UntrustedDataException(file + " is damaged");
+      throw new CorruptStorageException(file + " is damaged");
     }
     return new LogPosition(fence.getLong(), fence.getLong());
   }

@@ -395,7 +395,11 @@ public final class LinkedAppender extends LogAppenderBase {
         if (onFollowerTerm(reply.getTerm())) {
           return;
         }
-        failed(sent, new IOException("follower reported NOT_LEADER with term " + reply.getTerm()));
+        failed(
+            sent,
+            new IOException(
+                "follower no longer recognizes this leader (NOT_LEADER); its term is "
+                    + reply.getTerm()));
       }
       case INCONSISTENCY -> inconsistent(sent, reply.getNextIndex());
       case UNRECOGNIZED -> failed(sent, new IOException("unrecognized append result"));
@@ -685,7 +689,9 @@ public final class LinkedAppender extends LogAppenderBase {
         if (!onFollowerTerm(reply.getTerm())) {
           failed(
               transfer,
-              new IOException("follower reported NOT_LEADER with term " + reply.getTerm()));
+              new IOException(
+                  "follower no longer recognizes this leader (NOT_LEADER); its term is "
+                      + reply.getTerm()));
         }
       }
       case SNAPSHOT_UNAVAILABLE, SNAPSHOT_EXPIRED -> {

@@ -5,7 +5,7 @@ import io.flotilla.statemachine.keyspace.NotificationConfig;
 import java.util.List;
 
 /** No-op listeners for shards that have no subscribers or tracking clients. */
-public enum NoListeners implements Subscribers, ClientCaches {
+public enum NoListeners implements PubSubListener, ClientTrackingListener {
   INSTANCE;
 
   @Override
@@ -29,7 +29,7 @@ public enum NoListeners implements Subscribers, ClientCaches {
 
   @Override
   public void keysAccessed(
-      GroupId shard, boolean asLeader, long client, List<ClientCaches.KeyUse> uses) {}
+      GroupId shard, boolean asLeader, long client, List<ClientTrackingListener.KeyUse> uses) {}
 
   @Override
   public void invalidateAll(GroupId shard, boolean asLeader) {}

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Streams a dump to the cluster, for validation or loading. Switches to another node when one
  * fails, shows progress and saves checkpoints.
  */
-final class ImportTransfer {
+final class RdbUpload {
   /**
    * How long the cluster may be unreachable before the import stops. Allows for a restart of all
    * nodes.
@@ -44,7 +44,7 @@ final class ImportTransfer {
    *
    * @param sessions opens a session with any reachable node; called once per attempt
    */
-  ImportTransfer(CliContext context, Supplier<AdminSession> sessions) {
+  RdbUpload(CliContext context, Supplier<AdminSession> sessions) {
     this.context = context;
     this.sessions = sessions;
   }

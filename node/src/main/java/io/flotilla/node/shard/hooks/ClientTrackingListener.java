@@ -4,7 +4,7 @@ import io.flotilla.node.consensus.GroupId;
 import java.util.List;
 
 /** The shards' interface to client-side caching on this node. Called on any shard loop. */
-public interface ClientCaches {
+public interface ClientTrackingListener {
   /** Client ID that represents another node's client or the shard itself. */
   long NO_CLIENT = 0;
 

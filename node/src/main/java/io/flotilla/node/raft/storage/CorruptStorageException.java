@@ -11,10 +11,10 @@ import java.nio.file.Path;
  * <p>Nothing was changed on disk. The message names the group, the file, the problem and the fix:
  * the other replicas have the data, and a voter that lost data must not rejoin under its old id.
  */
-public final class UntrustedDataException extends IOException {
+public final class CorruptStorageException extends IOException {
   private static final long serialVersionUID = 1;
 
-  UntrustedDataException(GroupId group, Path file, String problem) {
+  CorruptStorageException(GroupId group, Path file, String problem) {
     super(
         "group "
             + group
@@ -28,7 +28,7 @@ public final class UntrustedDataException extends IOException {
   }
 
   /** Combines the messages of several groups. */
-  UntrustedDataException(String message) {
+  CorruptStorageException(String message) {
     super(message);
   }
 }

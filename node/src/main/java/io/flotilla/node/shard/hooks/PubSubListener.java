@@ -5,7 +5,7 @@ import io.flotilla.statemachine.keyspace.NotificationConfig;
 /**
  * The shards' interface to this node's pub/sub subscribers. Called on any shard loop; never blocks.
  */
-public interface Subscribers {
+public interface PubSubListener {
   /** Whether any client of this node is subscribed. */
   boolean hasSubscribers();
 
