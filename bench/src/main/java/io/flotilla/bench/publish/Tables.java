@@ -88,7 +88,7 @@ final class Tables {
     table.row("File system", run.machine("disk"));
     table.row("Java", run.machine("java"));
     table.row("Redis", run.machine("redis"));
-    table.row("Flotilla", run.machine("flotilla") + ", commit " + run.machine("commit"));
+    table.row("Flotilla", run.machine("flotilla"));
     String nodeOptions = run.root().path("machine").path("FLOTILLA_NODE_OPTS").asString("");
     if (!nodeOptions.isBlank()) {
       table.row("`FLOTILLA_NODE_OPTS`", "`" + nodeOptions + "`");
