@@ -489,7 +489,7 @@ final class CommandsTest {
     admin.failure = null;
     admin.files.clear();
     admin.failsLoads = true;
-    assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.PART_WAY.number());
+    assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.PARTIALLY_APPLIED.number());
     assertThat(err.toString()).contains("before byte 7 ").contains("--resume");
     admin.failsLoads = false;
     assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.REFUSED.number());
@@ -511,7 +511,7 @@ final class CommandsTest {
     dump();
     admin.imported = List.of(imported(7, 2, false), imported(12, 1, true));
     admin.failsLoads = true;
-    assertThat(executeAt7300("import", "dump.rdb")).isEqualTo(ExitCode.PART_WAY.number());
+    assertThat(executeAt7300("import", "dump.rdb")).isEqualTo(ExitCode.PARTIALLY_APPLIED.number());
     assertThat(err.toString()).contains("--existing replace or --existing skip");
     admin.failsLoads = false;
     assertThat(execute("import", "dump.rdb", "--resume", "--existing", "skip")).isZero();
@@ -557,7 +557,7 @@ final class CommandsTest {
     assertThat(admin.files).as("only checked").hasSize(1);
     assertThat(err.toString())
         .contains("Later writes are in appendonly.aof.2.incr.aof and cannot be imported");
-    assertThat(execute("import", name, "--leave-out")).isEqualTo(ExitCode.LEFT_OUT.number());
+    assertThat(execute("import", name, "--leave-out")).isEqualTo(ExitCode.ITEMS_SKIPPED.number());
     assertThat(out.toString()).contains("appendonly.aof.2.incr.aof");
     Path old = directory.resolve("appendonly.aof");
     String preamble = base.replace("\baof-base", "\faof-preamble");
@@ -590,7 +590,7 @@ final class CommandsTest {
         .contains("Use --skip-invalid to load the rest");
     assertThat(admin.files).hasSize(1);
     assertThat(execute("import", "dump.rdb", "--skip-invalid"))
-        .isEqualTo(ExitCode.LEFT_OUT.number());
+        .isEqualTo(ExitCode.ITEMS_SKIPPED.number());
   }
 
   @Test
@@ -627,8 +627,8 @@ final class CommandsTest {
                                 .setCount(1)
                                 .setMissed(true)))
                 .build());
-    assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.LEFT_OUT.number());
-    assertThat(execute("import", "dump.rdb", "--check")).isEqualTo(ExitCode.LEFT_OUT.number());
+    assertThat(execute("import", "dump.rdb")).isEqualTo(ExitCode.ITEMS_SKIPPED.number());
+    assertThat(execute("import", "dump.rdb", "--check")).isEqualTo(ExitCode.ITEMS_SKIPPED.number());
     assertThat(out.toString()).contains("Checked, nothing loaded");
     assertThat(execute("import", "nothing.rdb")).isEqualTo(ExitCode.USAGE.number());
   }

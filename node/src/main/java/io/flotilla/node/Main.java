@@ -119,7 +119,7 @@ public final class Main {
     try (RunningNode node = RunningNode.start(config, Halt.ofProcess())) {
       running.started(node);
       NodeExitCode code = node.awaitStop();
-      if (code == NodeExitCode.UNTRUSTED_DATA) {
+      if (code == NodeExitCode.CORRUPT_STORAGE) {
         System.err.println(
             "flotilla: stopping because a replica diverged from the majority; see the"
                 + " node's log for the shard");

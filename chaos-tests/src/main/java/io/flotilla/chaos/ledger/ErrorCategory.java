@@ -8,19 +8,19 @@ public enum ErrorCategory {
   /** Not executed; retry at the node named in the error. */
   MOVED,
   /** Not executed; a retry may succeed shortly. */
-  NOT_NOW,
+  RETRYABLE,
   /** The outcome is indeterminate. */
   UNKNOWN,
   /** The command was executed, and the error is its result. */
-  ANSWER;
+  FINAL_REPLY;
 
   public static ErrorCategory of(String error) {
     String code = error.split(" ", 2)[0];
     return switch (code) {
       case "MOVED" -> MOVED;
-      case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "UNBLOCKED" -> NOT_NOW;
+      case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "UNBLOCKED" -> RETRYABLE;
       case "TIMEOUT" -> UNKNOWN;
-      default -> ANSWER;
+      default -> FINAL_REPLY;
     };
   }
 }

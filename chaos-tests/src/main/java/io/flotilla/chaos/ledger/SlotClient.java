@@ -84,7 +84,7 @@ public final class SlotClient implements Closeable {
         return new Outcome.Done(reply);
       }
       switch (ErrorCategory.of(failure.text())) {
-        case ANSWER -> {
+        case FINAL_REPLY -> {
           return new Outcome.Done(reply);
         }
         case UNKNOWN -> {
@@ -94,7 +94,7 @@ public final class SlotClient implements Closeable {
           reason = failure.text();
           owners.put(slot, addressIn(failure.text()));
         }
-        case NOT_NOW -> {
+        case RETRYABLE -> {
           reason = failure.text();
           owners.remove(slot);
           LockSupport.parkNanos(BACKOFF.toNanos());

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * shows no damage. A torn tail is a different case, which the node repairs.
  */
 final class FileCorruption {
-  private static final int UNTRUSTED_DATA = 65;
+  private static final int CORRUPT_STORAGE = 65;
 
   /** Startup can take a minute on a busy host. */
   private static final Duration START_TIMEOUT = Duration.ofMinutes(4);
@@ -235,7 +235,7 @@ final class FileCorruption {
     while (System.nanoTime() < deadline) {
       Optional<Integer> code = context.cluster().exitCode(node);
       if (code.isPresent()) {
-        if (code.get() != UNTRUSTED_DATA) {
+        if (code.get() != CORRUPT_STORAGE) {
           context.violation(description + ", and the node exited with code " + code.get());
         }
         return StartOutcome.EXITED;

@@ -151,9 +151,9 @@ public final class RawClient implements Closeable {
       return new Completion.Ok<>(reply);
     }
     return switch (ErrorCategory.of(failure.text())) {
-      case MOVED, NOT_NOW -> new Completion.Fail<>(failure.text());
+      case MOVED, RETRYABLE -> new Completion.Fail<>(failure.text());
       case UNKNOWN -> new Completion.Info<>(failure.text());
-      case ANSWER -> new Completion.Ok<>(reply);
+      case FINAL_REPLY -> new Completion.Ok<>(reply);
     };
   }
 

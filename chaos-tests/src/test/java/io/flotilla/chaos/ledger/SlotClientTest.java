@@ -13,13 +13,13 @@ final class SlotClientTest {
       delimiter = '|',
       value = {
         "MOVED 3999 127.0.0.1:6381             | MOVED",
-        "CLUSTERDOWN Hash slot not served      | NOT_NOW",
-        "TRYAGAIN the slot is moving           | NOT_NOW",
-        "TRYAGAIN overloaded: the queue is full | NOT_NOW",
-        "MISCONF The disk is nearly full       | NOT_NOW",
+        "CLUSTERDOWN Hash slot not served      | RETRYABLE",
+        "TRYAGAIN the slot is moving           | RETRYABLE",
+        "TRYAGAIN overloaded: the queue is full | RETRYABLE",
+        "MISCONF The disk is nearly full       | RETRYABLE",
         "TIMEOUT outcome unknown               | UNKNOWN",
-        "ERR unknown command                   | ANSWER",
-        "WRONGTYPE Operation against a key     | ANSWER",
+        "ERR unknown command                   | FINAL_REPLY",
+        "WRONGTYPE Operation against a key     | FINAL_REPLY",
       })
   void errorCategoriesMatchArchitecture(String error, ErrorCategory category) {
     assertThat(ErrorCategory.of(error)).isEqualTo(category);

@@ -25,8 +25,9 @@ public enum ExitCode {
   DEGRADED(7, "status: all slots are served, but another failure may cause an outage"),
   DOWN(8, "status: some slots are not served"),
   LOCAL_FAILURE(9, "up, down, backup, restore, import: error with a local process, port or file"),
-  LEFT_OUT(10, "import, restore: completed, but some data could not be loaded; see the report"),
-  PART_WAY(
+  ITEMS_SKIPPED(
+      10, "import, restore: completed, but some data could not be loaded; see the report"),
+  PARTIALLY_APPLIED(
       11,
       "import, restore, slots move, restart: stopped partway; completed work is kept."
           + " Continue an import or restore with --resume"),

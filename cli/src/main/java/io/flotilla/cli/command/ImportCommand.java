@@ -168,7 +168,7 @@ public class ImportCommand extends ClusterCommand {
   int printReport(ImportReport.Builder report, boolean incomplete, long startNanos) {
     report.setTookMillis(Duration.ofNanos(System.nanoTime() - startNanos).toMillis());
     ViewCommands.show(context, output, report.build(), p -> ImportReports.format(report.build()));
-    return (incomplete ? ExitCode.LEFT_OUT : ExitCode.OK).number();
+    return (incomplete ? ExitCode.ITEMS_SKIPPED : ExitCode.OK).number();
   }
 
   /** Builds the begin message from the options. */

@@ -152,7 +152,7 @@ public final class OperationCommands {
             .allMatch(each ->
                 OperationWatcher.isRunning(each)
                     || each.getState() == OperationState.OPERATION_STATE_DONE);
-    return (succeeded ? ExitCode.OK : ExitCode.PART_WAY).number();
+    return (succeeded ? ExitCode.OK : ExitCode.PARTIALLY_APPLIED).number();
   }
 
   private static String summary(OperationStatus operation) {

@@ -115,7 +115,7 @@ final class RdbUpload {
   private CliException stopped(CliException e, ProgressTracker tracker) {
     long offset = tracker.latest.getBegin().getFrom().getOffset();
     return new CliException(
-        ExitCode.PART_WAY,
+        ExitCode.PARTIALLY_APPLIED,
         e.reason(),
         e.userMessage()
             + " The import stopped. Everything before byte "
@@ -141,7 +141,8 @@ final class RdbUpload {
       Thread.sleep(RETRY_DELAY);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new CliException(ExitCode.PART_WAY, "interrupted", "The import was interrupted.", e);
+      throw new CliException(
+          ExitCode.PARTIALLY_APPLIED, "interrupted", "The import was interrupted.", e);
     }
   }
 

@@ -172,7 +172,7 @@ public final class RestartCommand extends ClusterCommand {
     for (List<String> problems = check.get(); !problems.isEmpty(); problems = check.get()) {
       if (System.nanoTime() - startNanos > nodeTimeout.toNanos()) {
         throw new CliException(
-            ExitCode.PART_WAY,
+            ExitCode.PARTIALLY_APPLIED,
             "not-back",
             node.getName()
                 + " did not recover within --node-timeout, so no further nodes were restarted: "

@@ -259,7 +259,8 @@ public final class UpCommand implements Callable<Integer> {
       OperationStatus end =
           watcher.awaitEnd(watcher.session().change(s -> s.reshape(request.build())));
       if (end.getState() != OperationState.OPERATION_STATE_DONE) {
-        throw new CliException(ExitCode.PART_WAY, "not-grown", StepViews.summary(end).strip());
+        throw new CliException(
+            ExitCode.PARTIALLY_APPLIED, "not-grown", StepViews.summary(end).strip());
       }
     }
     return true;

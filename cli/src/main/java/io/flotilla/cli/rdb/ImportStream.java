@@ -74,7 +74,8 @@ public final class ImportStream implements ClientResponseObserver<ImportRequest,
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       out.cancel("interrupted", e);
-      throw new CliException(ExitCode.PART_WAY, "interrupted", "The import was interrupted.", e);
+      throw new CliException(
+          ExitCode.PARTIALLY_APPLIED, "interrupted", "The import was interrupted.", e);
     }
     return result(session);
   }

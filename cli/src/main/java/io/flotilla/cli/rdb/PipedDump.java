@@ -26,7 +26,7 @@ public final class PipedDump implements DumpSource {
   public ByteBuffer read(long offset, int maxBytes) {
     if (offset < bufferStart) {
       throw new CliException(
-          ExitCode.PART_WAY,
+          ExitCode.PARTIALLY_APPLIED,
           "a-pipe",
           "Cannot reread data from a pipe. Save the dump to a file and restore from that.");
     }
@@ -54,7 +54,10 @@ public final class PipedDump implements DumpSource {
       }
     } catch (IOException e) {
       throw new CliException(
-          ExitCode.PART_WAY, "file", "Cannot read standard input: " + e.getMessage() + ".", e);
+          ExitCode.PARTIALLY_APPLIED,
+          "file",
+          "Cannot read standard input: " + e.getMessage() + ".",
+          e);
     }
   }
 

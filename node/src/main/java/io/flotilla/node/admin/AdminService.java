@@ -182,7 +182,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     ClusterContext j = joined;
     if (j == null || j.state().get().getClusterId().isEmpty()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "unformed",
           "node "
               + node.status().identity().getName()
@@ -526,7 +526,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             if (entry.hasPutUser()
                 && cluster.state().get().getFeatureLevel() < ClusterUsers.MIN_FEATURE_LEVEL) {
               throw new AdminException(
-                  Kind.FORBIDDEN_NOW,
+                  Kind.FAILED_PRECONDITION,
                   "old-level",
                   "the backup contains ACL users, which require `flotilla upgrade finalize`");
             }

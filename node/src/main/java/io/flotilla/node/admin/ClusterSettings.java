@@ -94,7 +94,7 @@ final class ClusterSettings {
   private SettingsHandler.ClusterSetting clusterSetting(String name) {
     if (node.nodeSettings().stream().anyMatch(s -> s.getName().equals(name))) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "node-setting",
           name + " is a node setting: change it in each node's config file and restart the node");
     }

@@ -107,8 +107,8 @@ final class ImportStreamHandler {
     String message = String.valueOf(e.getMessage());
     return switch (e.kind()) {
       case DAMAGED -> new AdminException(Kind.INVALID, "damaged-file", message);
-      case KEY_EXISTS -> new AdminException(Kind.FORBIDDEN_NOW, "key-exists", message);
-      case KEY_REFUSED -> new AdminException(Kind.FORBIDDEN_NOW, "key-refused", message);
+      case KEY_EXISTS -> new AdminException(Kind.FAILED_PRECONDITION, "key-exists", message);
+      case KEY_REFUSED -> new AdminException(Kind.FAILED_PRECONDITION, "key-refused", message);
       case NO_PROGRESS -> new AdminException(Kind.UNAVAILABLE, "no-progress", message);
       case INTERRUPTED -> new AdminException(Kind.UNAVAILABLE, "stopping", message);
     };

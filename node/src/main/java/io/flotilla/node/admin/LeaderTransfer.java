@@ -79,7 +79,7 @@ final class LeaderTransfer {
     }
     if (!voters.contains(to)) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "no-replica",
           to.isEmpty()
               ? "this group has no other voting replica to transfer leadership to"
@@ -124,7 +124,7 @@ final class LeaderTransfer {
     Identity identity = nodeRpc.identities(List.of(to)).get(to.getId());
     if (identity != null && identity.getPhase() == NodePhase.NODE_PHASE_DRAINED) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "drained",
           "node " + to.getName() + " is drained: undrain it first, or choose another node");
     }
@@ -178,6 +178,6 @@ final class LeaderTransfer {
 
   private static boolean isConflict(RuntimeException e) {
     return e.getCause() instanceof AmbiguousConflictException
-        || (e instanceof AdminException failure && failure.kind() == Kind.OVERTAKEN);
+        || (e instanceof AdminException failure && failure.kind() == Kind.ABORTED);
   }
 }

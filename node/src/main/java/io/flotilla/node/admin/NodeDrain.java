@@ -66,7 +66,7 @@ final class NodeDrain {
               .anyMatch(i -> i != null && i.getPhase() == NodePhase.NODE_PHASE_SERVING);
       if (hasLocalReplica && !replicas.isEmpty() && !otherCanLead) {
         throw new AdminException(
-            Kind.FORBIDDEN_NOW,
+            Kind.FAILED_PRECONDITION,
             "last-node",
             "no other node could lead shard "
                 + shard.getNumber()

@@ -184,7 +184,7 @@ final class NodeReplacement {
     String clusterId = state.get().getClusterId();
     if (!greeting.getClusterId().isEmpty() && !greeting.getClusterId().equals(clusterId)) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "foreign-node",
           "the node at " + admin + " belongs to cluster " + greeting.getClusterId());
     }
@@ -192,7 +192,7 @@ final class NodeReplacement {
     String oldId = oldId(request.getOldNode(), newId);
     if (oldId.equals(newId)) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "same-node",
           "the node at "
               + admin
@@ -205,7 +205,7 @@ final class NodeReplacement {
         && member.getReplaces().isEmpty()
         && state.get().getFeatureLevel() > FeatureLevel.FIRST) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "member",
           member.getName()
               + " is already a member: use 'flotilla node remove' to move a node's replicas to"
@@ -302,7 +302,7 @@ final class NodeReplacement {
         return replacing.getReplaces();
       }
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "replaces-other",
           "the new node already replaces " + replacing.getReplaces());
     }
@@ -639,12 +639,14 @@ final class NodeReplacement {
     return switch (reason) {
       case CHANGE_IN_PROGRESS ->
           new AdminException(
-              Kind.OVERTAKEN, reason, "another membership change is in progress; retry later");
+              Kind.ABORTED, reason, "another membership change is in progress; retry later");
       case "different-members" ->
-          new AdminException(Kind.OVERTAKEN, reason, "its membership changed concurrently");
+          new AdminException(Kind.ABORTED, reason, "its membership changed concurrently");
       case "new-member-too-slow" ->
           new AdminException(
-              Kind.FORBIDDEN_NOW, reason, "the new node is not responding or not catching up");
+              Kind.FAILED_PRECONDITION,
+              reason,
+              "the new node is not responding or not catching up");
       case "not-leader" -> new AdminException(Kind.UNAVAILABLE, reason, "its leader changed");
       default -> rejection;
     };

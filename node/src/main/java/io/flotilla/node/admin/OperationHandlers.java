@@ -114,10 +114,10 @@ final class OperationHandlers {
     } catch (MoveException e) {
       Kind kind =
           switch (e.reason()) {
-            case "conflict" -> Kind.OVERTAKEN;
+            case "conflict" -> Kind.ABORTED;
             case "invalid" -> Kind.INVALID;
             case "unknown-operation" -> Kind.NOT_FOUND;
-            default -> Kind.FORBIDDEN_NOW;
+            default -> Kind.FAILED_PRECONDITION;
           };
       throw new AdminException(kind, e.reason(), String.valueOf(e.getMessage()));
     }

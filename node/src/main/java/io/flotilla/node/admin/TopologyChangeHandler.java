@@ -129,7 +129,7 @@ final class TopologyChangeHandler {
     } catch (StatusRuntimeException e) {
       throw new AdminException(
           RpcErrors.ofCall(e) instanceof MetadataRpc.RejectedException
-              ? AdminException.Kind.FORBIDDEN_NOW
+              ? AdminException.Kind.FAILED_PRECONDITION
               : AdminException.Kind.UNAVAILABLE,
           "node-failed",
           "node "

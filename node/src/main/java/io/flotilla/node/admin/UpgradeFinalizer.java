@@ -76,7 +76,7 @@ final class UpgradeFinalizer {
             .toList();
     if (!old.isEmpty()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "old-program",
           "feature level "
               + level

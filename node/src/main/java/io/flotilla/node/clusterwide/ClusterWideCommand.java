@@ -70,7 +70,7 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
 
     private void start(Task task) {
       Thread.ofVirtual()
-          .name("errand")
+          .name("cluster-wide-command")
           .start(() -> {
             Reply reply = task.work().get();
             session.connection().loop().execute(() -> finish(reply));

@@ -139,7 +139,7 @@ public final class RaftHost implements AutoCloseable {
     this.snapshotWriter =
         Executors.newSingleThreadExecutor(threads("flotilla-snapshots-" + self.brief()));
     this.backgroundExecutor =
-        Executors.newCachedThreadPool(threads("flotilla-raft-chores-" + self.brief()));
+        Executors.newCachedThreadPool(threads("flotilla-raft-tasks-" + self.brief()));
     this.requests = new RatisRequests(RaftPeerId.valueOf(self.hex()), backgroundExecutor);
     this.firstElections =
         new StartupElectionTimeouts(settings, self, options.firstLeaders(), directories.isEmpty());

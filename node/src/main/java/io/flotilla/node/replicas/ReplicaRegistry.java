@@ -266,7 +266,9 @@ public final class ReplicaRegistry {
       }
       if (state == HeldGroup.State.STATE_HELD) {
         throw new AdminException(
-            Kind.FORBIDDEN_NOW, "lost-replica", "this node has lost its replica of group " + group);
+            Kind.FAILED_PRECONDITION,
+            "lost-replica",
+            "this node has lost its replica of group " + group);
       }
       directory.mark(group, HeldGroup.State.STATE_CREATING);
       await(group, raft.joinEmpty(group));
@@ -329,7 +331,9 @@ public final class ReplicaRegistry {
       ShardLog log = raft.log(group);
       if (log != null && log.voters().current().contains(directory.nodeId())) {
         throw new AdminException(
-            Kind.FORBIDDEN_NOW, "still-member", "this node is still a voter in group " + group);
+            Kind.FAILED_PRECONDITION,
+            "still-member",
+            "this node is still a voter in group " + group);
       }
       discard(group);
     }
@@ -373,9 +377,9 @@ public final class ReplicaRegistry {
         Kind kind =
             switch (m.reason()) {
               case NO_SUCH_GROUP -> Kind.NOT_FOUND;
-              case GROUP_EXISTS, NOT_ALLOWED, NEW_MEMBER_TOO_SLOW -> Kind.FORBIDDEN_NOW;
+              case GROUP_EXISTS, NOT_ALLOWED, NEW_MEMBER_TOO_SLOW -> Kind.FAILED_PRECONDITION;
               case NOT_LEADER -> Kind.UNAVAILABLE;
-              case CHANGE_UNDER_WAY, DIFFERENT_MEMBERS -> Kind.OVERTAKEN;
+              case CHANGE_UNDER_WAY, DIFFERENT_MEMBERS -> Kind.ABORTED;
               case TIMED_OUT, UNKNOWN -> Kind.UNKNOWN_OUTCOME;
             };
         throw new AdminException(

@@ -14,9 +14,9 @@ public final class AdminException extends RuntimeException {
     /** No such node, shard or setting; nothing was done. */
     NOT_FOUND,
     /** The cluster's current state does not allow it; nothing was done. */
-    FORBIDDEN_NOW,
+    FAILED_PRECONDITION,
     /** A concurrent change came first; nothing was done. */
-    OVERTAKEN,
+    ABORTED,
     /** There is no leader, or a required node does not respond; nothing was done. */
     UNAVAILABLE,
     /** The outcome is unknown. */

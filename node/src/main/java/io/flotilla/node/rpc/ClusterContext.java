@@ -25,8 +25,7 @@ public record ClusterContext(
     return switch (result) {
       case ApplyResult.Applied a -> a;
       case ApplyResult.Already a -> a;
-      case ApplyResult.Conflict c ->
-          throw new AdminException(Kind.OVERTAKEN, "conflict", c.reason());
+      case ApplyResult.Conflict c -> throw new AdminException(Kind.ABORTED, "conflict", c.reason());
       case ApplyResult.Invalid i -> throw new AdminException(Kind.INVALID, "invalid", i.reason());
     };
   }

@@ -6,7 +6,7 @@ package io.flotilla.node.rpc;
  * that they use.
  *
  * <p>Methods are called on virtual threads and may block. Failures throw {@link AdminException}. A
- * method that requires cluster membership throws FORBIDDEN_NOW until the node has joined.
+ * method that requires cluster membership throws FAILED_PRECONDITION until the node has joined.
  */
 public record LocalNode(
     StatusHandler status,

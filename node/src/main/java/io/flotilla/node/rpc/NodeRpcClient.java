@@ -131,7 +131,7 @@ public final class NodeRpcClient {
       Throwable failure = RpcErrors.ofCall(e);
       throw new AdminException(
           failure instanceof MetadataRpc.RejectedException
-              ? Kind.FORBIDDEN_NOW
+              ? Kind.FAILED_PRECONDITION
               : Kind.UNKNOWN_OUTCOME,
           "node-failed",
           "node " + nodeName + ": " + RpcErrors.describe(e.getStatus()));
@@ -150,7 +150,9 @@ public final class NodeRpcClient {
     } catch (ExecutionException e) {
       Throwable cause = RpcErrors.unwrap(e);
       throw new AdminException(
-          cause instanceof MetadataRpc.RejectedException ? Kind.FORBIDDEN_NOW : Kind.UNAVAILABLE,
+          cause instanceof MetadataRpc.RejectedException
+              ? Kind.FAILED_PRECONDITION
+              : Kind.UNAVAILABLE,
           "node-failed",
           "node " + nodeName + ": " + cause.getMessage());
     }

@@ -10,8 +10,8 @@ import java.time.Duration;
 /** Operates on this node's Raft replicas. The node must belong to a cluster. */
 public interface ReplicaHandler {
   /**
-   * Proposes an entry to the local metadata replica. Throws FORBIDDEN_NOW "not-leader" if the entry
-   * was definitely not applied.
+   * Proposes an entry to the local metadata replica. Throws FAILED_PRECONDITION "not-leader" if the
+   * entry was definitely not applied.
    */
   MetadataVerdict propose(MetadataEntry entry, Duration timeout);
 

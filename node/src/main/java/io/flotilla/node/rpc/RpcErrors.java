@@ -30,7 +30,9 @@ public final class RpcErrors {
           case AdminException a -> a;
           case MetadataRpc.RejectedException r ->
               new AdminException(
-                  AdminException.Kind.FORBIDDEN_NOW, "refused", String.valueOf(r.getMessage()));
+                  AdminException.Kind.FAILED_PRECONDITION,
+                  "refused",
+                  String.valueOf(r.getMessage()));
           case MetadataUnavailableException m ->
               new AdminException(
                   m.outcomeUnknown()
@@ -44,8 +46,8 @@ public final class RpcErrors {
         switch (failure.kind()) {
           case INVALID -> Status.INVALID_ARGUMENT;
           case NOT_FOUND -> Status.NOT_FOUND;
-          case FORBIDDEN_NOW -> Status.FAILED_PRECONDITION;
-          case OVERTAKEN -> Status.ABORTED;
+          case FAILED_PRECONDITION -> Status.FAILED_PRECONDITION;
+          case ABORTED -> Status.ABORTED;
           case UNAVAILABLE -> Status.UNAVAILABLE;
           case UNKNOWN_OUTCOME -> Status.DEADLINE_EXCEEDED;
           case INTERNAL -> Status.INTERNAL;

@@ -46,7 +46,7 @@ final class LocalBackupHandler implements BackupHandler {
     try {
       backupSnapshots.add(group, snapshotId, scheduled);
     } catch (IOException e) {
-      throw new AdminException(Kind.FORBIDDEN_NOW, "no-cut", String.valueOf(e.getMessage()));
+      throw new AdminException(Kind.FAILED_PRECONDITION, "no-cut", String.valueOf(e.getMessage()));
     }
   }
 
@@ -56,7 +56,7 @@ final class LocalBackupHandler implements BackupHandler {
     long term = shard(access.member(), group).pauseWrites(snapshotId, maxDuration.toNanos());
     if (term < 0) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "not-held",
           "this node does not lead the shard, or another backup has paused its writes");
     }

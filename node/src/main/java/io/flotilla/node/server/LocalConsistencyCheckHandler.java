@@ -42,7 +42,7 @@ final class LocalConsistencyCheckHandler implements ConsistencyCheckHandler {
     ShardReplica shard = shard(access.member(), group);
     if (!shard.isLeading()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW, "not-leader", "this node does not lead group " + group);
+          Kind.FAILED_PRECONDITION, "not-leader", "this node does not lead group " + group);
     }
     return waitFor(shard.propose(timestamp -> new LogEntry.Check(timestamp, checkId)), timeout);
   }

@@ -50,13 +50,13 @@ final class LocalImportHandler implements ImportHandler {
   public LoadResponse load(LoadRequest request, Duration timeout) {
     if (disk.isFull() && !request.getBounded()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "disk-full",
           "the disk of node " + self.getName() + " is nearly full: free some space");
     }
     if (memory.isFull() && !request.getBounded()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "memory-full",
           "the memory of node " + self.getName() + " is nearly full: delete keys or raise -Xmx");
     }

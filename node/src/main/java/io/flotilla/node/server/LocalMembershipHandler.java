@@ -73,7 +73,8 @@ final class LocalMembershipHandler implements MembershipHandler {
     try {
       return clusterJoin.init(admins, shards, replicas);
     } catch (MetadataRpc.RejectedException e) {
-      throw new AdminException(Kind.FORBIDDEN_NOW, "not-formed", String.valueOf(e.getMessage()));
+      throw new AdminException(
+          Kind.FAILED_PRECONDITION, "not-formed", String.valueOf(e.getMessage()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new AdminException(Kind.UNKNOWN_OUTCOME, "interrupted", "the node is shutting down");

@@ -51,7 +51,7 @@ final class LocalMigrationHandler implements MigrationHandler {
     ShardReplica shard = shard(access.member(), group);
     if (step.getStepCase() == MoveStep.StepCase.STEP_NOT_SET || !shard.supportsChunking()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "old-level",
           "the shard does not support this migration step yet; see 'flotilla upgrade" + " status'");
     }

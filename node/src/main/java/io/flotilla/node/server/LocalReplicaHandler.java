@@ -39,7 +39,7 @@ final class LocalReplicaHandler implements ReplicaHandler {
     MetadataGroup metadata = access.member().metadata();
     if (!metadata.log().isLeader()) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW, "not-leader", "this node does not lead the metadata group");
+          Kind.FAILED_PRECONDITION, "not-leader", "this node does not lead the metadata group");
     }
     return proposeAndWait(metadata, entry, timeout).result().message();
   }
@@ -90,7 +90,7 @@ final class LocalReplicaHandler implements ReplicaHandler {
             && sameNodes(now.listeners(), request.getExpectedListenersList());
     if (!expected) {
       throw new AdminException(
-          Kind.OVERTAKEN,
+          Kind.ABORTED,
           "different-members",
           "group " + group + " does not have the expected members");
     }

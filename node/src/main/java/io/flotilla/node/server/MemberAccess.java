@@ -35,7 +35,7 @@ final class MemberAccess {
     ClusterMember member = state.member();
     if (member == null) {
       throw new AdminException(
-          Kind.FORBIDDEN_NOW,
+          Kind.FAILED_PRECONDITION,
           "unformed",
           "node " + self.getName() + " does not belong to a cluster yet: " + clusterJoin.state());
     }
@@ -78,7 +78,7 @@ final class MemberAccess {
     return switch (waitFor(outcome, timeout)) {
       case MetadataGroup.Outcome.Decided d -> d;
       case MetadataGroup.Outcome.NotDone n ->
-          throw new AdminException(Kind.FORBIDDEN_NOW, "not-leader", n.reason());
+          throw new AdminException(Kind.FAILED_PRECONDITION, "not-leader", n.reason());
       case MetadataGroup.Outcome.Unknown u ->
           throw new AdminException(Kind.UNKNOWN_OUTCOME, "unknown", u.reason());
     };

@@ -10,7 +10,7 @@ public enum NodeExitCode {
   /** The command line is invalid. */
   USAGE(64),
   /** The data cannot be trusted. Nothing was changed; the node must be replaced. */
-  UNTRUSTED_DATA(65),
+  CORRUPT_STORAGE(65),
   /** A port cannot be bound. */
   PORT_UNAVAILABLE(69),
   /** The node halted itself and logged the reason; restart it. */

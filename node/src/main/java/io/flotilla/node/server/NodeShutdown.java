@@ -54,7 +54,7 @@ final class NodeShutdown {
 
   /** Stops the node permanently because one of its replicas diverged from the majority. */
   void stopDiverged(String reason) {
-    if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.UNTRUSTED_DATA)) {
+    if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.CORRUPT_STORAGE)) {
       try {
         directory.markDiverged(reason);
       } catch (IOException e) {
@@ -72,7 +72,7 @@ final class NodeShutdown {
     String reason = directory.divergenceReason();
     if (reason != null) {
       throw new StartupException(
-          NodeExitCode.UNTRUSTED_DATA,
+          NodeExitCode.CORRUPT_STORAGE,
           "data directory "
               + directory.path()
               + ": the node stopped because a replica diverged from the majority; nothing was"

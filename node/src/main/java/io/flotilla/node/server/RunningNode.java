@@ -362,7 +362,7 @@ public final class RunningNode implements AutoCloseable {
     NodeExitCode code =
         switch (e) {
           case UnusableDirectoryException u -> NodeExitCode.DIRECTORY_UNUSABLE;
-          case CorruptStorageException u -> NodeExitCode.UNTRUSTED_DATA;
+          case CorruptStorageException u -> NodeExitCode.CORRUPT_STORAGE;
           default ->
               rootOf(e) instanceof BindException
                   ? NodeExitCode.PORT_UNAVAILABLE
@@ -403,7 +403,7 @@ public final class RunningNode implements AutoCloseable {
     MetadataGroup metadata = machineFactory.metadata();
     ScheduledExecutorService scheduler =
         Executors.newSingleThreadScheduledExecutor(task ->
-            Thread.ofPlatform().daemon().name("flotilla-chores-" + self.getName()).unstarted(task));
+            Thread.ofPlatform().daemon().name("flotilla-tasks-" + self.getName()).unstarted(task));
     resources.<AutoCloseable>push(scheduler::shutdownNow);
     MetadataClient client =
         new MetadataClient(metadata, hints, peers::adminOf, nodeClient, scheduler);

@@ -171,8 +171,7 @@ final class ModelCluster implements AutoCloseable {
     return switch (result) {
       case ApplyResult.Applied a -> a;
       case ApplyResult.Already a -> a;
-      case ApplyResult.Conflict c ->
-          throw new AdminException(Kind.OVERTAKEN, "conflict", c.reason());
+      case ApplyResult.Conflict c -> throw new AdminException(Kind.ABORTED, "conflict", c.reason());
       case ApplyResult.Invalid i -> throw new AdminException(Kind.INVALID, "invalid", i.reason());
     };
   }
@@ -379,7 +378,7 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public LogPosition check(GroupId id, long checkId, Duration timeout) {
       if (!group(id).leader.equals(node.getId())) {
-        throw new AdminException(Kind.FORBIDDEN_NOW, "not-leader", "not here");
+        throw new AdminException(Kind.FAILED_PRECONDITION, "not-leader", "not here");
       }
       checks.incrementAndGet();
       return new LogPosition(1, 99);
@@ -411,7 +410,8 @@ final class ModelCluster implements AutoCloseable {
     @Override
     public void transferLeadership(GroupId id, NodeId to, Duration timeout) {
       if (rejectsTransfers) {
-        throw new AdminException(Kind.FORBIDDEN_NOW, "busy", "another transfer is in progress");
+        throw new AdminException(
+            Kind.FAILED_PRECONDITION, "busy", "another transfer is in progress");
       }
       group(id).leader = to.hex();
     }
@@ -434,20 +434,23 @@ final class ModelCluster implements AutoCloseable {
       Group group = group(new GroupId(UUID.fromString(request.getGroupId())));
       List<String> wanted = request.getVotersList().stream().map(Node::getId).toList();
       if (!group.leader.equals(node.getId()) || !wanted.contains(node.getId())) {
-        throw new AdminException(Kind.FORBIDDEN_NOW, "not-allowed", "not the leader, or itself");
+        throw new AdminException(
+            Kind.FAILED_PRECONDITION, "not-allowed", "not the leader, or itself");
       }
       if (!Set.copyOf(group.voters).equals(Set.copyOf(request.getExpectedVotersList()))
           || !Set.copyOf(group.listeners).equals(Set.copyOf(request.getExpectedListenersList()))) {
-        throw new AdminException(Kind.OVERTAKEN, "different-members", "other members");
+        throw new AdminException(Kind.ABORTED, "different-members", "other members");
       }
       // Mirrors the Raft server's rule: a majority of the new voters must be old voters.
       long added = wanted.stream().filter(w -> !group.voters.contains(w)).count();
       if (2 * added >= wanted.size() && !(group.voters.size() == 1 && wanted.size() == 2)) {
-        throw new AdminException(Kind.FORBIDDEN_NOW, "not-allowed", "half would be new at once");
+        throw new AdminException(
+            Kind.FAILED_PRECONDITION, "not-allowed", "half would be new at once");
       }
       for (String each : wanted) {
         if (!group.open.contains(each) && !group.voters.contains(each)) {
-          throw new AdminException(Kind.FORBIDDEN_NOW, "new-member-too-slow", "it is not open");
+          throw new AdminException(
+              Kind.FAILED_PRECONDITION, "new-member-too-slow", "it is not open");
         }
       }
       group.voters.clear();
@@ -459,11 +462,11 @@ final class ModelCluster implements AutoCloseable {
 
     @Override
     public LoadResponse load(LoadRequest request, Duration timeout) {
-      throw new AdminException(Kind.FORBIDDEN_NOW, "no-keys", "a model holds no keys");
+      throw new AdminException(Kind.FAILED_PRECONDITION, "no-keys", "a model holds no keys");
     }
 
     private static AdminException noSnapshot() {
-      return new AdminException(Kind.FORBIDDEN_NOW, "no-cut", "a model holds no keys");
+      return new AdminException(Kind.FAILED_PRECONDITION, "no-cut", "a model holds no keys");
     }
 
     @Override

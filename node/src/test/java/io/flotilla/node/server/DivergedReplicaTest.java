@@ -192,7 +192,7 @@ final class DivergedReplicaTest {
 
   private void assertStopsPermanentlyWhileOthersServe(RunningNode diverged, String victim)
       throws Exception {
-    assertThat(diverged.awaitStop()).isEqualTo(NodeExitCode.UNTRUSTED_DATA);
+    assertThat(diverged.awaitStop()).isEqualTo(NodeExitCode.CORRUPT_STORAGE);
     nodes.stop(victim);
 
     write("after");
@@ -203,7 +203,7 @@ final class DivergedReplicaTest {
         .cause()
         .isInstanceOfSatisfying(
             StartupException.class,
-            e -> assertThat(e.exitCode()).isEqualTo(NodeExitCode.UNTRUSTED_DATA))
+            e -> assertThat(e.exitCode()).isEqualTo(NodeExitCode.CORRUPT_STORAGE))
         .hasMessageContaining("node replace")
         .hasMessageContaining(group.toString());
   }
@@ -243,7 +243,7 @@ final class DivergedReplicaTest {
     LongAdder lost = member(diverged).raft().counters().leadershipsLost;
     long before = lost.sum();
     checkUntil("a stop", () -> isMarkedDiverged(victim));
-    assertThat(diverged.awaitStop()).isEqualTo(NodeExitCode.UNTRUSTED_DATA);
+    assertThat(diverged.awaitStop()).isEqualTo(NodeExitCode.CORRUPT_STORAGE);
     assertThat(lost.sum())
         .as("leadership is transferred before shutdown starts")
         .isGreaterThan(before);

@@ -68,7 +68,7 @@ final class NodeCommandLimitsTest {
   @Test
   void nodeRepliesInTransactionAreLimited() {
     queue(300, "COMMAND");
-    assertThat(client.call("EXEC").endsWith("may take 16777216 bytes]")).isTrue();
+    assertThat(client.call("EXEC").endsWith("may total at most 16777216 bytes]")).isTrue();
   }
 
   @Test

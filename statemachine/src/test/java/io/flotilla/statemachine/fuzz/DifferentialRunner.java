@@ -302,21 +302,21 @@ final class DifferentialRunner {
         step.lines().isEmpty() ? FuzzCommand.of(step.kind().toString()) : step.lines().getFirst();
     try {
       return switch (step.kind()) {
-        case SAY, TRANSACTION ->
+        case COMMAND, TRANSACTION ->
             throw new IllegalArgumentException("step must be pipelined: " + step);
-        case CHANCE -> compareRandomReplies(stepIndex, line);
-        case WALK -> compareScans(stepIndex, line);
-        case FROM_THEIRS, FROM_OURS -> dumpAndRestore(stepIndex, step);
-        case DOOM -> {
+        case RANDOM_REPLY -> compareRandomReplies(stepIndex, line);
+        case FULL_SCAN -> compareScans(stepIndex, line);
+        case RESTORE_ORACLE_DUMP, RESTORE_OWN_DUMP -> dumpAndRestore(stepIndex, step);
+        case SHORT_TTL -> {
           Difference difference = compare(stepIndex, line, our(line), their(line));
           theirs.advanceTime(EXPIRY_WAIT_MILLIS);
           yield difference;
         }
-        case REBIRTH -> {
+        case RESTART -> {
           ours.restoreFromSnapshot();
           yield null;
         }
-        case LOOK -> compareKeyspaces(stepIndex);
+        case COMPARE_KEYSPACES -> compareKeyspaces(stepIndex);
       };
     } catch (RuntimeException | AssertionError thrown) {
       if (thrown instanceof UncheckedIOException ioFailure) {
@@ -474,7 +474,8 @@ final class DifferentialRunner {
     FuzzCommand restore =
         step.lines()
             .getLast()
-            .replaced(3, (step.kind() == Kind.FROM_OURS ? ourPayload : theirPayload).bytes());
+            .replaced(
+                3, (step.kind() == Kind.RESTORE_OWN_DUMP ? ourPayload : theirPayload).bytes());
     return compare(stepIndex, restore, our(restore), their(restore));
   }
 

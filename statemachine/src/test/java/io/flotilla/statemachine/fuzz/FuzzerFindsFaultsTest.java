@@ -32,7 +32,7 @@ class FuzzerFindsFaultsTest {
   @CsvSource({
     "MISCOUNT, REPLY ZCOUNT, 2",
     "LOST_WRITE, REPLY, 4",
-    "OTHER_WORDS, REPLY HSETNX, 2",
+    "DIFFERENT_MESSAGE, REPLY HSETNX, 2",
     "BROKEN, FAULT SINTERSTORE, 1"
   })
   void injectedBugsAreFoundAndMinimized(InjectedBug bug, String signature, int steps) {

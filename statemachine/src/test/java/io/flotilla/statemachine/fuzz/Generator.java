@@ -86,28 +86,28 @@ final class Generator {
     CommandSource source = new CommandSource(random, values, focusForms, allForms);
     while (steps.size() < length) {
       switch (random.nextInt(1000)) {
-        case 0, 1 -> steps.add(Step.REBIRTH);
+        case 0, 1 -> steps.add(Step.RESTART);
         case 2, 3, 4, 5, 6 -> steps.add(dumpRestore(random, values));
         case 7, 8 -> {
           if (!config.comparesEvents()) {
-            steps.add(new Step(Kind.DOOM, List.of(shortTtlCommand(random, values))));
+            steps.add(new Step(Kind.SHORT_TTL, List.of(shortTtlCommand(random, values))));
           }
         }
         case 9, 10, 11, 12, 13, 14, 15, 16 -> {
           if (!config.comparesEvents()) {
-            steps.add(new Step(Kind.CHANCE, List.of(randomReplyCommand(random, values))));
+            steps.add(new Step(Kind.RANDOM_REPLY, List.of(randomReplyCommand(random, values))));
           }
         }
         case 17, 18, 19, 20, 21, 22 ->
-            steps.add(new Step(Kind.WALK, List.of(scanCommand(random, values))));
+            steps.add(new Step(Kind.FULL_SCAN, List.of(scanCommand(random, values))));
         case 23, 24, 25, 26, 27, 28, 29, 30, 31, 32 -> steps.add(transaction(random, source));
         default -> source.lines().forEach(line -> steps.add(Step.command(line)));
       }
       if (steps.size() % FULL_COMPARISON_INTERVAL == 0) {
-        steps.add(Step.LOOK);
+        steps.add(Step.COMPARE_KEYSPACES);
       }
     }
-    steps.add(Step.LOOK);
+    steps.add(Step.COMPARE_KEYSPACES);
     return new Case(seed, config, steps);
   }
 
@@ -193,7 +193,7 @@ final class Generator {
         }
       }
     }
-    return lines.isEmpty() ? Step.REBIRTH : new Step(Kind.TRANSACTION, lines);
+    return lines.isEmpty() ? Step.RESTART : new Step(Kind.TRANSACTION, lines);
   }
 
   private static Step dumpRestore(Random random, ArgumentGenerator values) {
@@ -203,7 +203,7 @@ final class Generator {
       from = values.anyKey();
     }
     return new Step(
-        random.nextBoolean() ? Kind.FROM_THEIRS : Kind.FROM_OURS,
+        random.nextBoolean() ? Kind.RESTORE_ORACLE_DUMP : Kind.RESTORE_OWN_DUMP,
         List.of(
             FuzzCommand.of("DUMP", from),
             FuzzCommand.of(

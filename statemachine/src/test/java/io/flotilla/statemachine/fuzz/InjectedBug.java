@@ -49,7 +49,7 @@ enum InjectedBug {
     }
   },
   /** HSETNX on an existing field returns a nonstandard error. */
-  OTHER_WORDS {
+  DIFFERENT_MESSAGE {
     @Override
     Reply execute(BareMachine machine, FuzzCommand line) {
       Reply reply = machine.execute(line.argv());

@@ -121,7 +121,7 @@ final class Minimizer {
   }
 
   private void replaceFullComparisonWithRead() {
-    if (steps.getLast().kind() == Kind.LOOK) {
+    if (steps.getLast().kind() == Kind.COMPARE_KEYSPACES) {
       List<Step> read = new ArrayList<>(steps.subList(0, steps.size() - 1));
       read.add(Step.command(difference.line()));
       accept(read);
@@ -174,8 +174,8 @@ final class Minimizer {
 
   private void removeArguments() {
     for (int stepIndex = steps.size() - 1; stepIndex >= 0; stepIndex--) {
-      Kind kind = stepIndex < steps.size() ? steps.get(stepIndex).kind() : Kind.LOOK;
-      if (kind == Kind.SAY || kind == Kind.TRANSACTION) {
+      Kind kind = stepIndex < steps.size() ? steps.get(stepIndex).kind() : Kind.COMPARE_KEYSPACES;
+      if (kind == Kind.COMMAND || kind == Kind.TRANSACTION) {
         for (int line = 0; line(stepIndex, line) != null; line++) {
           removeArguments(stepIndex, line);
         }

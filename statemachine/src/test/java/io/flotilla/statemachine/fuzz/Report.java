@@ -42,7 +42,8 @@ final class Report {
   private static boolean isPlain(Minimizer.MinimizedCase minimized) {
     return minimized.difference().kind() != Difference.Kind.ORACLE
         && minimized.steps().stream()
-            .allMatch(step -> step.kind() == Step.Kind.SAY || step.kind() == Step.Kind.DOOM);
+            .allMatch(
+                step -> step.kind() == Step.Kind.COMMAND || step.kind() == Step.Kind.SHORT_TTL);
   }
 
   /** Formats the commands as a transcript; step kinds that it cannot express become comments. */
@@ -52,11 +53,11 @@ final class Report {
       text.append("@events on\n");
     }
     for (Step step : minimized.steps()) {
-      if (step.kind() != Step.Kind.SAY) {
+      if (step.kind() != Step.Kind.COMMAND) {
         text.append("# ").append(step.kind()).append('\n');
       }
       step.lines().forEach(line -> text.append("> ").append(line.formatted()).append('\n'));
-      if (step.kind() == Step.Kind.DOOM) {
+      if (step.kind() == Step.Kind.SHORT_TTL) {
         text.append("@advance 5ms\n");
       }
     }

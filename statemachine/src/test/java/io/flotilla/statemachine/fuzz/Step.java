@@ -12,33 +12,33 @@ record Step(Kind kind, List<FuzzCommand> lines) {
   /** How a step is run and compared. */
   enum Kind {
     /** One command, whose replies must be the same. */
-    SAY,
+    COMMAND,
     /** Commands between MULTI and EXEC. */
     TRANSACTION,
     /**
      * A command with a random reply. The type and number of elements must match, each element must
      * exist, and members popped on only one side are removed on the other.
      */
-    CHANCE,
+    RANDOM_REPLY,
     /** A full cursor scan, which must return the same elements in any order. */
-    WALK,
+    FULL_SCAN,
     /** DUMP and RESTORE: both sides restore the oracle's payload. */
-    FROM_THEIRS,
+    RESTORE_ORACLE_DUMP,
     /** DUMP and RESTORE: both sides restore our payload. */
-    FROM_OURS,
+    RESTORE_OWN_DUMP,
     /** A command that sets a short TTL, followed by a wait until it elapses. */
-    DOOM,
+    SHORT_TTL,
     /** Our state machine restarts from its own snapshot. */
-    REBIRTH,
+    RESTART,
     /** A full comparison of all keys and values. */
-    LOOK
+    COMPARE_KEYSPACES
   }
 
-  static final Step REBIRTH = new Step(Kind.REBIRTH, List.of());
-  static final Step LOOK = new Step(Kind.LOOK, List.of());
+  static final Step RESTART = new Step(Kind.RESTART, List.of());
+  static final Step COMPARE_KEYSPACES = new Step(Kind.COMPARE_KEYSPACES, List.of());
 
   static Step command(FuzzCommand line) {
-    return new Step(Kind.SAY, List.of(line));
+    return new Step(Kind.COMMAND, List.of(line));
   }
 
   /** Returns a copy with other commands. */
@@ -48,7 +48,7 @@ record Step(Kind kind, List<FuzzCommand> lines) {
 
   /** Whether the step may be sent before the previous reply has arrived. */
   boolean isPipelined() {
-    return kind == Kind.SAY || kind == Kind.TRANSACTION;
+    return kind == Kind.COMMAND || kind == Kind.TRANSACTION;
   }
 
   /** The size that minimization reduces: the number of arguments plus their bytes. */

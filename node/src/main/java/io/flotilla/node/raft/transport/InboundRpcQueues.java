@@ -31,7 +31,7 @@ final class InboundRpcQueues {
   /** An unbounded pool for blocking work; idle threads exit after a minute. */
   static ExecutorService newBlockingExecutor() {
     return Executors.newCachedThreadPool(
-        Thread.ofPlatform().daemon().name("flotilla-raft-questions-", 0).factory());
+        Thread.ofPlatform().daemon().name("flotilla-raft-queries-", 0).factory());
   }
 
   /** The queue of a group known to be open; null if the caller must use {@link #of}. */

@@ -30,8 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
  * and the fix, and changes nothing. Exit codes follow sysexits.h.
  */
 @Tag("cluster")
-final class UntrustedDataTest {
-  private static final int UNTRUSTED_DATA = 65;
+final class CorruptStorageTest {
+  private static final int CORRUPT_STORAGE = 65;
   private static final int PORT_UNAVAILABLE = 69;
   private static final int DIRECTORY_UNUSABLE = 73;
   private static final int CONFIG = 78;
@@ -241,7 +241,7 @@ final class UntrustedDataTest {
     Launcher.Result result =
         cluster.flotilla(
             "node", "--config", cluster.directoryOf(0).resolve("node.yaml").toString());
-    assertThat(result.exitCode()).as(result.output()).isEqualTo(UNTRUSTED_DATA);
+    assertThat(result.exitCode()).as(result.output()).isEqualTo(CORRUPT_STORAGE);
     assertThat(result.output())
         .contains(file.getFileName().toString())
         .contains("nothing was changed")
