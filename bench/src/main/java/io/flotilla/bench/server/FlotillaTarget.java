@@ -331,24 +331,6 @@ public final class FlotillaTarget implements Target {
     return processes;
   }
 
-  /** Returns the tail of each node's log, for failure messages. */
-  String logs() {
-    StringBuilder logs = new StringBuilder();
-    for (int node = 1; node <= nodes; node++) {
-      Path log = directory.resolve(".flotilla/n" + node + "/node.log");
-      try {
-        List<String> lines = Files.readAllLines(log);
-        logs.append("---- n").append(node).append('\n');
-        lines
-            .subList(Math.max(0, lines.size() - 20), lines.size())
-            .forEach(l -> logs.append(l).append('\n'));
-      } catch (IOException e) {
-        logs.append(log).append(": ").append(e).append('\n');
-      }
-    }
-    return logs.toString();
-  }
-
   @Override
   public synchronized void close() {
     channels.forEach(ManagedChannel::shutdownNow);

@@ -63,11 +63,6 @@ final class DependencyGraph {
     edges.get(from).computeIfAbsent(to, t -> EnumSet.noneOf(Edge.class)).add(edge);
   }
 
-  /** Returns the number of pairs joined by an edge of this kind. */
-  long count(Edge edge) {
-    return edges.stream().flatMap(m -> m.values().stream()).filter(e -> e.contains(edge)).count();
-  }
-
   /** Returns one anomaly for each strongly connected component. */
   List<Anomaly> cycles(IntFunction<String> describe) {
     List<Anomaly> anomalies = new ArrayList<>();

@@ -56,10 +56,6 @@ public final class OutputOptions {
     return format == Format.JSON;
   }
 
-  boolean wide() {
-    return wide;
-  }
-
   /** Returns the terminal with these options applied. */
   public Terminal terminal(CliContext context) {
     boolean colors =

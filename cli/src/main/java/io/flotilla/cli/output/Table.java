@@ -22,10 +22,6 @@ public final class Table {
     static Cell of(String text) {
       return new Cell(text, CellStyle.PLAIN);
     }
-
-    static Cell of(long number) {
-      return new Cell(Long.toString(number), CellStyle.PLAIN);
-    }
   }
 
   /**

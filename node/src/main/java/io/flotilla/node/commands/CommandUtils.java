@@ -37,10 +37,6 @@ final class CommandUtils {
     return new Reply.Verbatim("txt", text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
   }
 
-  static Reply bulk(String text) {
-    return Reply.bulk(text);
-  }
-
   /** Gives a lambda the type of a command that replies immediately, for overload resolution. */
   static NodeCommand.Sync prompt(NodeCommand.Sync command) {
     return command;

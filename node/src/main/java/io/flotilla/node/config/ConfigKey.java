@@ -177,17 +177,6 @@ public final class ConfigKey<T> {
         text -> Math.toIntExact(number(text, min, max)));
   }
 
-  static ConfigKey<Long> longInteger(
-      String name, long defaultValue, long min, long max, String description, String rationale) {
-    return scalar(
-        name,
-        min + " to " + max,
-        Long.toString(defaultValue),
-        description,
-        rationale,
-        text -> number(text, min, max));
-  }
-
   static <E extends Enum<E>> ConfigKey<E> choice(
       String name, E defaultValue, String description, String rationale) {
     E[] all = defaultValue.getDeclaringClass().getEnumConstants();

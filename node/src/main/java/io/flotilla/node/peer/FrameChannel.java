@@ -71,10 +71,6 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     return nowNanos - lastReadNanos;
   }
 
-  final boolean isOpen() {
-    return channel != null && channel.isActive();
-  }
-
   // ------------------------------------------------------------------------------ out
 
   /** Queues a frame; false if it was dropped. */
@@ -107,7 +103,6 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
       throw e;
     }
     out.writerIndex(HEADER_BYTES + bytes);
-    mesh.counters().sent(HEADER_BYTES + bytes);
     var unused = to.write(out, to.voidPromise());
     dirty = true;
     return true;
@@ -188,7 +183,6 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
       int kind = in.readUnsignedByte();
       ByteBuffer body = in.nioBuffer(in.readerIndex(), length - 1).asReadOnlyBuffer();
       in.skipBytes(length - 1);
-      mesh.counters().received(Integer.BYTES + length);
       received(kind, body);
     }
   }

@@ -2,27 +2,13 @@ package io.flotilla.node.peer;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** Monotonic traffic counters of this node's peer connections since startup. Thread-safe. */
+/** Monotonic event counters of this node's peer connections since startup. Thread-safe. */
 public final class PeerCounters {
-  private final LongAdder framesOut = new LongAdder();
-  private final LongAdder framesIn = new LongAdder();
-  private final LongAdder bytesOut = new LongAdder();
-  private final LongAdder bytesIn = new LongAdder();
   private final LongAdder framesDropped = new LongAdder();
   private final LongAdder framesUnknown = new LongAdder();
   private final LongAdder connects = new LongAdder();
   private final LongAdder disconnects = new LongAdder();
   private final LongAdder rejections = new LongAdder();
-
-  void sent(int bytes) {
-    framesOut.increment();
-    bytesOut.add(bytes);
-  }
-
-  void received(int bytes) {
-    framesIn.increment();
-    bytesIn.add(bytes);
-  }
 
   void dropped() {
     framesDropped.increment();
@@ -42,26 +28,6 @@ public final class PeerCounters {
 
   void rejected() {
     rejections.increment();
-  }
-
-  /** Frames sent, all kinds. */
-  public long framesOut() {
-    return framesOut.sum();
-  }
-
-  /** Frames received, all kinds. */
-  public long framesIn() {
-    return framesIn.sum();
-  }
-
-  /** Bytes of frames sent. */
-  public long bytesOut() {
-    return bytesOut.sum();
-  }
-
-  /** Bytes of frames received. */
-  public long bytesIn() {
-    return bytesIn.sum();
   }
 
   /** Frames dropped because there was no connection or its send buffer was full. */

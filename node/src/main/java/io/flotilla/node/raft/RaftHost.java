@@ -529,10 +529,6 @@ public final class RaftHost implements AutoCloseable {
     return halt;
   }
 
-  Executor backgroundExecutor() {
-    return backgroundExecutor;
-  }
-
   private final class Reporter implements SnapshotManager.Reporter {
     @Override
     public void snapshotWritten(Replica replica, long index) {

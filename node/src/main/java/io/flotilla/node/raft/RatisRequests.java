@@ -60,11 +60,6 @@ final class RatisRequests {
     return client;
   }
 
-  /** The source of unique call ids. */
-  AtomicLong callIds() {
-    return callIds;
-  }
-
   long nextCallId() {
     return callIds.incrementAndGet();
   }

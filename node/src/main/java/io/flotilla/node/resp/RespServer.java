@@ -140,16 +140,6 @@ public final class RespServer implements AutoCloseable {
     return start(options, SocketTransport.preferred(), sessions);
   }
 
-  /**
-   * Starts listening on shared event loops, which the caller closes.
-   *
-   * @throws IOException if the address cannot be bound, for example because the port is in use
-   */
-  public static RespServer start(Options options, EventLoops loops, Sessions sessions)
-      throws IOException {
-    return new RespServer(options, loops, false, sessions);
-  }
-
   /** The loops that serve the connections, for work that should share their threads. */
   public EventLoops loops() {
     return loops;

@@ -134,10 +134,6 @@ public final class ClientRequest implements ReplyCallback {
     return cost;
   }
 
-  boolean isMuted() {
-    return muted;
-  }
-
   /** CLIENT REPLY also controls its own reply. */
   void muted(boolean value) {
     muted = value;

@@ -291,7 +291,6 @@ public final class LocalShards implements AutoCloseable {
    * hosts.
    */
   public TermCheckResponse onTermCheck(TermCheckRequest request) {
-    counters.frameHandled();
     List<GroupTerm> terms = new ArrayList<>(request.groups().size());
     for (GroupTerm requested : request.groups()) {
       ShardLog log = logs.get(requested.group());

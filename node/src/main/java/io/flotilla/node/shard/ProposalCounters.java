@@ -12,7 +12,6 @@ public final class ProposalCounters {
   private final LongAdder overloads = new LongAdder();
   private final LongAdder rounds = new LongAdder();
   private final LongAdder framesSent = new LongAdder();
-  private final LongAdder framesHandled = new LongAdder();
   private final LongAdder readsConfirmed = new LongAdder();
   private final LongAdder readsUnconfirmed = new LongAdder();
   private final LongAdder readsBehindTime = new LongAdder();
@@ -77,10 +76,6 @@ public final class ProposalCounters {
     framesSent.increment();
   }
 
-  void frameHandled() {
-    framesHandled.increment();
-  }
-
   void confirmed(int reads) {
     readsConfirmed.add(reads);
   }
@@ -134,11 +129,6 @@ public final class ProposalCounters {
   /** Term check frames sent, including retransmissions. */
   public long framesSent() {
     return framesSent.sum();
-  }
-
-  /** Term check frames from other nodes that this node responded to. */
-  public long framesHandled() {
-    return framesHandled.sum();
   }
 
   /** Reads confirmed by a round. */

@@ -616,11 +616,4 @@ final class ShardProposer {
       control.failed(cause);
     }
   }
-
-  /** The number of in-flight entries, for diagnostics. */
-  int entriesInFlight() {
-    synchronized (lock) {
-      return inFlight;
-    }
-  }
 }

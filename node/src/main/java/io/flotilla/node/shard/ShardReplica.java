@@ -460,16 +460,6 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return lastCheck == checkId;
   }
 
-  /**
-   * Returns a confirmed read index. A replica that has applied it has everything acknowledged so
-   * far.
-   */
-  public CompletableFuture<Long> confirmedIndex() {
-    CompletableFuture<Long> index = new CompletableFuture<>();
-    onHome(() -> rounds.requestReadIndex(queue, response -> node.complete(index, response)));
-    return index;
-  }
-
   /** An internal entry whose outcome completes a future. */
   private static final class FutureProposal extends ControlProposal {
     private final LongFunction<LogEntry> factory;

@@ -24,11 +24,6 @@ public record Waiter(Name name, BlockingCondition condition) {
     }
   }
 
-  /** Approximate memory usage on each replica. */
-  public long bytes() {
-    return bytes(condition.retryArgv());
-  }
-
   /** Approximate memory usage if this command blocks. */
   public static long bytes(byte[][] argv) {
     long bytes = OVERHEAD_BYTES;

@@ -4,7 +4,6 @@ import io.flotilla.statemachine.command.KeySpec.Begin;
 import io.flotilla.statemachine.command.KeySpec.Find;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Collections;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -292,10 +291,5 @@ public final class Command {
   @Override
   public String toString() {
     return fullName;
-  }
-
-  /** Returns an empty flag set, for tests and display. */
-  static EnumSet<CommandFlag> none() {
-    return EnumSet.noneOf(CommandFlag.class);
   }
 }

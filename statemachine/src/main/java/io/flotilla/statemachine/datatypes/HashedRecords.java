@@ -402,11 +402,6 @@ final class HashedRecords {
     return new ElementChunks.Leaves(leaves.capture(), this::emit);
   }
 
-  /** Bytes of the leaves' arrays. */
-  long capacity() {
-    return leaves.capacity();
-  }
-
   /** Checks the invariants; for tests. */
   void validate() {
     leaves.validate();

@@ -218,12 +218,6 @@ public final class PackedElement {
         && Arrays.equals(array, at, at + packed.length, packed, 0, packed.length);
   }
 
-  /** Whether the element is stored as an integer, for {@code OBJECT ENCODING} of integer sets. */
-  static boolean isInteger(byte[] array, int at) {
-    int tag = array[at] & 0xff;
-    return tag < 0x80 || (tag >= 0xc0 && tag < 0xe0) || tag > LONG_STRING_TAG;
-  }
-
   private static long integer(byte[] array, int at, int tag) {
     return switch (tag) {
       case INT16_TAG -> (short) ((array[at + 1] & 0xff) | array[at + 2] << 8);

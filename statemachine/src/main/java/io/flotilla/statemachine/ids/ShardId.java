@@ -17,11 +17,6 @@ public record ShardId(String hex) implements Comparable<ShardId> {
     return hex.compareTo(other.hex);
   }
 
-  /** The first eight digits, for display and logs. */
-  public String brief() {
-    return hex.substring(0, 8);
-  }
-
   @Override
   public String toString() {
     return hex;

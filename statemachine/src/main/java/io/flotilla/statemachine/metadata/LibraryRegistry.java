@@ -4,7 +4,6 @@ import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.PutLibrary;
 import io.flotilla.proto.metadata.ReplaceLibraries;
-import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.NavigableMap;
@@ -106,10 +105,6 @@ final class LibraryRegistry {
       }
     }
     version = index;
-  }
-
-  NavigableMap<String, Library> byName() {
-    return Collections.unmodifiableNavigableMap(byName);
   }
 
   void save(MetadataState.Builder state) {

@@ -3,7 +3,6 @@ package io.flotilla.statemachine.metadata;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.flotilla.proto.metadata.BeginOperation;
 import io.flotilla.proto.metadata.FormCluster;
-import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Migration;
@@ -14,13 +13,10 @@ import io.flotilla.proto.metadata.RaiseFeatureLevel;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.metadata.Step;
 import io.flotilla.proto.metadata.StopOperation;
-import io.flotilla.proto.metadata.User;
-import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.nio.ByteBuffer;
 import java.util.NavigableMap;
-import java.util.SortedSet;
 
 /**
  * State machine of the metadata group: the only authority on which nodes and shards exist, and
@@ -283,11 +279,6 @@ public final class MetadataStateMachine {
     return !clusterId.isEmpty();
   }
 
-  /** The cluster's id; empty before it is formed. */
-  public String clusterId() {
-    return clusterId;
-  }
-
   /** The index of the last entry that changed anything. */
   public long version() {
     return results.version();
@@ -298,24 +289,9 @@ public final class MetadataStateMachine {
     return shards.epoch();
   }
 
-  /** The feature level that the cluster has switched to. */
-  public int featureLevel() {
-    return featureLevel;
-  }
-
-  /** The keyed hash that all shards use for their keys; fixed at formation. */
-  public SipHash hash() {
-    return new SipHash(hashKey0, hashKey1);
-  }
-
   /** Nodes by id. */
   public NavigableMap<String, Node> nodes() {
     return nodes.byId();
-  }
-
-  /** The node ids that may never be reused. */
-  public SortedSet<String> retiredNodes() {
-    return nodes.retired();
   }
 
   /** Shards by number. */
@@ -341,16 +317,6 @@ public final class MetadataStateMachine {
   /** The index of the last entry that changed a setting. */
   public long settingsVersion() {
     return settings.version();
-  }
-
-  /** Users by name. */
-  public NavigableMap<String, User> users() {
-    return users.byName();
-  }
-
-  /** Function libraries by name. */
-  public NavigableMap<String, Library> libraries() {
-    return libraries.byName();
   }
 
   // Snapshots

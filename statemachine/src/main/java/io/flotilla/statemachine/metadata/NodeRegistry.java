@@ -176,10 +176,6 @@ final class NodeRegistry {
     return Collections.unmodifiableNavigableMap(nodes);
   }
 
-  SortedSet<String> retired() {
-    return Collections.unmodifiableSortedSet(retiredNodes);
-  }
-
   void save(MetadataState.Builder state) {
     state.addAllNodes(nodes.values()).addAllRetiredNodes(retiredNodes);
   }

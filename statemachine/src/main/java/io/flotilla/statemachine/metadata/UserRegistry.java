@@ -3,7 +3,6 @@ package io.flotilla.statemachine.metadata;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.PutUser;
 import io.flotilla.proto.metadata.User;
-import java.util.Collections;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
@@ -49,10 +48,6 @@ final class UserRegistry {
       users.remove(request.getName());
     }
     return results.applied(index);
-  }
-
-  NavigableMap<String, User> byName() {
-    return Collections.unmodifiableNavigableMap(users);
   }
 
   void save(MetadataState.Builder state) {

@@ -105,11 +105,6 @@ public final class Call {
     return number;
   }
 
-  /** Returns a number argument, or the default for nil. */
-  public double number(int index, double defaultValue) {
-    return isNil(index) ? defaultValue : number(index);
-  }
-
   /** Returns a number argument truncated to a 64-bit integer. */
   public long integer(int index) {
     return Values.toLong(number(index));
@@ -321,11 +316,6 @@ public final class Call {
     return interpreter.invoke(function, arguments);
   }
 
-  /** Like {@link #invoke}, but returns all results. */
-  public @Nullable Object[] invokeForAll(@Nullable Object function, @Nullable Object... arguments) {
-    return interpreter.invokeForAll(function, arguments);
-  }
-
   /** {@code object[key]}, honoring the {@code __index} metamethod. */
   public @Nullable Object index(@Nullable Object object, @Nullable Object key) {
     return interpreter.semantics().index(object, key);
@@ -370,13 +360,5 @@ public final class Call {
 
   Interpreter interpreter() {
     return interpreter;
-  }
-
-  Coroutine coroutine() {
-    return coroutine;
-  }
-
-  int first() {
-    return first;
   }
 }

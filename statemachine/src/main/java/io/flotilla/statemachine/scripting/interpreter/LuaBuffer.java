@@ -74,11 +74,6 @@ public final class LuaBuffer {
     return length;
   }
 
-  /** Truncates the buffer to {@code count} bytes. */
-  public void truncate(int count) {
-    length = count;
-  }
-
   /** Returns the string. Nothing may be appended afterward. */
   public LuaString toLuaString() {
     return LuaString.of(length == bytes.length ? bytes : Arrays.copyOf(bytes, length));
