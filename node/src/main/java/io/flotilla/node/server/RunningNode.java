@@ -548,7 +548,8 @@ public final class RunningNode implements AutoCloseable {
         return;
       }
       boolean timedOut = System.nanoTime() - startNanos > CATCH_UP_TIMEOUT.toNanos();
-      if (m.metadata().state().getClusterId().isEmpty()) {
+      // The view is published after the metadata state, and clients are routed by the view.
+      if (views.get().shards().isEmpty()) {
         continue;
       }
       if (timedOut || m.shardsHaveCaughtUp()) {
