@@ -5,6 +5,7 @@ import io.flotilla.node.session.Session;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.User;
 import io.flotilla.statemachine.acl.AclRuleException;
+import io.flotilla.statemachine.bytes.Printable;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -84,7 +85,7 @@ public final class LocalAclUsers {
       log.error(
           "cannot parse a user's stored ACL rules, so the user is disabled: user={}"
               + " cause={}. Redefine it with ACL SETUSER",
-          user.getName(),
+          Printable.quoted(user.getNameBytes().toByteArray()),
           e.getMessage());
       return AclUser.newUser(user.getName());
     }

@@ -34,7 +34,7 @@ public final class MetadataEditor {
   public MetadataState latest(RetryBudget budget) {
     try {
       if (!awaitApplied(cluster.change(MetadataGroup.BARRIER, budget.remaining()), budget)) {
-        throw new CommandException("CLUSTERDOWN This node is behind the metadata group; retry");
+        throw new CommandException("CLUSTERDOWN This node is behind the metadata group");
       }
       return cluster.metadata();
     } catch (MetadataUnavailableException e) {

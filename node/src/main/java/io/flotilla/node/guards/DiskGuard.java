@@ -57,7 +57,9 @@ public final class DiskGuard {
           Math.round(used),
           nowFull ? "rejected" : "accepted",
           nowCritical ? "transferred" : "kept",
-          nowFull || nowCritical ? ". Free disk space or enlarge the volume" : "");
+          nowFull || nowCritical
+              ? ". Free disk space or enlarge the volume; never delete files from the data directory"
+              : "");
     }
     full = nowFull;
     critical = nowCritical;

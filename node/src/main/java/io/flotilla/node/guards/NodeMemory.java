@@ -224,14 +224,14 @@ public final class NodeMemory {
     } else if (guard.isFull() || limit.freeHeapBytes() == 0) {
       log.warn(
           "rejecting writes with OOM because the heap is full: heapMiB={} dataMiB={}"
-              + " usedAfterGcMiB={}. Delete keys or raise -Xmx",
+              + " usedAfterGcMiB={}. Raise -Xmx; see docs/troubleshooting.md#writes-fail-with-oom",
           heap.maxBytes() >> 20,
           limit.usedBytes() >> 20,
           guard.liveBytes() >> 20);
     } else {
       log.warn(
           "rejecting writes with OOM because the heap is full on a follower of a shard that"
-              + " this node leads. Delete keys or raise -Xmx on the follower");
+              + " this node leads. Raise -Xmx on the follower");
     }
   }
 

@@ -634,7 +634,8 @@ public final class RaftHost implements AutoCloseable {
       var unused =
           down.exceptionally(e -> {
             log.warn(
-                "cannot step down as leader, retrying while the reason persists: group={}",
+                "cannot step down as leader: group={}. If the group stays unavailable, restart"
+                    + " this node",
                 replica.group(),
                 e);
             return null;

@@ -58,7 +58,7 @@ final class LocalImportHandler implements ImportHandler {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "memory-full",
-          "the memory of node " + self.getName() + " is nearly full: delete keys or raise -Xmx");
+          "the memory of node " + self.getName() + " is nearly full: raise -Xmx");
     }
     try {
       return LocalImportExecutor.run(

@@ -122,8 +122,8 @@ public final class ClusterSecret {
     long total = rejections.incrementAndGet();
     if (logThrottle.isDue(System.nanoTime())) {
       log.warn(
-          "rejected a peer that did not authenticate with the admin token: peer={}"
-              + " totalRejections={}. Check that {} holds the same token on all nodes",
+          "rejected a caller that did not authenticate with the admin token: caller=[{}]"
+              + " totalRejections={}. Check that the caller uses the token in {}",
           peer,
           total,
           ConfigKeys.ADMIN_TOKEN_FILE);
