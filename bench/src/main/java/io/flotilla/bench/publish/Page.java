@@ -15,15 +15,6 @@ record Page(String path, List<Block> blocks) {
 
   /** Returns the page with all blocks regenerated. */
   String render(String page, Run run) {
-    return replace(page, block -> "\n" + block.text().apply(run) + "\n");
-  }
-
-  /** Returns the page with all blocks empty. */
-  String clear(String page) {
-    return replace(page, block -> "");
-  }
-
-  private String replace(String page, Function<Block, String> content) {
     StringBuilder text = new StringBuilder(page);
     for (Block block : blocks) {
       String begin = "<!-- bin/bench publish writes this: " + block.name() + " -->";
@@ -33,7 +24,7 @@ record Page(String path, List<Block> blocks) {
       if (from < 0 || to < from) {
         throw new BenchException(path + " must contain " + begin + " followed by " + end);
       }
-      text.replace(from + begin.length(), to, "\n" + content.apply(block));
+      text.replace(from + begin.length(), to, "\n\n" + block.text().apply(run) + "\n");
     }
     return text.toString();
   }

@@ -18,20 +18,15 @@ final class PublishTest {
 
   private final ObjectNode json = FakeRun.json();
 
-  /** Without a published run, the blocks must be empty. */
   @Test
   void committedPagesMatchCommittedRun() throws IOException {
-    Path published = ROOT.resolve(PublishCommand.PUBLISHED);
+    Run run = Run.parse(Files.readString(ROOT.resolve(PublishCommand.PUBLISHED)));
     for (Page page : Tables.PAGES) {
       String text = Files.readString(ROOT.resolve(page.path()));
-      String expected =
-          Files.exists(published)
-              ? page.render(text, Run.parse(Files.readString(published)))
-              : page.clear(text);
 
       assertThat(text)
           .as("%s; update it with: bin/bench publish %s", page.path(), PublishCommand.PUBLISHED)
-          .isEqualTo(expected);
+          .isEqualTo(page.render(text, run));
     }
   }
 
