@@ -47,8 +47,8 @@ final class AllBenchmarks implements Callable<Integer> {
   }
 
   /**
-   * The first three steps use their full method and take about 20 minutes on two cores. The others
-   * are shortened to share about 17 minutes. {@code memory} measures fewer data sets instead of
+   * The first three steps use their full method and take about 25 minutes on two cores. The others
+   * are shortened to share about 30 minutes. {@code memory} measures fewer data sets instead of
    * smaller ones, which its noise would hide.
    */
   static final List<Step> STEPS =
@@ -58,12 +58,12 @@ final class AllBenchmarks implements Callable<Integer> {
           Step.of("failover --kills 25"),
           Step.of("elections --warm-up 20 --freezes 5"),
           Step.of("start --rounds 1"),
-          Step.of("idle --warm-up 20 --seconds 10"),
-          Step.of("values --rounds 1 --seconds 2 --warm-up 20 --row-warm-up 2"),
+          Step.of("idle --warm-up 60 --seconds 20"),
+          Step.of("values --rounds 1 --seconds 2 --warm-up 60 --row-warm-up 2"),
           Step.of("large"),
           Step.of(
-              "growth --keys 10000,1000000 --rounds 1 --seconds 2 --warm-up 20 --row-warm-up 1"),
-          Step.of("families --rounds 1 --seconds 1.5 --warm-up 15 --row-warm-up 1"),
+              "growth --keys 10000,1000000 --rounds 1 --seconds 2 --warm-up 60 --row-warm-up 1"),
+          Step.of("families --rounds 1 --seconds 1.5 --warm-up 60 --row-warm-up 1"),
           Step.of("waiting --rounds 1 --warm-up 10 --row-warm-up 3"),
           Step.of("replica-lag --row-warm-up 3"),
           Step.of("scripts --rounds 3 --warm-up 12 --row-warm-up 3"),
