@@ -87,8 +87,8 @@ final class Tables {
     table.row("Operating system", run.machine("system"));
     table.row("File system", run.machine("disk"));
     table.row("Java", run.machine("java"));
-    table.row("Redis", run.machine("redis"));
-    table.row("Flotilla", run.machine("flotilla"));
+    table.row("Redis", run.machine("redis").replaceFirst(" sha=.*", ""));
+    table.row("Flotilla", run.machine("flotilla").replaceFirst(" \\(.*", ""));
     String nodeOptions = run.root().path("machine").path("FLOTILLA_NODE_OPTS").asString("");
     if (!nodeOptions.isBlank()) {
       table.row("`FLOTILLA_NODE_OPTS`", "`" + nodeOptions + "`");
