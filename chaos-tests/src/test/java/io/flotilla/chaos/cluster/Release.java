@@ -22,7 +22,8 @@ public final class Release {
       assumeTrue(
           run(Launcher.root(), log, "git", "archive", "--output", archive, commit),
           "the git history with commit " + commit + " is not available");
-      Files.createDirectories(tree);
+      // The build inherits MAVEN_OPTS, in which bin/test sets this relative temporary directory.
+      Files.createDirectories(tree.resolve("target/tmp"));
       if (!run(tree, log, "tar", "-xf", archive)
           || !run(tree, log, tree.resolve("bin/flotilla").toString(), "--version")) {
         throw new IOException("release " + commit + " cannot be built: " + Launcher.read(log));
