@@ -35,6 +35,7 @@
     <maven.compiler.release>21</maven.compiler.release>
 
     <!-- Runtime libraries. docs/decisions/0002-libraries.md explains each choice. -->
+    <bouncycastle.version>1.87</bouncycastle.version>
     <grpc.version>1.83.1</grpc.version>
     <jackson.version>3.2.4</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -199,6 +200,13 @@
         <groupId>info.picocli</groupId>
         <artifactId>picocli</artifactId>
         <version>${picocli.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bc-jdk18on-bom</artifactId>
+        <version>${bouncycastle.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>org.snakeyaml</groupId>
