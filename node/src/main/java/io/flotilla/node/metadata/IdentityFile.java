@@ -46,6 +46,12 @@ final class IdentityFile {
     if (in.getInt() != MAGIC) {
       throw damaged(directory, "does not start with FLID");
     }
+    // Every format ends with this checksum, so a damaged format number is not taken for a newer
+    // one.
+    int checked = bytes.length - TRAILER_BYTES;
+    if (in.getInt(checked) != crc(bytes, checked)) {
+      throw damaged(directory, "has a checksum mismatch");
+    }
     int format = Short.toUnsignedInt(in.getShort());
     if (format > FORMAT) {
       throw new UnusableDirectoryException(
@@ -58,9 +64,8 @@ final class IdentityFile {
               + ". Start the newer version");
     }
     int length = in.getInt();
-    if (length != bytes.length - HEADER_BYTES - TRAILER_BYTES
-        || in.getInt(HEADER_BYTES + length) != crc(bytes, HEADER_BYTES + length)) {
-      throw damaged(directory, "has a length or checksum mismatch");
+    if (length != checked - HEADER_BYTES) {
+      throw damaged(directory, "has a length mismatch");
     }
     try {
       return NodeIdentity.parseFrom(ByteBuffer.wrap(bytes, HEADER_BYTES, length));

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -173,11 +174,17 @@ final class DataDirectoryTest {
   }
 
   @Test
-  void newerFormatIsRejected() throws IOException {
+  void newerFormatIsRejectedOnlyWithValidChecksum() throws IOException {
     DataDirectory.open(directory(), "n1").close();
     Path file = directory().resolve("node.identity");
     byte[] bytes = Files.readAllBytes(file);
     ByteBuffer.wrap(bytes).putShort(4, (short) (IdentityFile.FORMAT + 1));
+    Files.write(file, bytes);
+    assertThatThrownBy(() -> DataDirectory.open(directory(), "n1"))
+        .hasMessageContaining("checksum mismatch");
+    CRC32C crc = new CRC32C();
+    crc.update(bytes, 0, bytes.length - Integer.BYTES);
+    ByteBuffer.wrap(bytes).putInt(bytes.length - Integer.BYTES, (int) crc.getValue());
     Files.write(file, bytes);
     assertThatThrownBy(() -> DataDirectory.open(directory(), "n1"))
         .isInstanceOf(UnusableDirectoryException.class)

@@ -63,6 +63,13 @@ public final class MetadataSnapshot {
     if (in.getInt() != MAGIC) {
       throw new Corrupt("not a metadata snapshot: it does not begin with FLMD");
     }
+    // Every format ends with this checksum, so a damaged format number is not taken for a newer
+    // one.
+    CRC32C crc = new CRC32C();
+    crc.update(bytes, 0, bytes.length - TRAILER_BYTES);
+    if ((int) crc.getValue() != in.getInt(bytes.length - TRAILER_BYTES)) {
+      throw new Corrupt("metadata snapshot checksum mismatch");
+    }
     int format = Short.toUnsignedInt(in.getShort());
     if (format != FORMAT) {
       throw new Corrupt(
@@ -76,11 +83,6 @@ public final class MetadataSnapshot {
     if (length != bytes.length - HEADER_BYTES - TRAILER_BYTES) {
       throw new Corrupt(
           "metadata snapshot body should have " + length + " bytes, the file has " + bytes.length);
-    }
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, 0, HEADER_BYTES + length);
-    if ((int) crc.getValue() != ByteBuffer.wrap(bytes).getInt(HEADER_BYTES + length)) {
-      throw new Corrupt("metadata snapshot checksum mismatch");
     }
     try {
       MetadataState state = MetadataState.parseFrom(ByteBuffer.wrap(bytes, HEADER_BYTES, length));
