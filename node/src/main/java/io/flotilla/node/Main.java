@@ -1,9 +1,11 @@
 package io.flotilla.node;
 
 import io.flotilla.node.config.ConfigException;
+import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.recovery.DirectoryRecovery;
+import io.flotilla.node.server.FullDiskDiagnosis;
 import io.flotilla.node.server.NodeExitCode;
 import io.flotilla.node.server.RunningNode;
 import io.flotilla.node.server.StartupException;
@@ -98,6 +100,10 @@ public final class Main {
       return stopping;
     }
 
+    synchronized boolean hasStarted() {
+      return node != null;
+    }
+
     synchronized void started(RunningNode started) {
       node = started;
       if (stopping) {
@@ -116,7 +122,9 @@ public final class Main {
   }
 
   private static NodeExitCode run(NodeConfig config, ProcessState running) {
-    try (RunningNode node = RunningNode.start(config, Halt.ofProcess())) {
+    Halt halt =
+        new FullDiskDiagnosis(config.of(ConfigKeys.NODE_DIRECTORY)).halt(running::hasStarted);
+    try (RunningNode node = RunningNode.start(config, halt)) {
       running.started(node);
       NodeExitCode code = node.awaitStop();
       if (code == NodeExitCode.CORRUPT_STORAGE) {

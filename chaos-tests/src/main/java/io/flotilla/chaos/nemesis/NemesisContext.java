@@ -23,6 +23,9 @@ public final class NemesisContext {
   /** Exit code of a node that halts on a fatal error. */
   private static final int HALTED = 70;
 
+  /** Exit code of a node whose disk fills up while it starts. */
+  private static final int DIRECTORY_UNUSABLE = 73;
+
   /** Exit code of a removed node. */
   private static final int RETIRED = 77;
 
@@ -143,7 +146,7 @@ public final class NemesisContext {
         || exitCode == Cluster.TERMINATED
         || Cluster.isKilled(exitCode)
         || (exitCode == RETIRED && !intact)
-        || (exitCode == HALTED && expectedHalts.contains(node));
+        || ((exitCode == HALTED || exitCode == DIRECTORY_UNUSABLE) && expectedHalts.contains(node));
   }
 
   void start(int node) {

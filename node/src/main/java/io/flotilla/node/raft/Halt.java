@@ -27,14 +27,20 @@ public interface Halt {
    * block on the broken component.
    */
   static Halt ofProcess() {
+    return ofProcess("Restart it", EXIT_STATUS);
+  }
+
+  /** Same, with this advice for the operator and this exit status. */
+  static Halt ofProcess(String advice, int exitStatus) {
     Logger log = LoggerFactory.getLogger(Halt.class);
     return (reason, cause) -> {
       log.error(
-          "halting this node: {}. Restart it; see docs/troubleshooting.md#a-node-exits",
+          "halting this node: {}. {}; see docs/troubleshooting.md#a-node-exits",
           reason,
+          advice,
           cause);
-      System.err.println("flotilla: halting this node: " + reason);
-      Runtime.getRuntime().halt(EXIT_STATUS);
+      System.err.println("flotilla: halting this node: " + reason + ". " + advice);
+      Runtime.getRuntime().halt(exitStatus);
     };
   }
 }

@@ -15,7 +15,7 @@ public enum NodeExitCode {
   PORT_UNAVAILABLE(69),
   /** The node halted itself and logged the reason; restart it. */
   HALTED(70),
-  /** The data directory is locked by another process or belongs to another node. */
+  /** The data directory is locked, belongs to another node, or cannot be written. */
   DIRECTORY_UNUSABLE(73),
   /** The node has been replaced or removed; its id is permanently retired. */
   RETIRED(77),

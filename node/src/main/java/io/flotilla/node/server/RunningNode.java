@@ -133,7 +133,12 @@ public final class RunningNode implements AutoCloseable {
   /** Starts a node and returns once it serves clients; throws if startup fails. */
   public static RunningNode start(NodeConfig config, Halt halt)
       throws StartupException, InterruptedException {
-    return start(config, halt, Dialer.DIRECT);
+    try {
+      return start(config, halt, Dialer.DIRECT);
+    } catch (StartupException | RuntimeException | InternalError e) {
+      new FullDiskDiagnosis(config.of(ConfigKeys.NODE_DIRECTORY)).throwIfCauseOf(e);
+      throw e;
+    }
   }
 
   /**
