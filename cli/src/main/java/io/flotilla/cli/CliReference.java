@@ -159,6 +159,7 @@ final class CliReference {
     page.append("\n## Shared options\n\n");
     page.append("Every command except `help` accepts the help options.");
     page.append(" Each command's section names the other groups that it accepts.\n");
+    page.append("Connection and output options may come before or after the command's name.\n");
     for (SharedOptions shared : SharedOptions.values()) {
       CommandSpec example =
           commands.stream().filter(c -> !shared.of(c).isEmpty()).findFirst().orElseThrow();

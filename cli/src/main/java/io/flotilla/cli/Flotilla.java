@@ -17,6 +17,7 @@ import io.flotilla.cli.command.OperationCommands;
 import io.flotilla.cli.command.RestartCommand;
 import io.flotilla.cli.command.RestoreCommand;
 import io.flotilla.cli.command.TopologyCommand;
+import io.flotilla.cli.command.TrainCommand;
 import io.flotilla.cli.command.UnsafeRecoverCommand;
 import io.flotilla.cli.command.UpCommand;
 import io.flotilla.cli.command.UpgradeCommand;
@@ -33,6 +34,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
@@ -55,6 +57,7 @@ import tools.jackson.databind.node.ObjectNode;
     commandListHeading = "%nCommands:%n",
     footer = {
       "",
+      "Connection and output options, such as --endpoint, may precede the command.",
       "Quick start:  flotilla up && redis-cli -c -p 7000 && flotilla down",
       "Run one node:  flotilla node --config FILE"
     },
@@ -115,6 +118,7 @@ final class Flotilla implements Runnable {
                 new CommandLine(new AclCommand()).addSubcommand(new AclCommand.Import(context)))
             .addSubcommand(new ChangeCommands.InitCommand(context))
             .addSubcommand(new UnsafeRecoverCommand(context))
+            .addSubcommand(new TrainCommand(context))
             .addSubcommand(new CompletionCommand(context))
             .addSubcommand(new CommandLine.HelpCommand());
     line.registerConverter(HostPort.class, text -> converted(text, HostPort::parse))
@@ -132,6 +136,7 @@ final class Flotilla implements Runnable {
       line.setUsageHelpWidth(Math.max(80, Math.min(140, context.terminal().width())));
     }
     everyCommand(line).forEach(Flotilla::addHelp);
+    line.getCommandSpec().preprocessor(new LeadingOptions(sharedOptions(line)));
     line.getCommandSpec()
         .exitCodeOnInvalidInput(ExitCode.USAGE.number())
         .usageMessage()
@@ -162,6 +167,15 @@ final class Flotilla implements Runnable {
       all.addAll(everyCommand(sub));
     }
     return all;
+  }
+
+  /** Returns the connection and output options. */
+  private static List<OptionSpec> sharedOptions(CommandLine root) {
+    return everyCommand(root).stream()
+        .flatMap(command -> command.getCommandSpec().mixins().entrySet().stream())
+        .filter(mixin -> List.of("connection", "output").contains(mixin.getKey()))
+        .flatMap(mixin -> mixin.getValue().options().stream())
+        .toList();
   }
 
   private static void addHelp(CommandLine line) {
