@@ -401,14 +401,17 @@ final class CommandsTest {
     admin.progress =
         List.of(
             progress(ReplaceNodeState.REPLACE_NODE_STATE_REGISTERED, 0),
+            ReplaceNodeProgress.newBuilder().setWaiting("shard 2: it has no leader").build(),
             progress(ReplaceNodeState.REPLACE_NODE_STATE_SHARD_MOVED, 2),
             progress(ReplaceNodeState.REPLACE_NODE_STATE_DONE, 0));
     assertThat(executeAt7300("node", "replace", "n3", "--with", "127.0.0.1:7303")).isEqualTo(0);
     assertThat(out.toString()).isEqualToNormalizingNewlines("registered\nshard-moved 2\ndone\n");
+    assertThat(err.toString()).contains("  waiting: shard 2: it has no leader.");
     assertThat(admin.requests)
         .containsExactly(
             ReplaceNodeRequest.newBuilder()
                 .setOldNode("n3")
+                .setReportWaits(true)
                 .setNewAdmin(new HostPort("127.0.0.1", 7303).toEndpoint())
                 .build());
   }
@@ -418,7 +421,8 @@ final class CommandsTest {
     admin.progress = List.of(progress(ReplaceNodeState.REPLACE_NODE_STATE_DONE, 0));
     assertThat(executeAt7300("node", "replace", "n3")).isEqualTo(0);
     assertThat(admin.requests)
-        .containsExactly(ReplaceNodeRequest.newBuilder().setOldNode("n3").build());
+        .containsExactly(
+            ReplaceNodeRequest.newBuilder().setOldNode("n3").setReportWaits(true).build());
   }
 
   @Test

@@ -23,6 +23,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -36,6 +37,7 @@ final class RestoreCommandTest {
   private static final String DUMP = "a whole dump";
 
   @TempDir private Path directory = Path.of("");
+  @TempDir private Path temporary = Path.of("");
   private final String name = UUID.randomUUID().toString();
   private final StringWriter err = new StringWriter();
   private final FakeAdmin admin = new FakeAdmin();
@@ -69,7 +71,7 @@ final class RestoreCommandTest {
         new CliContext(
             new PrintWriter(new StringWriter()),
             new PrintWriter(err),
-            Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300"),
+            Map.of("FLOTILLA_ENDPOINTS", "127.0.0.1:7300", "TMPDIR", temporary.toString()),
             directory,
             Terminal.PLAIN,
             endpoint -> InProcessChannelBuilder.forName(name).build());
@@ -128,5 +130,51 @@ final class RestoreCommandTest {
   void ttlAndItsAliasCannotBeCombined() {
     assertThat(restore(0, "restore", "b.rdb", "--ttl", "shift", "--deadlines", "drop"))
         .isEqualTo(ExitCode.USAGE.number());
+  }
+
+  /** Unlike missing permissions, a directory in place of the new checkpoint also stops root. */
+  private void makeCheckpointUnwritable() throws IOException {
+    Files.createDirectories(directory.resolve("b.rdb.flotilla-import.new/occupied"));
+  }
+
+  @Test
+  void dumpInUnwritableDirectoryIsLoadedAndResumed() throws IOException {
+    makeCheckpointUnwritable();
+    ImportProgress half =
+        ImportProgress.newBuilder().setPlace(ImportPlace.newBuilder().setOffset(5)).build();
+    admin.imported = List.of(half, admin.imported.getFirst());
+    admin.failsLoads = true;
+    assertThat(restore(0, "restore", "b.rdb")).isEqualTo(ExitCode.PARTIALLY_APPLIED.number());
+
+    admin.failsLoads = false;
+    assertThat(restore(0, "restore", "b.rdb", "--resume")).isZero();
+    assertThat(loads()).singleElement().returns(half.getPlace(), ImportBegin::getFrom);
+  }
+
+  @Test
+  void checkpointIsNotWrittenToDirectoryThatOthersCanWrite() throws IOException {
+    makeCheckpointUnwritable();
+    Path shared =
+        Files.createDirectory(temporary.resolve("flotilla-" + Files.getOwner(temporary).getName()));
+    Files.setPosixFilePermissions(shared, PosixFilePermissions.fromString("rwxrwxrwx"));
+
+    assertThat(restore(0, "restore", "b.rdb")).isEqualTo(ExitCode.LOCAL_FAILURE.number());
+    assertThat(err.toString()).contains("is not private", "--checkpoint PATH");
+  }
+
+  @Test
+  void memoryWarningAndReasonForWaitingArePrinted() {
+    admin.imported =
+        List.of(
+            admin.imported.getFirst().toBuilder()
+                .addMemoryWarnings("node n1 has 3 MiB free")
+                .setWaiting("n1 is full")
+                .build());
+
+    assertThat(restore(0, "restore", "b.rdb")).isZero();
+    assertThat(err.toString())
+        .containsSubsequence(
+            "Warning: node n1 has 3 MiB free.", "Raise -Xmx", "  waiting: n1 is full.")
+        .containsOnlyOnce("waiting:");
   }
 }

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.rdb.CheckpointLocation;
 import io.flotilla.cli.rdb.DumpFile;
 import io.flotilla.cli.rdb.DumpSource;
 import io.flotilla.cli.rdb.ImportCheckpointFile;
@@ -130,7 +131,7 @@ public class ImportCommand extends ClusterCommand {
       paramLabel = "PATH",
       description =
           "File that records progress for --resume. Deleted when the import completes."
-              + " Default: FILE.flotilla-import.")
+              + " Default: FILE.flotilla-import, or a file under TMPDIR if that cannot be written.")
   private @Nullable Path checkpointPath;
 
   public ImportCommand(CliContext context) {
@@ -210,11 +211,10 @@ public class ImportCommand extends ClusterCommand {
   }
 
   private boolean load(DumpFile dump, ImportReport.Builder report) {
-    Path path =
+    ImportCheckpointFile checkpoint =
         checkpointPath == null
-            ? dump.path().resolveSibling(dump.path().getFileName() + ".flotilla-import")
-            : context.workingDirectory().resolve(checkpointPath);
-    ImportCheckpointFile checkpoint = new ImportCheckpointFile(path);
+            ? CheckpointLocation.defaultFor(dump.path(), context.environment())
+            : new ImportCheckpointFile(context.workingDirectory().resolve(checkpointPath));
     String cluster = clusterId();
     if (restart) {
       checkpoint.remove();

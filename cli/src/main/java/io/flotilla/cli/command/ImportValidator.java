@@ -66,9 +66,22 @@ final class ImportValidator {
       rejectIfInvalid(counts, later);
     }
     printNotices(dump, last.getPlace(), later);
+    printMemoryWarnings(last.getMemoryWarningsList());
     ImportCounts all = counts.toBuilder().addAllLeftOut(later).build();
     ImportReports.addFileInfo(report.setCheckedOnly(true).setCounts(all), last);
     return ImportReports.incomplete(all);
+  }
+
+  private void printMemoryWarnings(List<String> warnings) {
+    if (!warnings.isEmpty()) {
+      warnings.forEach(warning -> context.err().println("Warning: " + warning + "."));
+      context
+          .err()
+          .println(
+              "Unless keys are replaced or evicted, loading will stop when memory is full. Raise -Xmx"
+                  + " (or maxmemory, if it is set) or add nodes; a stopped load continues with --resume.");
+      context.err().flush();
+    }
   }
 
   /** Prints notices about conditions that lose no data. */

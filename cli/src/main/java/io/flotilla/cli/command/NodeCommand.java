@@ -140,7 +140,8 @@ public final class NodeCommand {
 
     @Override
     public Integer call() {
-      ReplaceNodeRequest.Builder b = ReplaceNodeRequest.newBuilder().setOldNode(old);
+      ReplaceNodeRequest.Builder b =
+          ReplaceNodeRequest.newBuilder().setOldNode(old).setReportWaits(true);
       if (replacement != null) {
         b.setNewAdmin(replacement.toEndpoint());
       }
@@ -152,8 +153,13 @@ public final class NodeCommand {
               ReplaceNodeState state = ReplaceNodeState.REPLACE_NODE_STATE_UNSPECIFIED;
               while (progress.hasNext()) {
                 ReplaceNodeProgress next = progress.next();
-                state = next.getState();
-                report(next);
+                if (next.getWaiting().isEmpty()) {
+                  state = next.getState();
+                  report(next);
+                } else {
+                  context.err().println("  waiting: " + next.getWaiting() + ".");
+                  context.err().flush();
+                }
               }
               return state;
             });

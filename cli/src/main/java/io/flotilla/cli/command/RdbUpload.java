@@ -154,6 +154,7 @@ final class RdbUpload {
     private ImportCheckpoint latest;
     private long lastProgressNanos = System.nanoTime();
     private long savedNanos = lastProgressNanos;
+    private String lastWait = "";
 
     ProgressTracker(
         DumpSource dump, @Nullable ImportCheckpointFile checkpoint, ImportCheckpoint saved) {
@@ -184,12 +185,22 @@ final class RdbUpload {
                         ? before.getRedisVersion()
                         : progress.getRedisVersion())
                 .build();
+        printWait(progress.getWaiting());
         dump.discardBefore(position.getOffset());
         line.update(position.getOffset(), ImportReports.keys(latest.getCounts()));
         if (System.nanoTime() - savedNanos > CHECKPOINT_NANOS) {
           save();
         }
       };
+    }
+
+    private void printWait(String reason) {
+      if (!reason.isEmpty() && !reason.equals(lastWait)) {
+        lastWait = reason;
+        line.end();
+        context.err().println("  waiting: " + reason + ".");
+        context.err().flush();
+      }
     }
 
     void save() {

@@ -41,7 +41,7 @@ public final class StepViews {
 
   public static String summary(OperationStatus operation) {
     if (operation.getStepsCount() == 0) {
-      return "Nothing to move.\n";
+      return operation.getNote().isEmpty() ? "Nothing to move.\n" : operation.getNote() + ".\n";
     }
     return String.format(
         Locale.ROOT,

@@ -69,11 +69,8 @@ public final class ImportCheckpointFile {
 
   /** Checks that the file is writable, so that an import fails now rather than hours later. */
   public void prepare() {
-    Path probe = path.resolveSibling(path.getFileName() + ".new");
     try {
-      Files.deleteIfExists(probe);
-      Files.createFile(probe);
-      Files.delete(probe);
+      probe();
     } catch (IOException e) {
       throw new CliException(
           ExitCode.LOCAL_FAILURE,
@@ -83,6 +80,14 @@ public final class ImportCheckpointFile {
               + ". Choose a writable location with --checkpoint PATH.",
           e);
     }
+  }
+
+  /** Throws if the file cannot be replaced. */
+  void probe() throws IOException {
+    Path probe = path.resolveSibling(path.getFileName() + ".new");
+    Files.deleteIfExists(probe);
+    Files.createFile(probe);
+    Files.delete(probe);
   }
 
   public void write(ImportCheckpoint checkpoint) {

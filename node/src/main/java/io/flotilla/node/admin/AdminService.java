@@ -66,6 +66,7 @@ import io.flotilla.proto.admin.ListShardsRequest;
 import io.flotilla.proto.admin.ListShardsResponse;
 import io.flotilla.proto.admin.ListSlotsRequest;
 import io.flotilla.proto.admin.ListSlotsResponse;
+import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
@@ -186,7 +187,8 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
           "unformed",
           "node "
               + node.status().identity().getName()
-              + " has not joined a cluster or loaded its metadata yet");
+              + " is not serving yet: "
+              + node.membership().joinState());
     }
     return j;
   }
@@ -470,6 +472,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                       executor,
                       output)
                   .withElementsUpTo(node.imports().elementBytesMax())
+                  .withMemoryCheck(estimate -> {
+                    MetadataState state = cluster.state().get();
+                    return estimate.warnings(
+                        state, placementRpc.survey(state.getNodesList(), Measure.MEASURE_BYTES));
+                  })
                   .withClusterState(
                       clusterStateImporter(cluster, begin), new LibraryImport(shardLeaders, begin))
                   .run(file);

@@ -66,12 +66,12 @@ import org.slf4j.LoggerFactory;
  *   DONE              M: RetireNode(old): the id is never reused          –
  * </pre>
  *
- * <p>This class is stateless: each step first checks whether it is already done, so repeating the
- * call on any node resumes an interrupted replacement, and concurrent calls are harmless. A Raft
- * group changes one member at a time by compare-and-set, and a new replica starts empty and catches
- * up before it counts toward the quorum. If two of three voters remain, the leader is asked to swap
- * the two nodes and chooses the order; if fewer remain, the new node is added first and the old one
- * removed afterward. The Raft configuration changes before the metadata, because the former
+ * <p>This class stores no progress: each step first checks whether it is already done, so repeating
+ * the call on any node resumes an interrupted replacement, and concurrent calls are harmless. A
+ * Raft group changes one member at a time by compare-and-set, and a new replica starts empty and
+ * catches up before it counts toward the quorum. If two of three voters remain, the leader is asked
+ * to swap the two nodes and chooses the order; if fewer remain, the new node is added first and the
+ * old one removed afterward. The Raft configuration changes before the metadata, because the former
  * protects writes and the latter is only what users see.
  */
 final class NodeReplacement {
@@ -112,6 +112,8 @@ final class NodeReplacement {
   private final GrpcNodeClient nodeClient;
   private final Function<MetadataEntry, ApplyResult> change;
   private final Consumer<ReplaceNodeProgress> progress;
+  private boolean reportsWaits;
+  private String lastWait = "";
 
   /**
    * Creates a replacement.
@@ -173,6 +175,7 @@ final class NodeReplacement {
       throw new AdminException(
           Kind.INVALID, "incomplete", "missing argument: the name or id of the node to replace");
     }
+    reportsWaits = request.getReportWaits();
     // Changes made by an earlier call may not have reached this node yet.
     change(MetadataEntry.newBuilder().setBarrier(Barrier.getDefaultInstance()));
     ClusterView.Endpoint admin =
@@ -492,6 +495,7 @@ final class NodeReplacement {
         if (!retryable || tookNanos >= timeout.toNanos() || Context.current().isCancelled()) {
           throw new AdminException(e.kind(), e.reason(), named(group) + ": " + e.message());
         }
+        reportWait(group, e.message());
         if (!e.message().equals(lastLogged)) {
           lastLogged = e.message();
           log.info(
@@ -529,6 +533,7 @@ final class NodeReplacement {
           }
         }
       }
+      reportWait(group, "it has no reachable leader");
       Thread.sleep(POLL_INTERVAL);
     }
     throw new AdminException(
@@ -572,6 +577,7 @@ final class NodeReplacement {
               .anyMatch(r -> r.getGroupId().equals(group.toString()))) {
         return;
       }
+      reportWait(group, "the new node is opening its replica");
       Thread.sleep(POLL_INTERVAL);
     }
     throw new AdminException(
@@ -609,6 +615,9 @@ final class NodeReplacement {
 
   private void changeMembers(
       GroupId group, LeaderView leaderView, List<String> voters, List<String> listeners) {
+    if (!leaderView.voters().containsAll(voters) || !leaderView.members().containsAll(listeners)) {
+      reportWait(group, "the new replica is catching up with " + leaderView.leader().getName());
+    }
     MetadataState now = state.get();
     ChangeMembersRequest.Builder b =
         ChangeMembersRequest.newBuilder()
@@ -663,6 +672,14 @@ final class NodeReplacement {
 
   private static List<String> without(List<String> listeners, String one, String other) {
     return listeners.stream().filter(l -> !l.equals(one) && !l.equals(other)).toList();
+  }
+
+  private void reportWait(GroupId group, String reason) {
+    String wait = named(group) + ": " + reason;
+    if (reportsWaits && !wait.equals(lastWait)) {
+      lastWait = wait;
+      progress.accept(ReplaceNodeProgress.newBuilder().setWaiting(wait).build());
+    }
   }
 
   private void report(ReplaceNodeState state, String newId, int shard, String message) {

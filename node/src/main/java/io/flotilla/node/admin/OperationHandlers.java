@@ -136,7 +136,7 @@ final class OperationHandlers {
         OperationStatus.newBuilder()
             .setNumber(operation.getNumber())
             .setState(
-                operation.getNumber() == 0
+                operation.getState() == Operation.State.STATE_UNSPECIFIED
                     ? OperationState.OPERATION_STATE_PLANNED
                     : OperationState.valueOf("OPERATION_" + operation.getState()))
             .setNote(operation.getNote())

@@ -49,11 +49,11 @@ final class TopologyChangeHandler {
     this.operations = operations;
   }
 
-  /** Returns the started operation or, for a dry run, one without a number or state. */
+  /** Returns the started operation. It has no number for a dry run or if there is nothing to do. */
   Operation run(ReshapeRequest request) {
     MetadataState state = operations.newest();
     checkPreconditions(state);
-    List<Node> newNodes =
+    List<Node> namedNodes =
         request.getAddNodes().getAdminsList().stream()
             .map(admin -> greet(admin, state))
             .distinct()
@@ -62,10 +62,14 @@ final class TopologyChangeHandler {
         new TopologyPlanner(
             state,
             placement.survey(
-                Stream.concat(state.getNodesList().stream(), newNodes.stream()).toList(),
+                Stream.concat(state.getNodesList().stream(), namedNodes.stream()).toList(),
                 request.getBy()),
             request.getBy(),
             new SecureRandom());
+    List<Node> newNodes = namedNodes.stream().filter(each -> !planner.isMember(each)).toList();
+    if (newNodes.isEmpty() && !namedNodes.isEmpty()) {
+      return alreadyMembers(namedNodes, request.getDryRun());
+    }
     Reshaping plan =
         switch (request.getChangeCase()) {
           case ADD_NODES -> planner.addNodes(newNodes, request.getAddNodes().getEmpty());
@@ -87,6 +91,18 @@ final class TopologyChangeHandler {
     return request.getDryRun()
         ? Operation.newBuilder().setReshaping(plan).build()
         : operations.begin(plan);
+  }
+
+  private static Operation alreadyMembers(List<Node> members, boolean dryRun) {
+    String names = String.join(", ", members.stream().map(Node::getName).toList());
+    return Operation.newBuilder()
+        .setState(dryRun ? Operation.State.STATE_UNSPECIFIED : Operation.State.STATE_DONE)
+        .setReshaping(Reshaping.newBuilder().setWhat("add " + names))
+        .setNote(
+            names
+                + (members.size() == 1 ? " is already a member" : " are already members")
+                + "; nothing was changed. To balance the nodes, run 'flotilla rebalance'")
+        .build();
   }
 
   private void checkPreconditions(MetadataState state) {

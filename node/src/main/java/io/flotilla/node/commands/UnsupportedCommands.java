@@ -28,7 +28,7 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
         "slaveof",
         "cluster|replicate");
     register(
-        "replicas follow the shard's Raft log; there is no replication stream",
+        "there is no replication stream; to get an RDB file, run 'flotilla backup FILE'",
         "sync",
         "psync",
         "replconf");
@@ -54,9 +54,11 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
         "cluster|count-failure-reports");
     register("there are no modules", "module|load", "module|loadex", "module|unload");
     register(
-        "every acknowledged write is already on disk; see 'flotilla snapshot'",
+        "every acknowledged write is already on disk; to get an RDB file, run 'flotilla backup FILE'",
         "save",
-        "bgsave",
+        "bgsave");
+    register(
+        "the logs are compacted automatically; to do it now, run 'flotilla snapshot'",
         "bgrewriteaof");
     register("a cluster has one database", "swapdb");
   }

@@ -106,7 +106,7 @@ public final class ClusterJoin implements AutoCloseable {
 
   /** Returns a human-readable description of what the node is waiting for. */
   public String state() {
-    return state;
+    return directory.membership() == null ? state : "loading its data";
   }
 
   /** Returns when the node is a member; throws if interrupted or closed. */
@@ -144,7 +144,8 @@ public final class ClusterJoin implements AutoCloseable {
       setState("waiting for flotilla init, node add or node replace (cluster.members is not set)");
       return;
     }
-    Map<InitialMember, Greeting> greetings = greetAll(config.members());
+    Responses responses = greetAll(config.members());
+    Map<InitialMember, Greeting> greetings = responses.greetings();
     String rejection = null;
     for (Map.Entry<InitialMember, Greeting> response : greetings.entrySet()) {
       Greeting greeting = response.getValue();
@@ -173,7 +174,8 @@ public final class ClusterJoin implements AutoCloseable {
       }
       return;
     }
-    String obstacle = obstacle(greetings);
+    String obstacle =
+        responses.rejections().isEmpty() ? obstacle(greetings) : responses.rejections().getFirst();
     if (obstacle != null) {
       setState(obstacle);
       return;
@@ -223,8 +225,10 @@ public final class ClusterJoin implements AutoCloseable {
         .build();
   }
 
-  private Map<InitialMember, Greeting> greetAll(List<InitialMember> members)
-      throws InterruptedException {
+  /** The members' greetings, and a description of each member that rejected the call. */
+  private record Responses(Map<InitialMember, Greeting> greetings, List<String> rejections) {}
+
+  private Responses greetAll(List<InitialMember> members) throws InterruptedException {
     GreetRequest request =
         GreetRequest.newBuilder()
             .setNodeId(self.getId())
@@ -238,14 +242,20 @@ public final class ClusterJoin implements AutoCloseable {
       }
     }
     Map<InitialMember, Greeting> greetings = new LinkedHashMap<>();
+    List<String> rejections = new ArrayList<>();
     for (Map.Entry<InitialMember, CompletableFuture<Greeting>> each : futures.entrySet()) {
       try {
         greetings.put(each.getKey(), each.getValue().get());
       } catch (ExecutionException e) {
-        log.debug("no response from member {}", each.getKey(), e.getCause());
+        if (e.getCause() instanceof MetadataRpc.RejectedException rejected) {
+          rejections.add(
+              "member " + each.getKey() + " rejects this node: " + rejected.getMessage());
+        } else {
+          log.debug("no response from member {}", each.getKey(), e.getCause());
+        }
       }
     }
-    return greetings;
+    return new Responses(greetings, rejections);
   }
 
   /**
@@ -317,7 +327,6 @@ public final class ClusterJoin implements AutoCloseable {
           plan.getCluster().getClusterId(),
           plan.getCluster().getNodesCount(),
           plan.getCluster().getShardsCount());
-      state = "joined";
       changed.signalAll();
     } finally {
       lock.unlock();
@@ -511,7 +520,6 @@ public final class ClusterJoin implements AutoCloseable {
           self.getName(),
           self.getId(),
           request.getClusterId());
-      state = "joined";
       changed.signalAll();
     } finally {
       lock.unlock();
@@ -537,7 +545,7 @@ public final class ClusterJoin implements AutoCloseable {
             admin.port() == self.getAdmin().getPort()
                 && admin.host().equals(self.getAdmin().getHost());
         hasSelf |= isSelf;
-        members.add(new InitialMember(isSelf ? self.getName() : "?" + admin, admin));
+        members.add(new InitialMember(isSelf ? self.getName() : "?", admin));
       }
       if (!hasSelf) {
         throw new MetadataRpc.RejectedException(
@@ -546,7 +554,11 @@ public final class ClusterJoin implements AutoCloseable {
                 + ":"
                 + self.getAdmin().getPort());
       }
-      Map<InitialMember, Greeting> greetings = greetAll(members);
+      Responses responses = greetAll(members);
+      if (!responses.rejections().isEmpty()) {
+        throw new MetadataRpc.RejectedException(responses.rejections().getFirst());
+      }
+      Map<InitialMember, Greeting> greetings = responses.greetings();
       List<Node> nodes = new ArrayList<>();
       for (InitialMember member : members) {
         Greeting greeting = greetings.get(member);

@@ -5,6 +5,7 @@ import io.flotilla.node.migration.MoveException;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.metadata.Operation;
 import io.flotilla.proto.metadata.Reshaping;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.SurveyResponse;
@@ -61,6 +62,23 @@ public final class TopologyPlanner {
       balance(added, Long.MAX_VALUE);
     }
     return plan("add " + nodes.stream().map(Node::getName).collect(Collectors.joining(", ")));
+  }
+
+  /**
+   * Whether the node has been added completely. If its last addition failed or was canceled, adding
+   * it again completes that work.
+   */
+  public boolean isMember(Node node) {
+    return state.getNodesList().stream().anyMatch(each -> each.getId().equals(node.getId()))
+        && state.getOperationsList().stream()
+            .filter(
+                operation -> operation.getReshaping().getCause() == Reshaping.Cause.CAUSE_OPERATOR)
+            .filter(operation ->
+                operation.getReshaping().getStepsList().stream()
+                    .anyMatch(step -> step.getJoin().getId().equals(node.getId())))
+            .max(Comparator.comparingLong(Operation::getNumber))
+            .map(last -> last.getState() == Operation.State.STATE_DONE)
+            .orElse(true);
   }
 
   private void validateNewNode(Node node) {
@@ -201,12 +219,19 @@ public final class TopologyPlanner {
   public Reshaping removeShard(Shard shard, List<Shard> targetShards) {
     List<Integer> targets =
         numbers(targetShards).stream().filter(number -> number != shard.getNumber()).toList();
+    if (targets.isEmpty() && state.getShardsCount() > 1) {
+      throw new MoveException(
+          "same-shard",
+          "shard "
+              + shard.getNumber()
+              + " cannot be merged into itself: give --into another shard from 'flotilla shards'");
+    }
     if (targets.isEmpty()) {
       throw new MoveException(
           "last-shard",
           "the slots of shard "
               + shard.getNumber()
-              + " need another shard: specify one, or add one first");
+              + " need another shard, but it is the only one: run 'flotilla shard add' first");
     }
     new SlotBalancer(layout).drain(shard.getNumber(), targets).plan();
     layout.removeShard(shard);

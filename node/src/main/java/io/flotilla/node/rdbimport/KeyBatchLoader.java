@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -61,22 +62,25 @@ final class KeyBatchLoader {
   private final Supplier<ClusterView> view;
   private final ConflictPolicy conflicts;
   private final ExecutorService executor;
+  private final Consumer<String> onWait;
 
   KeyBatchLoader(
       ShardLeaders leaders,
       Supplier<ClusterView> view,
       ConflictPolicy conflicts,
-      ExecutorService executor) {
+      ExecutorService executor,
+      Consumer<String> onWait) {
     this.leaders = leaders;
     this.view = view;
     this.conflicts = conflicts;
     this.executor = executor;
+    this.onWait = onWait;
   }
 
   /** Loads and counts all keys of the batch, retrying across leader changes. */
   void load(List<Item> batch, ImportCounters counters) {
     List<Item> remaining = batch;
-    StallDetector stall = new StallDetector();
+    StallDetector stall = new StallDetector(onWait);
     while (!remaining.isEmpty()) {
       List<Callable<List<Item>>> tasks = new ArrayList<>();
       List<Item> undone = new ArrayList<>();

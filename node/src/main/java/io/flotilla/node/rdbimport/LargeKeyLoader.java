@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -74,16 +75,19 @@ final class LargeKeyLoader {
   private final Supplier<ClusterView> view;
   private final ConflictPolicy conflicts;
   private final LongSupplier wallMillis;
+  private final Consumer<String> onWait;
 
   LargeKeyLoader(
       ShardLeaders leaders,
       Supplier<ClusterView> view,
       ConflictPolicy conflicts,
-      LongSupplier wallMillis) {
+      LongSupplier wallMillis,
+      Consumer<String> onWait) {
     this.leaders = leaders;
     this.view = view;
     this.conflicts = conflicts;
     this.wallMillis = wallMillis;
+    this.onWait = onWait;
   }
 
   /**
@@ -93,7 +97,7 @@ final class LargeKeyLoader {
    */
   void load(
       byte[] key, Value value, long expiresAtMillis, ImportCounters counters, Runnable onChunk) {
-    StallDetector stall = new StallDetector();
+    StallDetector stall = new StallDetector(onWait);
     if (!conflicts.replaces()) {
       LoadOutcome current = sendWithRetries(key, ImportBatch.compare(key), stall);
       if (current.getExists()) {

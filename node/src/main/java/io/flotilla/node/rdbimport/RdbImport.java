@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -83,8 +84,7 @@ public final class RdbImport {
   @FunctionalInterface
   public interface Output {
     /**
-     * Reports that everything before the given position is durably stored. Called on the import's
-     * thread.
+     * Reports that everything before the given position is durably stored. Calls do not overlap.
      */
     void progress(ImportProgress progress);
   }
@@ -116,7 +116,9 @@ public final class RdbImport {
   private @Nullable Future<?> result;
   private String redisVersion = "";
   private long keysAnnounced;
-  private long reportedOffset;
+  private volatile RdbFile.Position reported = RdbFile.Position.START;
+  private final MemoryEstimate memory = new MemoryEstimate();
+  private Function<MemoryEstimate, List<String>> memoryCheck = estimate -> List.of();
 
   /** The position after the last key processed, where the next one starts. */
   private RdbFile.Position nextKeyPosition = RdbFile.Position.START;
@@ -140,8 +142,8 @@ public final class RdbImport {
     this.begin = begin;
     this.filter = new ImportFilter(begin);
     ConflictPolicy conflicts = new ConflictPolicy(begin.getExisting());
-    this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor);
-    this.largeKeys = new LargeKeyLoader(leaders, view, conflicts, wallMillis);
+    this.smallKeys = new KeyBatchLoader(leaders, view, conflicts, executor, this::reportWait);
+    this.largeKeys = new LargeKeyLoader(leaders, view, conflicts, wallMillis, this::reportWait);
     this.maxCommandBytes = maxCommandBytes;
     this.maxElementBytes = maxCommandBytes;
     this.wallMillis = wallMillis;
@@ -156,6 +158,12 @@ public final class RdbImport {
   public RdbImport withClusterState(ClusterStateImporter importer, LibraryLoader loader) {
     libraries = loader;
     shared = importer;
+    return this;
+  }
+
+  /** Sets the function that turns the estimate of a check into warnings about memory. */
+  public RdbImport withMemoryCheck(Function<MemoryEstimate, List<String>> check) {
+    memoryCheck = check;
     return this;
   }
 
@@ -181,7 +189,7 @@ public final class RdbImport {
             : RdbFile.Position.START;
     RdbFile reader =
         new RdbFile(file, from, ANY_HASH, EncodingLimits.DEFAULT).withStringsUpTo(maxElementBytes);
-    reportedOffset = from.offset();
+    reported = from;
     nextKeyPosition = from;
     try {
       reader.read(new FileListener(reader));
@@ -312,7 +320,7 @@ public final class RdbImport {
   // ---------------------------------------------------------------- progress
 
   private void maybeReportProgress(RdbFile.Position position) {
-    if (begin.getCheckOnly() && position.offset() - reportedOffset >= PROGRESS_INTERVAL_BYTES) {
+    if (begin.getCheckOnly() && position.offset() - reported.offset() >= PROGRESS_INTERVAL_BYTES) {
       acknowledged.add(window.counters.toProto());
       window = new Window();
       reportProgress(position, false);
@@ -329,22 +337,32 @@ public final class RdbImport {
     }
   }
 
-  private void reportProgress(RdbFile.Position position, boolean done) {
-    reportedOffset = position.offset();
-    output.progress(
-        ImportProgress.newBuilder()
-            .setPlace(
-                ImportPlace.newBuilder()
-                    .setRdbVersion(position.version())
-                    .setOffset(position.offset())
-                    .setCrc(position.crc())
-                    .setDatabase(position.database()))
-            .setCounts(acknowledged.toProto())
-            .setDone(done)
-            .setRedisVersion(redisVersion)
-            .setKeysAnnounced(keysAnnounced)
-            .setWrittenMillis(filter.writtenMillis())
-            .build());
+  /** Tells the caller why keys are being retried. Also called on the loader's thread. */
+  private synchronized void reportWait(String reason) {
+    output.progress(progress(reported).setWaiting(reason).build());
+  }
+
+  private synchronized void reportProgress(RdbFile.Position position, boolean done) {
+    reported = position;
+    ImportProgress.Builder progress = progress(position).setDone(done);
+    if (done && begin.getCheckOnly()) {
+      progress.addAllMemoryWarnings(memoryCheck.apply(memory));
+    }
+    output.progress(progress.build());
+  }
+
+  private ImportProgress.Builder progress(RdbFile.Position position) {
+    return ImportProgress.newBuilder()
+        .setPlace(
+            ImportPlace.newBuilder()
+                .setRdbVersion(position.version())
+                .setOffset(position.offset())
+                .setCrc(position.crc())
+                .setDatabase(position.database()))
+        .setCounts(acknowledged.toProto())
+        .setRedisVersion(redisVersion)
+        .setKeysAnnounced(keysAnnounced)
+        .setWrittenMillis(filter.writtenMillis());
   }
 
   private void check(byte[] key, Value value) {
@@ -356,6 +374,7 @@ public final class RdbImport {
       window.counters.chunked();
     }
     window.counters.loaded(value.type().toString(), value.weight());
+    memory.add(key, value);
   }
 
   /** Whether the value has an element too large for any command. */

@@ -85,7 +85,7 @@ public final class ApplyProgressFile {
                 + ifOutOfMemory
                 + " If no replica can apply the entry, set raft.skip-entries: [\""
                 + entry
-                + "\"] on every node."
+                + "\"] on every node (earlier versions accept only its alias, raft.pass-entries)."
             : ". If it was killed, nothing needs to be done." + ifOutOfMemory)
         + " See docs/troubleshooting.md#a-node-crashes-at-every-start.";
   }

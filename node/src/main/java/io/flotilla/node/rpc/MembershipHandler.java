@@ -14,6 +14,9 @@ import java.util.List;
 public interface MembershipHandler {
   Greeting greet(GreetRequest request);
 
+  /** Describes what this node is waiting for while it does not serve yet. */
+  String joinState();
+
   Node adopt(AdoptRequest request);
 
   FormationPlan init(

@@ -116,6 +116,8 @@ public final class RpcErrors {
         status.getCause() != null; // a status sent by another node never has a cause
     return switch (status.getCode()) {
       case UNAVAILABLE -> transportFailure || text == null ? "it is not responding" : text;
+      case UNAUTHENTICATED ->
+          "it has a different admin token; give all nodes the same admin.token-file";
       case DEADLINE_EXCEEDED ->
           text == null || text.contains("deadline exceeded after")
               ? "it did not respond in time"

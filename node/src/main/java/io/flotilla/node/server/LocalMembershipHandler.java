@@ -57,6 +57,11 @@ final class LocalMembershipHandler implements MembershipHandler {
   }
 
   @Override
+  public String joinState() {
+    return clusterJoin.state();
+  }
+
+  @Override
   public Node adopt(AdoptRequest request) {
     try {
       return clusterJoin.adopt(request);

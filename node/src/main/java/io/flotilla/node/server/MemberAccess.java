@@ -37,7 +37,7 @@ final class MemberAccess {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "unformed",
-          "node " + self.getName() + " does not belong to a cluster yet: " + clusterJoin.state());
+          "node " + self.getName() + " is not serving yet: " + clusterJoin.state());
     }
     return member;
   }

@@ -337,7 +337,7 @@ class AdminServiceTest {
             StatusRuntimeException.class,
             e ->
                 assertThat(e.getStatus().getDescription())
-                    .contains("node n2 has not joined a cluster"));
+                    .contains("node n2 is not serving yet"));
   }
 
   @Test

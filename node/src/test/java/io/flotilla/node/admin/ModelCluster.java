@@ -319,6 +319,11 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
+    public String joinState() {
+      return "waiting for member n3 to respond";
+    }
+
+    @Override
     public Node adopt(AdoptRequest request) {
       fault.accept("adopt", false);
       member = true;

@@ -309,4 +309,27 @@ class NodeReplacementTest {
         .isInstanceOfSatisfying(
             AdminException.class, e -> assertThat(e.reason()).isEqualTo(reason));
   }
+
+  @Test
+  void reportsWhatItWaitsForOnRequest() throws Exception {
+    try (ModelCluster cluster = new ModelCluster()) {
+      loseAndRestart(cluster);
+      List<ReplaceNodeProgress> progress = new ArrayList<>();
+      new NodeReplacement(
+              ModelCluster.METADATA,
+              cluster::state,
+              cluster.hints,
+              cluster.nodeClient,
+              cluster::change,
+              progress::add)
+          .run(ReplaceNodeRequest.newBuilder().setOldNode("n2").setReportWaits(true).build());
+
+      assertThat(progress)
+          .map(each -> each.getWaiting().isEmpty() ? each.getMessage() : each.getWaiting())
+          .containsSubsequence(
+              "the new node follows the metadata group",
+              "shard 1: the new replica is catching up with n1",
+              "shard 1 has its new replica");
+    }
+  }
 }

@@ -167,4 +167,30 @@ final class TopologyPlannerTest {
     assertThatThrownBy(() -> cluster.operations.begin(SlotSet.of(IntStream.of(0)), removed, false))
         .hasMessageContaining("operation 1");
   }
+
+  @Test
+  void shardCannotBeMergedIntoItself() {
+    PlacedCluster cluster = new PlacedCluster(1, "aaa", 3, 3);
+    Shard shard = cluster.metadata().getShards(1);
+    assertThatThrownBy(() -> cluster.planner().removeShard(shard, List.of(shard)))
+        .hasMessageContaining("shard 1 cannot be merged into itself");
+  }
+
+  @Test
+  void nodeIsMemberOnlyAfterCompleteAddition() {
+    PlacedCluster cluster = new PlacedCluster(1, "aaa", 3, 3);
+    Node fourth = cluster.start("a");
+    assertThat(cluster.planner().isMember(cluster.member(1).node)).isTrue();
+    assertThat(cluster.planner().isMember(fourth)).isFalse();
+
+    long number =
+        cluster.operations.begin(cluster.planner().addNodes(List.of(fourth), false)).getNumber();
+    cluster.operations.cancel(number);
+    cluster.advance(60);
+    assertThat(cluster.metadata().getNodesList()).map(Node::getId).contains(fourth.getId());
+    assertThat(cluster.planner().isMember(fourth)).as("after a canceled addition").isFalse();
+
+    cluster.run(cluster.planner().addNodes(List.of(fourth), false));
+    assertThat(cluster.planner().isMember(fourth)).isTrue();
+  }
 }

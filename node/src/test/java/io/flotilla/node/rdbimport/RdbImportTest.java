@@ -40,6 +40,7 @@ import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -560,5 +561,30 @@ final class RdbImportTest {
     assertThat(reports)
         .filteredOn(each -> each.getPlace().getOffset() < length)
         .hasSizeGreaterThan(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {10, 600_000})
+  void reasonForRetryIsReportedBeforeTheKeyIsLoaded(int valueBytes) throws IOException {
+    FaultyShard source = new FaultyShard(0);
+    source.call("SET", "k", "x".repeat(valueBytes));
+    FaultyShard target = new FaultyShard(0);
+    AtomicInteger rejections = new AtomicInteger(2);
+    ShardLeaders full =
+        (group, request) ->
+            rejections.getAndDecrement() > 0
+                ? ImportBatch.allFailed(
+                    request, LoadVerdict.LOAD_VERDICT_NOT_DONE, "memory is full")
+                : target.load(group, request);
+    List<ImportProgress> reports = new ArrayList<>();
+
+    run(full, stream(file(source)), begin(ImportExisting.IMPORT_EXISTING_FAIL), reports);
+
+    assertThat(reports)
+        .filteredOn(report -> !report.getWaiting().isEmpty())
+        .singleElement()
+        .returns("memory is full", ImportProgress::getWaiting)
+        .returns(0L, report -> keys(report.getCounts()));
+    assertThat(target.content()).isEqualTo(source.content());
   }
 }
