@@ -5,6 +5,8 @@ x-settings: &settings
   FLOTILLA_SET_CLUSTER_MEMBERS: n1=n1:36379,n2=n2:36379,n3=n3:36379
   FLOTILLA_SET_ADMIN_TOKEN_FILE: /run/secrets/token
   FLOTILLA_SET_CLIENT_PASSWORD_FILE: /run/secrets/password
+  # After an exit code that needs an operator, the container stays up and unhealthy instead of restarting forever.
+  FLOTILLA_HOLD_ON_ERROR: "true"
 
 x-node: &node
   image: ${FLOTILLA_IMAGE:-flotilla:dev}

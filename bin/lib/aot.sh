@@ -53,7 +53,11 @@ train_distribution() {
     return 1
   fi
   place="$(aot_directory "$dist" "$2")"
-  mkdir -p "$place" && work="$(mktemp -d "$place/.training.XXXXXX")" || return 1
+  if ! { mkdir -p "$place" && work="$(mktemp -d "$place/.training.XXXXXX")"; } 2>/dev/null; then
+    echo "flotilla: cannot write the startup caches to $dist/aot. Run \"flotilla train\" as the user who owns $dist, for example" \
+      'with sudo, while it is writable. Nodes also run without the caches.' >&2
+    return 1
+  fi
   # -UsePerfData: the build leaves nothing in the system's temporary directory.
   local node_flags=(-XX:-UsePerfData) cli_flags=(-XX:-UsePerfData) flag
   while IFS= read -r flag; do

@@ -3,8 +3,8 @@
 #   target/dist/current -> target/dist/<time>-<pid>/
 #     bin/             a copy of the launcher, so that the directory runs wherever it is copied; no development scripts,
 #                      because the container image puts this directory on its PATH
-#     docs/            the manual
-#     deploy/          alert rules and a dashboard
+#     docs/            the manual, with README.md, CHANGELOG.md and CONTRIBUTING.md next to it
+#     deploy/          Compose and Kubernetes manifests, alert rules and a dashboard
 #     flotilla-node.jar  flotilla-cli.jar     their manifests list their dependencies in lib/
 #     lib/
 #     aot/             startup caches for the JDK that built it (aot.sh)
@@ -85,12 +85,8 @@ assemble_distribution() {
   previous="$(readlink "$root/target/dist/current")" || previous=''
   name="$(date -u +%Y%m%dT%H%M%SZ)-$$"
   place="$root/target/dist/$name"
-  mkdir -p "$place/lib" "$place/bin/lib" "$place/docs" \
-    && cp "$root/bin/flotilla" "$place/bin/" \
-    && cp "$root/bin/lib/jdk.sh" "$root/bin/lib/jvm-flags.sh" "$root/bin/lib/aot.sh" "$place/bin/lib/" \
-    && cp -R "$root/docs/." "$place/docs/" \
-    && mkdir "$place/deploy" && cp -R "$root/deploy/monitoring" "$place/deploy/" \
-    && cp "$root/LICENSE" "$place/" \
+  mkdir -p "$place/lib" \
+    && copy_scripts_and_manual "$root" "$place" \
     && cp "$root/node/$output"/node-*.jar "$place/flotilla-node.jar" \
     && cp "$root/cli/$output"/cli-*.jar "$place/flotilla-cli.jar" \
     && cp "$root/node/$output"/lib/*.jar "$place/lib/" \
@@ -100,6 +96,21 @@ assemble_distribution() {
     && cp -p "$started" "$place/.built" \
     && ln -sfn "$name" "$root/target/dist/current" \
     && remove_old_distributions "$root/target/dist" "$name" "$previous"
+}
+
+# copy_scripts_and_manual ROOT DIST: copies everything that needs no build. Links to files that stay behind become plain text.
+copy_scripts_and_manual() {
+  local root="$1" place="$2" page
+  local source_link='\[([^]]*)\]\((\.\./)*((bench|chaos-tests|cli|node|proto|statemachine)/[^)]*|deploy/Dockerfile)\)'
+  mkdir -p "$place/bin/lib" "$place/docs" "$place/deploy" \
+    && cp "$root/bin/flotilla" "$place/bin/" \
+    && cp "$root"/bin/lib/{jdk,jvm-flags,aot}.sh "$place/bin/lib/" \
+    && cp -R "$root/docs/." "$place/docs/" \
+    && cp -R "$root"/deploy/{monitoring,compose.yaml,kubernetes.yaml} "$place/deploy/" \
+    && cp "$root"/{LICENSE,README.md,CHANGELOG.md,CONTRIBUTING.md} "$place/" || return 1
+  while IFS= read -r page; do
+    sed -E "s#$source_link#\\1 (\\3 in the source tree)#g" "$root/$page" >"$place/$page" || return 1
+  done < <(cd "$place" && find . -name '*.md')
 }
 
 # train_new_distribution DIST: creates the startup caches if the JDK supports them. A node reports a missing cache when it starts.

@@ -1,7 +1,25 @@
 # JVM flags for Flotilla's processes, each with its reason. Sourced by bin/flotilla.
 # Operators add flags through FLOTILLA_NODE_OPTS and FLOTILLA_CLI_OPTS, which come last and therefore take precedence.
 
-# jvm_flags ROLE FEATURE_VERSION: prints the flags for a node or the CLI on that JDK, one per line.
+# max_heap_mib FLAGS: prints the maximum heap size that these JVM flags set, in MiB, or nothing. As in the JVM, the last one counts.
+max_heap_mib() {
+  local words word mib='' size
+  read -r -a words <<<"$1" || :
+  for word in ${words[@]+"${words[@]}"}; do
+    [[ "$word" =~ ^-(Xmx|XX:MaxHeapSize=)([0-9]+)([kKmMgGtT]?)$ ]] || continue
+    size=$((10#${BASH_REMATCH[2]}))
+    case "${BASH_REMATCH[3]}" in
+      '') mib=$((size >> 20)) ;;
+      [kK]) mib=$((size >> 10)) ;;
+      [mM]) mib=$size ;;
+      [gG]) mib=$((size << 10)) ;;
+      *) mib=$((size << 20)) ;;
+    esac
+  done
+  echo "$mib"
+}
+
+# jvm_flags ROLE FEATURE_VERSION [MAX_HEAP_MIB]: prints the flags for a node or the CLI on that JDK, one per line.
 jvm_flags() {
   # Netty's epoll transport and its buffers use native code.
   echo '--enable-native-access=ALL-UNNAMED'
@@ -18,7 +36,10 @@ jvm_flags() {
       # Start with a small heap that grows with the data. The default initial size is 1/64 of the host's memory, and G1 lets all of
       # that, and more, fill with garbage before its first collection. Measured in one idle cluster on a 24 GB host, a few minutes
       # after startup: 640 MB resident by default, 250 MB with this flag. The choice of collector matters less (Serial: 220 MB).
-      echo '-Xms64m'
+      # The JVM refuses an initial size above the maximum.
+      if [ -z "${3-}" ] || [ "$3" -ge 64 ]; then
+        echo '-Xms64m'
+      fi
       # Pauses must stay well below the election timeout of 500 ms. While data is loaded, the whole young generation survives and is
       # copied, and G1 keeps it at 5 % of the heap or more unless it is given another minimum.
       echo '-XX:NewSize=16m'

@@ -34,7 +34,7 @@ final class CrashLoopTest {
       node.start(0, heap("80m"));
       await().until(() -> !node.isRunning(0));
       assertThat(node.exitCode(0)).hasValue(OUT_OF_MEMORY);
-      assertThat(node.log(0)).contains("ran out of memory", "-Xmx");
+      assertThat(node.log(0)).contains("ran out of memory", "-Xmx160m");
 
       node.start(0);
       await().ignoreExceptions().until(() -> call(node, "STRLEN", "k"), LENGTH::equals);

@@ -1,0 +1,170 @@
+package io.flotilla.launcher;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Tests the scripts and pages of an installed distribution, with a JVM that prints its arguments.
+ */
+final class InstallationTest {
+  private static final Pattern LOCAL_LINK = Pattern.compile("]\\((?!https?:)([^)#\\s]+)");
+
+  @TempDir Path scratch;
+  @TempDir Path dist;
+
+  @BeforeEach
+  void install() throws Exception {
+    Script copy =
+        Script.run(
+            scratch,
+            Map.of(),
+            "bash",
+            "-c",
+            ". \"$0/bin/lib/distribution.sh\" && copy_scripts_and_manual \"$0\" \"$1\"",
+            Script.ROOT.toString(),
+            dist.toString());
+    assertThat(copy.exitCode()).as(copy.err()).isZero();
+    Files.createFile(dist.resolve("flotilla-node.jar"));
+    Files.createFile(dist.resolve("flotilla-cli.jar"));
+    writeProgram(scratch.resolve("jdk/bin/java"), "printf '%s\\n' \"$@\"");
+    Files.writeString(scratch.resolve("jdk/release"), "JAVA_VERSION=\"25\"\n");
+  }
+
+  private static void writeProgram(Path file, String body) throws IOException {
+    Files.createDirectories(file.resolve("..").normalize());
+    Files.writeString(file, "#!/bin/sh\n" + body + "\n");
+    assertThat(file.toFile().setExecutable(true)).isTrue();
+  }
+
+  private Script launch(String nodeOptions, String arguments) throws Exception {
+    Map<String, String> environment =
+        Map.of(
+            "FLOTILLA_DIST", dist.toString(),
+            "FLOTILLA_JAVA_HOME", scratch.resolve("jdk").toString(),
+            "FLOTILLA_NODE_OPTS", nodeOptions);
+    return Script.run(
+        scratch, environment, "sh", "-c", "\"$FLOTILLA_DIST/bin/flotilla\" " + arguments);
+  }
+
+  @Test
+  void pagesHaveNoDeadLinks() throws IOException {
+    List<Path> targets = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(dist)) {
+      for (Path page : files.filter(file -> file.toString().endsWith(".md")).toList()) {
+        Matcher link = LOCAL_LINK.matcher(Files.readString(page));
+        while (link.find()) {
+          targets.add(page.resolveSibling(link.group(1)).normalize());
+        }
+      }
+    }
+
+    assertThat(targets).contains(dist.resolve("docs/scaling.md"), dist.resolve("CHANGELOG.md"));
+    assertThat(targets.stream().filter(target -> !Files.exists(target))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'', true",
+    "-Xmx64m, true",
+    "-Xmx48m -Xmx1g, true",
+    "-Xmx48m, false",
+    "-Xmx1g -Xmx49152K, false",
+    "-XX:MaxHeapSize=50331648, false",
+  })
+  void initialHeapNeverExceedsMaximum(String options, boolean setsInitialHeap) throws Exception {
+    Script node = launch(options, "node --config file");
+
+    assertThat(node.out()).contains("io.flotilla.node.Main");
+    assertThat(node.out().contains("-Xms64m")).isEqualTo(setsInitialHeap);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "train --help",
+        "node -e a:1 drain n1",
+        "node --output=json show",
+        "-e a:1 node show"
+      })
+  void argumentsGoToCli(String arguments) throws Exception {
+    assertThat(launch("", arguments).out())
+        .endsWith("io.flotilla.cli.Main\n" + arguments.replace(' ', '\n') + "\n");
+  }
+
+  @Test
+  void trainingInUnwritableDistributionSaysWhoMustRunIt() throws Exception {
+    Files.createFile(dist.resolve("aot")); // unlike missing permissions, this also stops root
+
+    Script train = launch("", "train");
+
+    assertThat(train.exitCode()).isEqualTo(70);
+    assertThat(train.err()).hasLineCount(1).contains("as the user who owns " + dist);
+  }
+
+  /** Starts the image's entry point, as Compose does, with a node that exits with this code. */
+  private Process startContainer(int exitCode) throws IOException {
+    assertThat(dist.resolve("deploy/compose.yaml"))
+        .content()
+        .contains("FLOTILLA_HOLD_ON_ERROR: \"true\"");
+    writeProgram(dist.resolve("bin/flotilla"), "exit " + exitCode);
+    Path entrypoint = Files.createDirectory(dist.resolve("container")).resolve("entrypoint");
+    Files.copy(Script.ROOT.resolve("deploy/entrypoint"), entrypoint);
+    ProcessBuilder container =
+        new ProcessBuilder("bash", entrypoint.toString(), "node", "--config", "file");
+    container.environment().put("FLOTILLA_HOLD_ON_ERROR", "true");
+    return container.redirectError(scratch.resolve("log").toFile()).start();
+  }
+
+  /** Returns the exit codes after which the manual's systemd unit does not restart a node. */
+  static Stream<Integer> codesThatNeedOperator() throws IOException {
+    String setting = "RestartPreventExitStatus=";
+    return Files.readAllLines(Script.ROOT.resolve("docs/deployment.md")).stream()
+        .filter(line -> line.startsWith(setting))
+        .flatMap(line -> Pattern.compile(" ").splitAsStream(line.substring(setting.length())))
+        .map(Integer::valueOf);
+  }
+
+  @ParameterizedTest
+  @MethodSource("codesThatNeedOperator")
+  void containerWaitsForOperator(int exitCode) throws Exception {
+    Process container = startContainer(exitCode);
+    try {
+      await()
+          .until(() -> Files.readString(scratch.resolve("log")).contains("a restart does not fix"));
+      assertThat(container.isAlive()).isTrue();
+      container.destroy();
+      assertThat(container.waitFor()).isEqualTo(exitCode);
+    } finally {
+      container.destroyForcibly();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 3, 69, 70})
+  void containerExitsIfRestartMayHelp(int exitCode) throws Exception {
+    Process container = startContainer(exitCode);
+    try {
+      await().until(() -> !container.isAlive());
+      assertThat(container.exitValue()).isEqualTo(exitCode);
+    } finally {
+      container.destroyForcibly();
+    }
+  }
+}
