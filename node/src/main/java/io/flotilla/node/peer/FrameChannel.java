@@ -1,14 +1,20 @@
 package io.flotilla.node.peer;
 
+import io.flotilla.node.tls.HandshakeFailures;
+import io.flotilla.node.tls.HandshakeTimeout;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +42,8 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   private boolean reading;
   private boolean dirty;
   private long lastReadNanos;
+  private long readTimeoutNanos = PeerMesh.READ_TIMEOUT_NANOS;
+  private boolean tlsFailed;
 
   /** The largest frame accepted at this stage of the connection. */
   private int frameBytesMax;
@@ -61,14 +69,15 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
     return mesh;
   }
 
-  /** Raises the frame size limit once the handshake is complete. */
+  /** Applies the limits of an established link once the handshake is complete. */
   final void handshakeCompleted() {
     frameBytesMax = mesh.frameBytesMax();
+    readTimeoutNanos = PeerMesh.READ_TIMEOUT_NANOS;
   }
 
-  /** Time since data was last received. */
-  final long silenceNanos(long nowNanos) {
-    return nowNanos - lastReadNanos;
+  /** Whether nothing was received for so long that the connection must be closed. */
+  final boolean readTimedOut(long nowNanos) {
+    return nowNanos - lastReadNanos > readTimeoutNanos;
   }
 
   // ------------------------------------------------------------------------------ out
@@ -145,6 +154,11 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   public final void channelActive(ChannelHandlerContext ctx) {
     channel = ctx.channel();
     lastReadNanos = System.nanoTime();
+    if (ctx.pipeline().get(SslHandler.class) != null) {
+      // Applies until the first response, because a TLS 1.3 client finishes its handshake before
+      // the server has verified the client's certificate.
+      readTimeoutNanos = HandshakeTimeout.IDLE.toNanos();
+    }
     opened();
     flush();
     scheduleTick(ctx);
@@ -203,16 +217,34 @@ abstract class FrameChannel extends ByteToMessageDecoder implements FrameHandler
   }
 
   @Override
+  public final void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
+    if (event instanceof SslHandshakeCompletionEvent handshake && !handshake.isSuccess()) {
+      onTlsError(handshake.cause());
+    }
+    super.userEventTriggered(ctx, event);
+  }
+
+  /** Reports only the first TLS error, because the later ones result from closing the socket. */
+  private void onTlsError(Throwable cause) {
+    if (!tlsFailed) {
+      tlsFailed = true;
+      onError(HandshakeFailures.describe(cause));
+    }
+  }
+
+  @Override
   public final void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
     Throwable root = cause.getCause() != null ? cause.getCause() : cause;
-    if (root instanceof IOException) {
-      onError("connection failed: " + root.getMessage());
+    if (tlsFailed || root instanceof SSLHandshakeException) {
+      onTlsError(root);
+    } else if (root instanceof IOException) {
+      onError("connection failed: " + Objects.requireNonNullElse(root.getMessage(), "closed"));
     } else if (root instanceof MalformedFrameException) {
       onError(String.valueOf(root.getMessage()));
     } else {
       log.error(
           "cannot process a message from a peer, closing the connection: peer={}", this, root);
-      onError("cannot process frame: " + root);
+      onError("cannot process frame: " + root.getClass().getName());
     }
     var unused = ctx.close();
   }

@@ -107,7 +107,7 @@ final class InboundPeer extends FrameChannel {
 
   @Override
   void tick(long nowNanos) {
-    if (silenceNanos(nowNanos) > PeerMesh.READ_TIMEOUT_NANOS) {
+    if (readTimedOut(nowNanos)) {
       onError("read timed out");
       closeChannel();
     } else if (peer != null && lacksProof()) {

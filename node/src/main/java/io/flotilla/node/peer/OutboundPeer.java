@@ -318,7 +318,7 @@ final class OutboundPeer {
 
     @Override
     void tick(long nowNanos) {
-      if (silenceNanos(nowNanos) > PeerMesh.READ_TIMEOUT_NANOS) {
+      if (readTimedOut(nowNanos)) {
         onError("read timed out");
         closeChannel();
       } else if (handshakeDone && lacksProof()) {

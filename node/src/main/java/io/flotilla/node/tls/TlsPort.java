@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPipeline;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
@@ -28,12 +29,6 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
   /** First byte of a TLS handshake record (RFC 8446, 5.1). */
   private static final int HANDSHAKE = 22;
 
-  /**
-   * A TLS client sends immediately; a plaintext client may idle in a pool, and must be counted
-   * eventually.
-   */
-  private static final long FIRST_BYTE_SECONDS = 10;
-
   /** Creates the engine for one side of a connection, using the latest certificates. */
   interface EngineFactory {
     SSLEngine create(boolean clientMode);
@@ -47,15 +42,16 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
   @Override
   public void connecting(Channel socket) {
     if (mode != TlsMode.ACCEPTED) {
-      socket.pipeline().addFirst(handler(true));
+      startHandshake(socket.pipeline(), true);
     }
   }
 
   /**
    * Signatures take milliseconds, so they run off the event loop, which also carries heartbeats.
    */
-  private SslHandler handler(boolean clientMode) {
-    return new SslHandler(engines.create(clientMode), Thread::startVirtualThread);
+  private void startHandshake(ChannelPipeline pipeline, boolean clientMode) {
+    HandshakeTimeout.install(
+        pipeline, new SslHandler(engines.create(clientMode), Thread::startVirtualThread));
   }
 
   /** Stays in a socket's pipeline until the connection is admitted. */
@@ -63,6 +59,7 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
     private final Runnable admitted;
     private @Nullable Future<?> firstByteTimeout;
     private boolean encrypted;
+    private boolean failed;
 
     TlsDetector(Runnable admitted) {
       this.admitted = admitted;
@@ -70,8 +67,13 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
+      // A plaintext client may idle in a pool, and must be counted eventually.
       firstByteTimeout =
-          ctx.executor().schedule(() -> handlePlaintext(ctx), FIRST_BYTE_SECONDS, TimeUnit.SECONDS);
+          ctx.executor()
+              .schedule(
+                  () -> handlePlaintext(ctx, "the remote side sent nothing"),
+                  HandshakeTimeout.IDLE.toNanos(),
+                  TimeUnit.NANOSECONDS);
     }
 
     @Override
@@ -91,8 +93,9 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
       cancelTimeout();
       if (!encrypted && bytes.getByte(bytes.readerIndex()) == HANDSHAKE) {
         encrypted = true;
-        ctx.pipeline().addFirst(handler(false)).fireChannelRead(bytes);
-      } else if (!encrypted && handlePlaintext(ctx)) {
+        startHandshake(ctx.pipeline(), false);
+        ctx.pipeline().fireChannelRead(bytes);
+      } else if (!encrypted && handlePlaintext(ctx, "the remote side sent plaintext")) {
         ctx.pipeline().fireChannelRead(bytes);
       } else {
         bytes.release();
@@ -100,9 +103,9 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
     }
 
     /** Handles a plaintext connection; returns whether it was admitted. */
-    private boolean handlePlaintext(ChannelHandlerContext ctx) {
+    private boolean handlePlaintext(ChannelHandlerContext ctx, String observed) {
       if (mode == TlsMode.REQUIRED) {
-        rejections.reject(ctx.channel(), "TLS is required");
+        rejections.reject(ctx.channel(), "TLS is required, but " + observed);
         return false;
       }
       admit(ctx);
@@ -120,8 +123,9 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
       if (event instanceof SslHandshakeCompletionEvent handshake) {
         if (handshake.isSuccess()) {
           admit(ctx);
-        } else {
-          rejections.reject(ctx.channel(), "handshake failed: " + handshake.cause().getMessage());
+        } else if (!failed) {
+          failed = true;
+          rejections.reject(ctx.channel(), HandshakeFailures.describe(handshake.cause()));
         }
       } else if (event instanceof ChannelInputShutdownEvent) {
         var unused = ctx.close();
