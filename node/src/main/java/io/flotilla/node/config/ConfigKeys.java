@@ -224,7 +224,7 @@ public final class ConfigKeys {
           ConfigKey.text(
               "tls.certificate-file",
               "",
-              "PEM file with this node's certificate, followed by its chain.",
+              "PEM file with this node's certificate and its chain, in any order.",
               "TLS files are reloaded when they change, so certificates can be renewed"
                   + " without a restart."));
 

@@ -4,14 +4,16 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.config.TlsFiles;
+import io.flotilla.node.config.TlsMode;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
-import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.slf4j.Logger;
@@ -34,32 +36,37 @@ final class Certificates {
   record Contexts(SSLContext forNodes, SSLContext forClients, Instant expires) {}
 
   private final NodeConfig config;
+  private final InstantSource clock;
   private volatile Contexts contexts;
-  private PemFiles lastRead;
+  private PemFiles loaded;
   private String lastError = "";
 
-  Certificates(NodeConfig config) throws ConfigException {
+  Certificates(NodeConfig config, InstantSource clock) throws ConfigException {
     this.config = config;
-    this.lastRead = read(config);
-    this.contexts = contextsOf(config, lastRead);
+    this.clock = clock;
+    this.loaded = read(config);
+    this.contexts = contextsOf(loaded, /* reloading= */ false);
   }
 
   Contexts current() {
     return contexts;
   }
 
-  /** Reloads the files if they changed. Invalid content is logged once and ignored. */
+  /**
+   * Reloads the files if they changed. Invalid content is logged once and checked again at each
+   * call, because a certificate may become valid.
+   */
   synchronized void reloadIfChanged() {
     try {
       PemFiles now = read(config);
-      if (!now.equals(lastRead)) {
-        lastRead = now;
-        contexts = contextsOf(config, now);
-        lastError = "";
+      if (!now.equals(loaded)) {
+        contexts = contextsOf(now, /* reloading= */ true);
+        loaded = now;
         log.info(
             "reloaded the TLS files for new connections: certificateExpires={}",
             contexts.expires());
       }
+      lastError = "";
     } catch (ConfigException e) {
       String error = String.valueOf(e.getMessage());
       if (!error.equals(lastError)) {
@@ -74,55 +81,64 @@ final class Certificates {
 
   private static PemFiles read(NodeConfig config) throws ConfigException {
     return new PemFiles(
-        config.fileText(ConfigKeys.TLS_CERTIFICATE_FILE),
-        config.fileText(ConfigKeys.TLS_KEY_FILE),
-        config.fileText(ConfigKeys.TLS_CA_FILE),
-        config.fileText(ConfigKeys.TLS_CLIENT_CA_FILE));
+        TlsFiles.read(config, ConfigKeys.TLS_CERTIFICATE_FILE),
+        TlsFiles.read(config, ConfigKeys.TLS_KEY_FILE),
+        TlsFiles.read(config, ConfigKeys.TLS_CA_FILE),
+        TlsFiles.read(config, ConfigKeys.TLS_CLIENT_CA_FILE));
   }
 
-  private static Contexts contextsOf(NodeConfig config, PemFiles files) throws ConfigException {
+  private Contexts contextsOf(PemFiles files, boolean reloading) throws ConfigException {
     ConfigKey<String> file = ConfigKeys.TLS_CERTIFICATE_FILE;
     try {
-      List<Certificate> chain = Pem.certificates(files.certificate());
-      X509Certificate leaf = (X509Certificate) chain.getFirst();
+      List<X509Certificate> certificates = Pem.certificates(files.certificate());
       file = ConfigKeys.TLS_KEY_FILE;
-      KeyStore store = emptyStore();
-      store.setKeyEntry(
-          "node",
-          Pem.key(files.key(), leaf.getPublicKey()),
-          new char[0],
-          chain.toArray(Certificate[]::new));
-      KeyManagerFactory keys =
-          KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-      keys.init(store, new char[0]);
+      NodeIdentity identity = NodeIdentity.of(certificates, files.key());
       file = ConfigKeys.TLS_CA_FILE;
-      SSLContext forNodes = context(keys, authorities(config.of(file), files.nodeAuthorities()));
+      List<X509Certificate> nodeAuthorities = authorities(config.of(file), files.nodeAuthorities());
+      SSLContext forNodes = context(identity, nodeAuthorities);
       file = ConfigKeys.TLS_CLIENT_CA_FILE;
       SSLContext forClients =
-          context(keys, authorities(config.of(file), files.clientAuthorities()));
-      return new Contexts(forNodes, forClients, leaf.getNotAfter().toInstant());
+          context(identity, authorities(config.of(file), files.clientAuthorities()));
+      file = ConfigKeys.TLS_CERTIFICATE_FILE;
+      boolean betweenNodes = config.of(ConfigKeys.TLS_NODES) != TlsMode.OFF;
+      String invalid = CertificateCheck.validityProblem(identity.leaf(), clock.instant());
+      if (invalid != null) {
+        if (betweenNodes || reloading) {
+          throw new GeneralSecurityException(invalid);
+        }
+        // The node can still replicate, and the other nodes may need it for their quorum.
+        log.warn(
+            "TLS clients will reject this node's certificate: file={} cause={}",
+            config.of(file),
+            invalid);
+      }
+      if (betweenNodes) {
+        CertificateCheck.requireUsableBetweenNodes(
+            identity.chain(), nodeAuthorities, forNodes, clock.instant());
+      }
+      return new Contexts(forNodes, forClients, identity.leaf().getNotAfter().toInstant());
     } catch (GeneralSecurityException | IOException e) {
       throw new ConfigException(config.of(file), List.of(file + ": " + e.getMessage()));
     }
   }
 
   /** Returns no CAs if no file is configured; the host's trust store is never used. */
-  private static List<Certificate> authorities(String file, String text)
+  private static List<X509Certificate> authorities(String file, String text)
       throws GeneralSecurityException {
     return file.isEmpty() ? List.of() : Pem.certificates(text);
   }
 
-  private static SSLContext context(KeyManagerFactory keys, List<Certificate> authorities)
+  private static SSLContext context(NodeIdentity identity, List<X509Certificate> authorities)
       throws GeneralSecurityException, IOException {
     KeyStore trusted = emptyStore();
-    for (Certificate authority : authorities) {
+    for (X509Certificate authority : authorities) {
       trusted.setCertificateEntry("authority " + trusted.size(), authority);
     }
     TrustManagerFactory trust =
         TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
     trust.init(trusted);
     SSLContext context = SSLContext.getInstance("TLS");
-    context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+    context.init(new KeyManager[] {identity}, trust.getTrustManagers(), null);
     return context;
   }
 

@@ -5,6 +5,7 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.TlsMode;
+import java.time.InstantSource;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
@@ -17,11 +18,13 @@ public final class NodeTls {
   private final @Nullable Certificates certificates;
   private final TlsRejections rejections = new TlsRejections();
 
-  /** Reads the TLS files, if any are configured. */
+  /** Reads the TLS files, if any are configured, and checks that other nodes would accept them. */
   public NodeTls(NodeConfig config) throws ConfigException {
     this.config = config;
     this.certificates =
-        config.of(ConfigKeys.TLS_CERTIFICATE_FILE).isEmpty() ? null : new Certificates(config);
+        config.of(ConfigKeys.TLS_CERTIFICATE_FILE).isEmpty()
+            ? null
+            : new Certificates(config, InstantSource.system());
   }
 
   /** Returns the TLS setup of the Redis client port. */

@@ -3,13 +3,17 @@ package io.flotilla.node.tls;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.security.GeneralSecurityException;
+import java.security.InvalidKeyException;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
 import java.security.SignatureException;
-import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.security.interfaces.ECKey;
+import java.security.interfaces.RSAKey;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
@@ -18,73 +22,150 @@ import java.util.Base64;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses PEM certificates and keys (RFC 7468) as written by OpenSSL, cert-manager and similar
  * tools.
  */
 final class Pem {
+  private static final Pattern LABEL = Pattern.compile("-----BEGIN ([A-Z0-9 ]{1,40})-----");
+
+  /** The second group is absent if the block is incomplete. */
   private static final Pattern CERTIFICATE =
-      Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END");
+      Pattern.compile("-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----(?:([^-]*)-----END)?");
+
   private static final Pattern KEY =
       Pattern.compile("-----BEGIN (RSA |EC )?PRIVATE KEY-----([^-]*)-----END");
+
+  /** The curves on which the JDK can sign. */
+  private static final Pattern SUPPORTED_CURVE = Pattern.compile("secp(256|384|521)r1");
 
   // DER encoding.
   private static final int SEQUENCE = 0x30;
   private static final int OCTETS = 0x04;
+  private static final int REJECTED_USES = 0xa0;
   private static final int LONG_LENGTH = 0x80;
   private static final byte[] VERSION_ZERO = {2, 1, 0};
 
   private Pem() {}
 
-  /** Returns all certificates in the text; there must be at least one. */
-  static List<Certificate> certificates(String text) throws GeneralSecurityException {
-    List<Certificate> all = new ArrayList<>();
+  /** Returns the distinct certificates in the text, in order; there must be at least one. */
+  static List<X509Certificate> certificates(String text) throws GeneralSecurityException {
+    List<X509Certificate> all = new ArrayList<>();
     for (Matcher block = CERTIFICATE.matcher(text); block.find(); ) {
-      all.add(
-          CertificateFactory.getInstance("X.509")
-              .generateCertificate(new ByteArrayInputStream(bytes(block.group(1)))));
+      all.add(certificate(block.group(2), all.size() + 1));
     }
     if (all.isEmpty()) {
-      throw new GeneralSecurityException("the file contains no certificate in PEM format");
+      throw missing("certificate", text, "openssl x509 -inform DER");
     }
-    return all;
+    return all.stream().distinct().toList();
   }
 
-  /** Returns the private key in the text, which must match the given public key. */
-  static PrivateKey key(String text, PublicKey publicKey) throws GeneralSecurityException {
+  private static X509Certificate certificate(@Nullable String base64, int number)
+      throws GeneralSecurityException {
+    String name = "certificate " + number + " of the file";
+    if (base64 == null) {
+      throw new GeneralSecurityException(name + " has no END line; copy the file again");
+    }
+    byte[] der = bytes(base64);
+    X509Certificate certificate;
+    try {
+      certificate =
+          (X509Certificate)
+              CertificateFactory.getInstance("X.509")
+                  .generateCertificate(new ByteArrayInputStream(der));
+    } catch (CertificateException e) {
+      throw new GeneralSecurityException(
+          name + " is damaged or of an unsupported kind; check it with `openssl x509 -text`", e);
+    }
+    if (rejectsUses(der, certificate.getEncoded().length)) {
+      throw new GeneralSecurityException(
+          name
+              + " is marked as rejected for some uses, which Flotilla cannot enforce; remove the"
+              + " certificate, or remove the mark with `openssl x509 -clrreject`");
+    }
+    return certificate;
+  }
+
+  /**
+   * Whether the trust settings that follow the certificate in a TRUSTED CERTIFICATE block reject
+   * any use. They are a sequence that starts with the optional lists of trusted and rejected uses.
+   */
+  private static boolean rejectsUses(byte[] der, int settings) {
+    if (settings + 2 >= der.length) {
+      return false;
+    }
+    int field = settings + headerBytes(der, settings);
+    if (field + 1 < der.length && der[field] == SEQUENCE) {
+      int header = headerBytes(der, field);
+      field += header + (der[Math.min(field + header, der.length) - 1] & 0xff);
+    }
+    return field < der.length && (der[field] & 0xff) == REJECTED_USES;
+  }
+
+  /** Returns the size of the tag and length of the DER value at this offset. */
+  private static int headerBytes(byte[] der, int offset) {
+    int length = der[offset + 1];
+    return 2 + ((length & LONG_LENGTH) == 0 ? 0 : length & (LONG_LENGTH - 1));
+  }
+
+  /** Describes what a file contains instead of the expected block. */
+  private static GeneralSecurityException missing(String expected, String text, String converter) {
+    String labels =
+        LABEL
+            .matcher(text)
+            .results()
+            .map(label -> label.group(1))
+            .distinct()
+            .collect(Collectors.joining(", "));
+    if (labels.isEmpty() && text.chars().anyMatch(c -> c < '\t')) {
+      return new GeneralSecurityException(
+          "the file is binary, but PEM format is required; convert DER with `"
+              + converter
+              + "`, or PKCS #12 with `openssl pkcs12 -nodes`");
+    }
+    return new GeneralSecurityException(
+        "the file contains no "
+            + expected
+            + " in PEM format"
+            + (labels.isEmpty() ? "" : ", only " + labels)
+            + "; check the path");
+  }
+
+  /** Returns the private key in the text, or null if it does not match the given public key. */
+  static @Nullable PrivateKey key(String text, PublicKey publicKey)
+      throws GeneralSecurityException {
     Matcher block = KEY.matcher(text);
     if (!block.find()) {
-      throw new GeneralSecurityException(
-          text.contains("ENCRYPTED")
-              ? "the key has a passphrase; remove it with `openssl pkey`"
-              : "the file contains no private key in PEM format");
+      throw text.contains("ENCRYPTED")
+          ? new GeneralSecurityException("the key has a passphrase; remove it with `openssl pkey`")
+          : missing("private key", text, "openssl pkey -inform DER");
     }
     byte[] encoded = bytes(block.group(2));
     byte[] pkcs8 = block.group(1) == null ? encoded : toPkcs8(publicKey, encoded);
-    String mismatch = "the private key does not match the certificate";
     try {
       PrivateKey key =
           KeyFactory.getInstance(publicKey.getAlgorithm())
               .generatePrivate(new PKCS8EncodedKeySpec(pkcs8));
-      if (!isKeyPair(key, publicKey)) {
-        throw new GeneralSecurityException(mismatch);
-      }
-      return key;
-    } catch (InvalidKeySpecException | SignatureException e) {
-      throw new GeneralSecurityException(mismatch, e);
+      return isKeyPair(key, publicKey) ? key : null;
+    } catch (InvalidKeySpecException | InvalidKeyException | SignatureException e) {
+      return null; // a key of another algorithm or curve
     }
   }
 
   private static boolean isKeyPair(PrivateKey key, PublicKey publicKey)
       throws GeneralSecurityException {
+    if (key instanceof RSAKey rsa && publicKey instanceof RSAKey other) {
+      return rsa.getModulus().equals(other.getModulus());
+    }
+    if (key instanceof ECKey ec && !SUPPORTED_CURVE.matcher(ec.getParams().toString()).find()) {
+      throw new GeneralSecurityException(
+          "the key's elliptic curve is not supported; use P-256, P-384 or P-521");
+    }
     Signature signature =
-        Signature.getInstance(
-            switch (key.getAlgorithm()) {
-              case "RSA" -> "SHA256withRSA";
-              case "EC" -> "SHA256withECDSA";
-              default -> key.getAlgorithm();
-            });
+        Signature.getInstance(key instanceof ECKey ? "SHA256withECDSA" : key.getAlgorithm());
     byte[] data = publicKey.getEncoded();
     signature.initSign(key);
     signature.update(data);
@@ -98,7 +179,7 @@ final class Pem {
     try {
       return Base64.getMimeDecoder().decode(base64);
     } catch (IllegalArgumentException e) {
-      throw new GeneralSecurityException("the file contains invalid Base64", e);
+      throw new GeneralSecurityException("the file contains invalid Base64; copy it again", e);
     }
   }
 
@@ -108,7 +189,7 @@ final class Pem {
    */
   private static byte[] toPkcs8(PublicKey publicKey, byte[] traditionalKey) {
     byte[] info = publicKey.getEncoded();
-    int offset = 2 + ((info[1] & LONG_LENGTH) == 0 ? 0 : info[1] & (LONG_LENGTH - 1));
+    int offset = headerBytes(info, 0);
     byte[] algorithm = Arrays.copyOfRange(info, offset, offset + 2 + info[offset + 1]);
     return der(SEQUENCE, VERSION_ZERO, algorithm, der(OCTETS, traditionalKey));
   }

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import javax.net.ssl.SSLContext;
 import org.opentest4j.TestAbortedException;
 
@@ -32,6 +33,17 @@ public final class Authority {
     openssl("ecparam -name prime256v1 -genkey -out " + name + ".key");
     sign(name);
     return this;
+  }
+
+  /** Creates a key and a certificate, signed by the named certificate, with these extensions. */
+  void issue(String name, String issuer, String extensions) throws Exception {
+    Files.writeString(file("extensions"), extensions + "\n");
+    openssl("ecparam -name prime256v1 -genkey -out " + name + ".key");
+    openssl("req -new -key %1$s.key -out %1$s.csr -subj /CN=%1$s".formatted(name));
+    openssl(
+        "x509 -req -in %1$s.csr -CA %2$s.crt -CAkey %2$s.key -extfile extensions -out %1$s.crt"
+                .formatted(name, issuer)
+            + " -CAcreateserial");
   }
 
   void sign(String name) throws Exception {
@@ -66,7 +78,8 @@ public final class Authority {
             NodeConfig.parse(
                 name,
                 "{node: {name: n, directory: d}, tls: {certificate-file: %s, key-file: %s, ca-file: %s}}"
-                    .formatted(file(name + ".crt"), file(name + ".key"), trusted.file("ca.crt"))))
+                    .formatted(file(name + ".crt"), file(name + ".key"), trusted.file("ca.crt"))),
+            InstantSource.system())
         .current()
         .forNodes();
   }

@@ -33,9 +33,8 @@ final class PemTest {
 
     assertThat(Pem.certificates(all)).hasSize(2);
     PublicKey publicKey = Pem.certificates(all).getFirst().getPublicKey();
-    assertThat(Pem.key(all, publicKey).getAlgorithm()).isEqualTo(publicKey.getAlgorithm());
-    assertThatThrownBy(() -> Pem.key(text("ca.key"), publicKey))
-        .hasMessage("the private key does not match the certificate");
+    assertThat(Pem.key(all, publicKey)).isNotNull();
+    assertThat(Pem.key(text("ca.key"), publicKey)).isNull();
   }
 
   @Test
