@@ -3,6 +3,7 @@ package io.flotilla.node;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.diagnostics.RecentLog;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.recovery.DirectoryRecovery;
 import io.flotilla.node.server.FullDiskDiagnosis;
@@ -64,6 +65,7 @@ public final class Main {
       exit(NodeExitCode.CONFIG);
       return;
     }
+    RecentLog.attach();
     RATIS_GRPC_LOGGER.setLevel(java.util.logging.Level.WARNING);
     if (recovers) {
       exit(new DirectoryRecovery(config, confirmed, System.out).run(System.err));

@@ -48,6 +48,7 @@ final class ArchitectureTest {
           "config",
           "consensus",
           "consistency",
+          "diagnostics",
           "guards",
           "metadata",
           "metrics",

@@ -1,5 +1,6 @@
 package io.flotilla.node.acl;
 
+import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.Session;
 import io.flotilla.proto.metadata.MetadataState;
@@ -86,7 +87,7 @@ public final class LocalAclUsers {
           "cannot parse a user's stored ACL rules, so the user is disabled: user={}"
               + " cause={}. Redefine it with ACL SETUSER",
           Printable.quoted(user.getNameBytes().toByteArray()),
-          e.getMessage());
+          new Sensitive(e.getMessage()));
       return AclUser.newUser(user.getName());
     }
   }

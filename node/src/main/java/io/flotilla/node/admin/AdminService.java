@@ -41,6 +41,7 @@ import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.proto.admin.CancelOperationRequest;
 import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.Diagnostics;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
 import io.flotilla.proto.admin.Endpoint;
@@ -48,6 +49,7 @@ import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.GetConfigResponse;
+import io.flotilla.proto.admin.GetDiagnosticsRequest;
 import io.flotilla.proto.admin.GetUpgradeRequest;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
@@ -101,6 +103,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -132,6 +135,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   private final PlacementRpc placementRpc;
   private final OperationHandlers operations;
   private volatile @Nullable ClusterContext joined;
+  private volatile Supplier<Diagnostics> diagnostics = Diagnostics::getDefaultInstance;
 
   public AdminService(
       LocalNode node,
@@ -179,6 +183,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     joined = cluster;
   }
 
+  /** Sets the source of this node's diagnostics. Called before the admin port opens. */
+  public void setDiagnostics(Supplier<Diagnostics> source) {
+    diagnostics = source;
+  }
+
   private ClusterContext cluster() {
     ClusterContext j = joined;
     if (j == null || j.state().get().getClusterId().isEmpty()) {
@@ -198,6 +207,11 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   @Override
   public void identify(IdentifyRequest request, StreamObserver<Identity> out) {
     RpcHandlers.respond(THIS_NODE, out, node.status()::identity);
+  }
+
+  @Override
+  public void getDiagnostics(GetDiagnosticsRequest request, StreamObserver<Diagnostics> out) {
+    RpcHandlers.respond(THIS_NODE, out, diagnostics::get);
   }
 
   @Override

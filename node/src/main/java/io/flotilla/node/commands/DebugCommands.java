@@ -5,6 +5,7 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.NodeCommand;
@@ -136,7 +137,7 @@ final class DebugCommands {
 
   private static Reply logText(byte[] text) {
     String truncated = Ascii.text(Arrays.copyOf(text, Math.min(text.length, MAX_LOGGED_BYTES)));
-    log.info("DEBUG LOG: {}", truncated.replaceAll("[^ -~]", "?"));
+    log.info("DEBUG LOG: {}", new Sensitive(truncated.replaceAll("[^ -~]", "?")));
     return Reply.OK;
   }
 

@@ -2,6 +2,7 @@ package io.flotilla.node.metadata;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataState;
@@ -146,7 +147,7 @@ public final class ShardMetadataSync {
                     "cannot copy cluster metadata into a shard's log, retrying: group={}"
                         + " cause={}",
                     group,
-                    String.valueOf(e));
+                    new Sensitive(e));
               } else if (attempt.equals(inFlight.get(group))) {
                 synced.put(group, attempt.target);
               }

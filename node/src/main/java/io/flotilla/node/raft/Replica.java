@@ -720,7 +720,8 @@ final class Replica implements ShardLog {
       counters.loopTaskFailures.increment();
       log.error(
           "a task on a replica's state machine thread failed unexpectedly; the replica keeps"
-              + " running: group={}. Report this as a bug",
+              + " running: group={}. Report this as a bug, with the file from"
+              + " `flotilla debug-bundle FILE`",
           group,
           t);
     }

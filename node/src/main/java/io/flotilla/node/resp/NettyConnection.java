@@ -1,5 +1,6 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.reply.Reply;
 import io.netty.buffer.ByteBuf;
@@ -187,7 +188,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (cause instanceof IOException
         || cause instanceof UncheckedIOException
         || cause.getCause() instanceof SSLException) {
-      log.debug("client connection error: client={} cause={}", remote(), cause.toString());
+      log.debug("client connection error: client={} cause={}", remote(), new Sensitive(cause));
     } else {
       log.error(
           "unexpected error on a client connection, closing it; commands in flight may or"

@@ -15,6 +15,7 @@ import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
@@ -186,6 +187,20 @@ final class PeerLinks {
         .members()
         .forEach(member -> endpoints.add(member.admin()));
     return endpoints;
+  }
+
+  /** Returns the admin endpoints of the known nodes; available before the node has joined. */
+  List<Endpoint> knownAdmins() {
+    Set<ClusterView.Endpoint> endpoints = new LinkedHashSet<>();
+    for (Node node : knownNodes()) {
+      endpoints.add(new ClusterView.Endpoint(node.getAdmin().getHost(), node.getAdmin().getPort()));
+    }
+    if (endpoints.isEmpty()) { // otherwise the initial members may have been removed
+      endpoints.addAll(adminEndpoints());
+    }
+    return endpoints.stream()
+        .map(at -> Endpoint.newBuilder().setHost(at.host()).setPort(at.port()).build())
+        .toList();
   }
 
   /** Handles another node's response to the membership probe. */

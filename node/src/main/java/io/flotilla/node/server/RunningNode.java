@@ -14,6 +14,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.DivergenceDetector;
+import io.flotilla.node.diagnostics.NodeDiagnostics;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LiveHeap;
 import io.flotilla.node.guards.MaxmemoryLimit;
@@ -296,6 +297,8 @@ public final class RunningNode implements AutoCloseable {
       meters = resources.push(new NodeMeters(sources, newNodeInfo()));
       meters.node();
       meters.clients(clientServer);
+      admin.setDiagnostics(
+          new NodeDiagnostics(readiness::notReadyReason, meters::scrape, peers::knownAdmins));
       periodicTasks =
           new PeriodicTasks(
               self,
