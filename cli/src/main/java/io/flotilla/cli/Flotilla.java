@@ -7,9 +7,11 @@ import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.command.AclCommand;
 import io.flotilla.cli.command.BackupCommand;
+import io.flotilla.cli.command.CertCommand;
 import io.flotilla.cli.command.ChangeCommands;
 import io.flotilla.cli.command.CompletionCommand;
 import io.flotilla.cli.command.ConfigCommand;
+import io.flotilla.cli.command.DebugBundleCommand;
 import io.flotilla.cli.command.DownCommand;
 import io.flotilla.cli.command.ImportCommand;
 import io.flotilla.cli.command.NodeCommand;
@@ -116,6 +118,13 @@ final class Flotilla implements Runnable {
                     .addSubcommand(new UpgradeCommand.Finalize(context)))
             .addSubcommand(
                 new CommandLine(new AclCommand()).addSubcommand(new AclCommand.Import(context)))
+            .addSubcommand(
+                new CommandLine(new CertCommand())
+                    .addSubcommand(new CertCommand.CreateCa(context))
+                    .addSubcommand(new CertCommand.CreateNode(context))
+                    .addSubcommand(new CertCommand.CreateClient(context))
+                    .addSubcommand(new CertCommand.ListCertificates(context)))
+            .addSubcommand(new DebugBundleCommand(context))
             .addSubcommand(new ChangeCommands.InitCommand(context))
             .addSubcommand(new UnsafeRecoverCommand(context))
             .addSubcommand(new TrainCommand(context))
@@ -224,7 +233,10 @@ final class Flotilla implements Runnable {
             : new CliException(
                 ExitCode.LOCAL_FAILURE,
                 "internal",
-                "Internal error: " + e + ". Please report this as a bug.",
+                "Internal error: "
+                    + e
+                    + ". Report this as a bug, with this output and the file from"
+                    + " `flotilla debug-bundle FILE`.",
                 e);
     if (wantsJson(parsed)) {
       context.err().println(json(failure.reason(), failure.userMessage(), failure.exitCode()));

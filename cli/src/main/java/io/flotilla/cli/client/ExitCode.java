@@ -24,7 +24,10 @@ public enum ExitCode {
           + " request"),
   DEGRADED(7, "status: all slots are served, but another failure may cause an outage"),
   DOWN(8, "status: some slots are not served"),
-  LOCAL_FAILURE(9, "up, down, backup, restore, import: error with a local process, port or file"),
+  LOCAL_FAILURE(
+      9,
+      "up, down, backup, restore, import, cert, debug-bundle: error with a local process, port"
+          + " or file"),
   ITEMS_SKIPPED(
       10, "import, restore: completed, but some data could not be loaded; see the report"),
   PARTIALLY_APPLIED(

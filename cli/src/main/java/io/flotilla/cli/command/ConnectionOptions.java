@@ -1,5 +1,6 @@
 package io.flotilla.cli.command;
 
+import io.flotilla.cli.cert.CertificateFile;
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
@@ -14,11 +15,8 @@ import io.grpc.TlsChannelCredentials;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,17 +93,13 @@ final class ConnectionOptions {
       return context.channels();
     }
     try {
-      String text = Files.readString(context.workingDirectory().resolve(file.strip()));
-      byte[] pem = text.replace("\ufeff", "").getBytes(StandardCharsets.UTF_8);
-      if (CertificateFactory.getInstance("X.509")
-          .generateCertificates(new ByteArrayInputStream(pem))
-          .isEmpty()) {
-        throw new CertificateException("no certificates found");
-      }
+      byte[] pem =
+          CertificateFile.encode(
+              CertificateFile.read(context.workingDirectory().resolve(file.strip()), "bad-cacert"));
       ChannelCredentials tls =
           TlsChannelCredentials.newBuilder().trustManager(new ByteArrayInputStream(pem)).build();
       return endpoint -> CliContext.channel(endpoint, tls);
-    } catch (IOException | InvalidPathException | CertificateException e) {
+    } catch (IOException | InvalidPathException e) {
       throw new CliException(
           ExitCode.USAGE, "bad-cacert", "Cannot read a PEM certificate from " + file + ".", e);
     }

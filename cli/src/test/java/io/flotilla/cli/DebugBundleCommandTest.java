@@ -1,0 +1,144 @@
+package io.flotilla.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.client.Terminal;
+import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.GetConfigRequest;
+import io.flotilla.proto.admin.GetConfigResponse;
+import io.flotilla.proto.admin.IdentifyRequest;
+import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.Setting;
+import io.flotilla.proto.admin.StatusRequest;
+import io.grpc.Server;
+import io.grpc.inprocess.InProcessChannelBuilder;
+import io.grpc.inprocess.InProcessServerBuilder;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Collects bundles from older and absent nodes. {@code DebugBundleTest} uses real ones. */
+final class DebugBundleCommandTest {
+  private static final List<String> NAMES = List.of("n1", "../n2", "n3");
+
+  @TempDir private Path directory = Path.of("");
+  private final String network = UUID.randomUUID().toString();
+  private final List<Server> servers = new ArrayList<>();
+  private final StringWriter output = new StringWriter();
+
+  /** A node of a release without GetDiagnostics. */
+  private static final class OlderNode extends AdminGrpc.AdminImplBase {
+    private final String name;
+
+    OlderNode(String name) {
+      this.name = name;
+    }
+
+    @Override
+    public void identify(IdentifyRequest request, StreamObserver<Identity> to) {
+      to.onNext(Identity.newBuilder().setNodeId(name).setName(name).build());
+      to.onCompleted();
+    }
+
+    @Override
+    public void status(StatusRequest request, StreamObserver<ClusterStatus> to) {
+      ClusterStatus.Builder status = ClusterStatus.newBuilder();
+      for (int i = 0; i < NAMES.size(); i++) {
+        status.addNodes(
+            NodeStatus.newBuilder()
+                .setName(NAMES.get(i))
+                .setAdmin(new HostPort("node", i + 1).toEndpoint()));
+      }
+      to.onNext(status.build());
+      to.onCompleted();
+    }
+
+    @Override
+    public void getConfig(GetConfigRequest request, StreamObserver<GetConfigResponse> to) {
+      to.onNext(
+          GetConfigResponse.newBuilder()
+              .addSettings(Setting.newBuilder().setName("requirepass").setValue("hunter2"))
+              .addSettings(Setting.newBuilder().setName("admin.token-file").setValue("/etc/token"))
+              .build());
+      to.onCompleted();
+    }
+  }
+
+  private void start(int port) throws IOException {
+    servers.add(
+        InProcessServerBuilder.forName(network + port)
+            .addService(new OlderNode(NAMES.get(port - 1)))
+            .build()
+            .start());
+  }
+
+  @AfterEach
+  void stop() {
+    servers.forEach(Server::shutdownNow);
+  }
+
+  private int execute(String... args) {
+    CliContext context =
+        new CliContext(
+            new PrintWriter(output),
+            new PrintWriter(output),
+            Map.of("FLOTILLA_ENDPOINTS", "alias:1"),
+            directory,
+            Terminal.PLAIN,
+            endpoint -> InProcessChannelBuilder.forName(network + endpoint.port()).build());
+    return Flotilla.commandLine(context).execute(args);
+  }
+
+  @Test
+  void olderAndUnreachableNodesAreListed() throws IOException {
+    start(1);
+    start(2);
+
+    assertThat(execute("debug-bundle", "d.zip")).as("%s", output).isZero();
+    assertThat(output.toString())
+        .contains("of 2 nodes")
+        .contains("n1: No metrics, threads and log: the node runs an older version.")
+        .contains("n3: Cannot connect to node:3");
+    try (FileSystem zip = FileSystems.newFileSystem(directory.resolve("d.zip"))) {
+      assertThat(Files.readString(zip.getPath("flotilla-debug/nodes/___n2/settings.json")))
+          .contains("/etc/token", "requirepass")
+          .doesNotContain("hunter2");
+      assertThat(Files.readString(zip.getPath("flotilla-debug/summary.json")))
+          .contains("older version", "\"responded\" : false");
+    }
+  }
+
+  @Test
+  void noFileIsLeftIfNoNodeResponds() {
+    assertThat(execute("debug-bundle", "d.zip")).isEqualTo(ExitCode.UNREACHABLE.number());
+    assertThat(directory).isEmptyDirectory();
+  }
+
+  @Test
+  void existingFileIsReplacedOnlyOnRequest() throws IOException {
+    start(1);
+    Path file = Files.writeString(directory.resolve("d.zip"), "precious");
+
+    assertThat(execute("debug-bundle", "d.zip")).isEqualTo(ExitCode.USAGE.number());
+    assertThat(file).hasContent("precious");
+    assertThat(execute("debug-bundle", "d.zip", "--overwrite")).isZero();
+    assertThat(Files.readAllBytes(file)).startsWith('P', 'K');
+  }
+}
