@@ -81,6 +81,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} has less than 20% free space."
+      - alert: FlotillaDiskLow
+        expr: flotilla_disk_low == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} avoids leading because its disk is nearly full, and exits when it is full. Free some space."
+      - alert: FlotillaDiskWritesRefused
+        expr: flotilla_disk_writes_refused == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is rejecting writes because the replicas lack disk space. Run flotilla status."
       - alert: FlotillaDiskSlow
         expr: histogram_quantile(0.99, rate(flotilla_stage_duration_seconds_bucket{stage="fsync"}[5m])) > 0.25
         for: 10m

@@ -14,6 +14,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.admin.UnreachablePeer;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
@@ -113,19 +114,13 @@ final class ClusterStatuses {
       if (!node.getReachable() && !localOnly) {
         degraded.add("node " + node.getName() + " is unreachable");
       }
-      if (node.getShortOfCount() > 0) {
-        degraded.add(
-            "node "
-                + node.getName()
-                + " rejects writes: it is low on "
-                + String.join(" and ", node.getShortOfList()));
-      }
     }
+    degraded.addAll(NodeProblems.availability(nodes, metadata));
+    degraded.addAll(NodeProblems.disk(nodes));
+    List<String> memoryProblems = NodeProblems.memory(nodes);
+    degraded.addAll(memoryProblems);
     for (ShardStatus shard : shards) {
-      long missing =
-          shard.getGroup().getReplicasList().stream()
-              .filter(r -> !r.getReachable() || !r.getVoter())
-              .count();
+      long missing = missingReplicas(shard.getGroup());
       if (missing > 0 && !localOnly && hasLeader(shard.getGroup())) {
         degraded.add(
             "shard "
@@ -164,6 +159,7 @@ final class ClusterStatuses {
         .addAllShards(shards)
         .setMetadataVersion(state.getVersion())
         .setAnsweredBy(responderId)
+        .addAllMemoryProblems(memoryProblems)
         .build();
   }
 
@@ -190,7 +186,7 @@ final class ClusterStatuses {
                 + entry
                 + " is skipped by some replicas but not by "
                 + String.join(", ", others)
-                + ": set the same raft.skip-entries on all nodes, then run \"flotilla verify\"");
+                + ": set the same raft.skip-entries (raft.pass-entries on older versions) on all nodes, then run \"flotilla verify\"");
       }
     }
     return problems;
@@ -244,9 +240,7 @@ final class ClusterStatuses {
 
   private ShardStatus shard(Shard shard) {
     GroupStatus group = group(ClusterViewBuilder.group(shard), replicas(shard));
-    boolean fullyReplicated =
-        localOnly
-            || group.getReplicasList().stream().allMatch(r -> r.getReachable() && r.getVoter());
+    boolean fullyReplicated = localOnly || missingReplicas(group) == 0;
     ShardStatus.Builder b =
         ShardStatus.newBuilder()
             .setShardId(shard.getId())
@@ -268,6 +262,24 @@ final class ClusterStatuses {
       }
     }
     return b.setSlotCount(slots.size()).build();
+  }
+
+  /** Counts the replicas that could not be part of the leader's quorum, or take over. */
+  private long missingReplicas(GroupStatus group) {
+    LocalStatusResponse leader = responses.get(group.getLeaderId());
+    List<String> unreachable =
+        leader == null
+            ? List.of()
+            : leader.getNode().getUnreachablePeersList().stream()
+                .map(UnreachablePeer::getNodeId)
+                .toList();
+    return group.getReplicasList().stream()
+        .filter(r ->
+            !r.getReachable()
+                || !r.getVoter()
+                || !r.getProblem().isEmpty()
+                || unreachable.contains(r.getNodeId()))
+        .count();
   }
 
   /** During a replica move, the leader knows the new replica set before the metadata does. */

@@ -27,6 +27,7 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.HandOverRequest;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
@@ -75,7 +76,11 @@ final class LeaderTransfer {
     } else if (!preferred.isEmpty() && !preferred.equals(from)) {
       to = preferred;
     } else {
-      to = voters.stream().filter(v -> !v.equals(from)).findFirst().orElse("");
+      to =
+          voters.stream()
+              .filter(v -> !v.equals(from))
+              .min(Comparator.comparing(v -> DisplayNames.node(state, v).getDraining()))
+              .orElse("");
     }
     if (!voters.contains(to)) {
       throw new AdminException(
@@ -91,16 +96,7 @@ final class LeaderTransfer {
     boolean preferenceChanged = moved != null && prefer(cluster, moved.getId(), to);
     if (!to.equals(from)) {
       try {
-        remote(
-            DisplayNames.nodeName(state, from),
-            () ->
-                nodeClient
-                    .node(admin(DisplayNames.node(state, from)), timeout)
-                    .handOver(
-                        HandOverRequest.newBuilder()
-                            .setGroupId(group.toString())
-                            .setToNodeId(to)
-                            .build()));
+        request(nodeClient, DisplayNames.node(state, from), group, to, timeout);
       } catch (AdminException e) {
         throw preferenceChanged ? afterPreference(e, DisplayNames.nodeName(state, to)) : e;
       }
@@ -116,9 +112,17 @@ final class LeaderTransfer {
         .build();
   }
 
+  /** Asks the group's leader to transfer leadership. The leader checks the target. */
+  static void request(
+      GrpcNodeClient nodeClient, Node leader, GroupId group, String to, Duration timeout) {
+    HandOverRequest request =
+        HandOverRequest.newBuilder().setGroupId(group.toString()).setToNodeId(to).build();
+    remote(leader.getName(), () -> nodeClient.node(admin(leader), timeout).handOver(request));
+  }
+
   /**
-   * A drained node would transfer the leadership away again immediately. The metadata learns of a
-   * drain a second late, so this queries the node.
+   * A drained node must not become the preferred leader. The metadata learns of a drain a second
+   * late, so this queries the node.
    */
   private void rejectIfDrained(Node to) throws InterruptedException {
     Identity identity = nodeRpc.identities(List.of(to)).get(to.getId());

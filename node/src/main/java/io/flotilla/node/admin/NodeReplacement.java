@@ -28,7 +28,6 @@ import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
-import io.flotilla.proto.nodes.HandOverRequest;
 import io.flotilla.proto.nodes.LocalStatusRequest;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.proto.nodes.OpenReplicaRequest;
@@ -590,27 +589,25 @@ final class NodeReplacement {
     if (!leaderView.leader().getId().equals(oldId)) {
       return leaderView;
     }
-    String to =
-        leaderView.voters().stream()
-            .filter(v -> !v.equals(oldId))
-            .filter(v -> maybeStatus(DisplayNames.node(state.get(), v)) != null)
-            .findFirst()
-            .orElseThrow(() ->
-                new AdminException(
-                    Kind.UNAVAILABLE,
-                    "no-successor",
-                    "the node being replaced leads the group, and no other voter is reachable to take over"));
-    NodeRpcClient.remote(
-        leaderView.leader().getName(),
-        () ->
-            nodeClient
-                .node(NodeRpcClient.admin(leaderView.leader()), CALL_TIMEOUT)
-                .handOver(
-                    HandOverRequest.newBuilder()
-                        .setGroupId(group.toString())
-                        .setToNodeId(to)
-                        .build()));
-    return leaderView(group);
+    AdminException failure =
+        new AdminException(
+            Kind.UNAVAILABLE,
+            "no-successor",
+            "the node being replaced leads the group, and no other voter is reachable to take over");
+    for (String to : leaderView.voters()) {
+      if (!to.equals(oldId) && maybeStatus(DisplayNames.node(state.get(), to)) != null) {
+        try {
+          LeaderTransfer.request(nodeClient, leaderView.leader(), group, to, CALL_TIMEOUT);
+          return leaderView(group);
+        } catch (AdminException e) {
+          if (e.kind() != Kind.FAILED_PRECONDITION) {
+            throw e;
+          }
+          failure = e; // The leader rejected this target, but may accept the next.
+        }
+      }
+    }
+    throw failure;
   }
 
   private void changeMembers(

@@ -361,7 +361,8 @@ final class ClusterCommands {
         view.nodes().keySet().stream()
             .filter(node -> nodeInfo.health(node) != NodeInfo.Health.FAIL)
             .count();
-    return 2 * reachable > view.nodes().size()
+    // After an unsafe recovery, most nodes are lost although every shard has its quorum.
+    return (2 * reachable > view.nodes().size() || nodeInfo.isInQuorumOfAllShards())
         && (servedSlots == ClusterView.SLOTS || !nodeInfo.isLoading());
   }
 

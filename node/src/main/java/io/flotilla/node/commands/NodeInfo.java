@@ -29,6 +29,9 @@ public interface NodeInfo {
   /** Whether any local replica is still replaying its log or loading a snapshot. */
   boolean isLoading();
 
+  /** Whether this node has a replica of every shard, each with a leader and links to a quorum. */
+  boolean isInQuorumOfAllShards();
+
   /**
    * Returns a node's health as seen from this node. A node is loading until all of its replicas
    * have caught up.

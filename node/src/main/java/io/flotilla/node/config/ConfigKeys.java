@@ -503,7 +503,7 @@ public final class ConfigKeys {
               90,
               1,
               100,
-              "Usage of the data directory's disk at which writes are rejected with -MISCONF.",
+              "Usage of the data directory's disk at which the node transfers its leaderships to replicas with more space. If none can take over, writes are rejected with -MISCONF.",
               "The process exits if it cannot write its log. The margin leaves space for"
                   + " snapshots and time for operators to react."));
 
@@ -514,8 +514,8 @@ public final class ConfigKeys {
               95,
               1,
               100,
-              "Disk usage at which the node transfers its leaderships to other replicas.",
-              "Another replica may have more free space. Must not be below"
+              "Disk usage at which the node also transfers its leaderships to replicas that are between the two thresholds. Writes are rejected if a shard has no quorum below it.",
+              "Reads and deletes should continue on the replicas that will last longest. Must not be below"
                   + " `disk.refuse-writes-percent`."));
 
   public static final ConfigKey<Integer> MEMORY_REFUSE_WRITES_PERCENT =

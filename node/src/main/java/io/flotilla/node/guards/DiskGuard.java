@@ -4,12 +4,13 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Monitors the usage of the data directory's disk (docs/architecture.md#resource-limits). Above the
- * first threshold writes are rejected; above the second, leaderships are transferred.
+ * Monitors the usage of the data directory's disk (docs/architecture.md#resource-limits). {@link
+ * DiskAdmission} decides whether writes are rejected because of it.
  *
  * <p>Usage must fall a few percent below a threshold to clear it, which prevents flapping. One
  * thread polls; any thread may read the state.
@@ -21,58 +22,65 @@ public final class DiskGuard {
   private static final int HYSTERESIS_PERCENT = 2;
 
   private final Path directory;
-  private final int rejectPercent;
+  private final int lowPercent;
   private final int criticalPercent;
-  private volatile boolean full;
+  private @Nullable FileStore store;
+  private volatile boolean low;
   private volatile boolean critical;
   private volatile long totalBytes;
   private volatile long freeBytes;
+  private volatile double usedPercent;
 
-  public DiskGuard(Path directory, int rejectPercent, int criticalPercent) {
+  public DiskGuard(Path directory, int lowPercent, int criticalPercent) {
     this.directory = directory;
-    this.rejectPercent = rejectPercent;
+    this.lowPercent = lowPercent;
     this.criticalPercent = criticalPercent;
   }
 
   /** Measures the current disk usage. */
   public void poll() throws IOException {
-    FileStore store = Files.getFileStore(directory);
-    update(store.getTotalSpace(), store.getUsableSpace());
+    if (store == null) {
+      store = Files.getFileStore(directory); // reads the mount table, so it is done once
+    }
+    long total = store.getTotalSpace();
+    update(total, total - store.getUnallocatedSpace(), store.getUsableSpace());
   }
 
-  void update(long total, long free) {
+  /** As in df, blocks that the file system reserves count as neither used nor free. */
+  void update(long total, long used, long free) {
     totalBytes = total;
     freeBytes = free;
-    if (total <= 0) {
+    if (used + free <= 0) {
       return;
     }
-    double used = 100.0 * (total - free) / total;
-    boolean nowFull = used >= rejectPercent || (full && used >= rejectPercent - HYSTERESIS_PERCENT);
-    boolean nowCritical =
-        used >= criticalPercent || (critical && used >= criticalPercent - HYSTERESIS_PERCENT);
-    if (nowFull != full || nowCritical != critical) {
+    double percent = 100.0 * used / (used + free);
+    usedPercent = percent;
+    boolean nowLow = percent >= lowPercent - (low ? HYSTERESIS_PERCENT : 0);
+    boolean nowCritical = percent >= criticalPercent - (critical ? HYSTERESIS_PERCENT : 0);
+    if ((nowLow && !low) || (nowCritical && !critical)) {
       log.warn(
-          "disk usage crossed a threshold: directory={} used={}% writes={} leaderships={}{}",
-          directory,
-          Math.round(used),
-          nowFull ? "rejected" : "accepted",
-          nowCritical ? "transferred" : "kept",
-          nowFull || nowCritical
-              ? ". Free disk space or enlarge the volume; never delete files from the data directory"
-              : "");
+          "the disk is nearly full, so replicas with more space become the leaders: directory={}"
+              + " used={}%. Free disk space or enlarge the volume; never delete files from the data directory",
+          directory, usedPercent());
+    } else if (low && !nowLow) {
+      log.info("disk space is available again: directory={} used={}%", directory, usedPercent());
     }
-    full = nowFull;
+    low = nowLow;
     critical = nowCritical;
   }
 
-  /** Whether writes must be rejected. */
-  public boolean isFull() {
-    return full;
+  /** Whether the first threshold has been reached. */
+  public boolean isLow() {
+    return low;
   }
 
-  /** Whether leaderships must be transferred away. */
+  /** Whether the second threshold has been reached. */
   public boolean isCritical() {
     return critical;
+  }
+
+  public long usedPercent() {
+    return Math.round(usedPercent);
   }
 
   public long totalBytes() {

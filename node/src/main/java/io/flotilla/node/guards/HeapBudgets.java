@@ -7,8 +7,11 @@ import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryBudget;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +46,9 @@ final class HeapBudgets implements EntryBudgets {
 
   /** The shards of a full node still have this fraction of the heap for replies. */
   private static final int MIN_REPLY_FRACTION = 32;
+
+  /** A node that can still accept this fraction of its heap is not about to fill up too. */
+  private static final int AMPLE_FRACTION = 10;
 
   /**
    * The remaining capacity of one node.
@@ -118,6 +124,28 @@ final class HeapBudgets implements EntryBudgets {
       }
     }
     return tightest.admissionBytes();
+  }
+
+  /** Returns this node and the replicas of the shards that it leads, if their heap is full. */
+  Set<NodeId> fullNodes() {
+    return limit.shardsOn(self).stream()
+        .flatMap(shard -> leads.test(shard) ? limit.replicasOf(shard).stream() : Stream.of(self))
+        .distinct()
+        .filter(node -> headroomOf(node, 0).admissionBytes() < 0)
+        .collect(Collectors.toSet());
+  }
+
+  /** Whether this node's heap is full while a node that shares a shard with it has ample space. */
+  boolean isFullerThanPeers() {
+    return wasFull
+        && headroomOf(self, 0).admissionBytes() < 0
+        && limit.shardsOn(self).stream()
+            .flatMap(shard -> limit.replicasOf(shard).stream())
+            .anyMatch(node -> {
+              Headroom other = headroomOf(node, 0);
+              long ample = reports.of(node).heapBytes() / AMPLE_FRACTION;
+              return other.admissionBytes() > ample && other.freeBytes() > 2 * ample;
+            });
   }
 
   /** Recomputes the values that are cached for reads and writes. */

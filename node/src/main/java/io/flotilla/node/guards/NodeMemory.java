@@ -9,6 +9,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -35,6 +36,9 @@ public final class NodeMemory {
 
   /** Minimum interval between log lines from a node that hovers around its threshold. */
   private static final Duration LOG_EVERY = Duration.ofSeconds(10);
+
+  /** Longer than a burst of requests keeps a heap full. */
+  static final Duration GIVE_UP_LEADERSHIP_AFTER = Duration.ofSeconds(15);
 
   /**
    * The guarded heap.
@@ -81,7 +85,10 @@ public final class NodeMemory {
   private long overheadBytes;
   private long minCountedBytes;
 
+  private volatile boolean givesUpLeadership;
+
   // Accessed only by tick.
+  private long notFullerNanos;
   private MemoryReport sent;
   private long sentNanos;
   private boolean loggedFull;
@@ -112,6 +119,7 @@ public final class NodeMemory {
         new MemoryReport(
             heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, false, Map.of());
     sentNanos = nanoTime.getAsLong() - REPORT_EVERY.toNanos();
+    notFullerNanos = nanoTime.getAsLong();
     loggedNanos = nanoTime.getAsLong() - LOG_EVERY.toNanos();
     MemoryReports known = new MemoryReports(self, sent);
     reports = known;
@@ -164,6 +172,10 @@ public final class NodeMemory {
     guard.evaluate();
     gcSchedule.tick(reports.claimants(), now);
     MemoryReport report = updateOwnReport();
+    if (!budgets.isFullerThanPeers()) {
+      notFullerNanos = now;
+    }
+    givesUpLeadership = now - notFullerNanos >= GIVE_UP_LEADERSHIP_AFTER.toNanos();
     if (now - sentNanos >= REPORT_EVERY.toNanos() || differsNotably(report)) {
       sent = report;
       sentNanos = now;
@@ -238,6 +250,19 @@ public final class NodeMemory {
   /** Whether commands that may add data are rejected. */
   public boolean isFull() {
     return budgets.isFull() || limit.isFull();
+  }
+
+  /** Returns the nodes whose full heap makes this node reject writes; may include this node. */
+  public Set<NodeId> fullHeaps() {
+    return budgets.fullNodes();
+  }
+
+  /**
+   * Whether another node should lead, because this heap is full and the other is not. A burst of
+   * large requests does not count, nor does data that fills all replicas alike.
+   */
+  public boolean shouldGiveUpLeadership() {
+    return givesUpLeadership;
   }
 
   /** Returns how much more data fits in the heaps of this node and its followers. */

@@ -3,6 +3,8 @@ package io.flotilla.node.peer;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.GroupTerm;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.guards.HealthReport;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.readindex.ProgressReport;
 import io.flotilla.node.shard.readindex.ProgressReport.Progress;
@@ -15,9 +17,11 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 
 /**
@@ -223,6 +227,31 @@ final class FrameCodec {
       return new MemoryReport(heap, threshold, ceiling, uncounted, rejects, claims, shardBytes);
     } catch (BufferUnderflowException e) {
       throw truncated(FrameKind.MEMORY);
+    }
+  }
+
+  static byte[] health(HealthReport report) {
+    int count = report.unhealthy().size();
+    ByteBuffer out = ByteBuffer.allocate(2 + Short.BYTES + count * 2 * Long.BYTES);
+    out.put((byte) report.fitness().number())
+        .put((byte) (report.outOfDisk() ? 1 : 0))
+        .putShort((short) count);
+    report.unhealthy().forEach(group -> put(out, group));
+    return out.array();
+  }
+
+  static HealthReport health(ByteBuffer in) {
+    try {
+      LeaderFitness fitness = LeaderFitness.ofNumber(in.get());
+      boolean outOfDisk = in.get() != 0;
+      Set<GroupId> unhealthy = new HashSet<>();
+      for (int left = Short.toUnsignedInt(in.getShort()); left > 0; left--) {
+        unhealthy.add(group(in));
+      }
+      requireEnd(in);
+      return new HealthReport(fitness, outOfDisk, unhealthy);
+    } catch (BufferUnderflowException e) {
+      throw truncated(FrameKind.HEALTH);
     }
   }
 

@@ -40,6 +40,9 @@ public record FrameKind(int number, String name) {
   /** A node's heap usage. */
   public static final FrameKind MEMORY = new FrameKind(23, "MEMORY");
 
+  /** A node's fitness to lead and its unhealthy replicas. */
+  public static final FrameKind HEALTH = new FrameKind(28, "HEALTH");
+
   /** A {@link PeerCalls} request. */
   public static final FrameKind REQUEST = new FrameKind(32, "REQUEST");
 

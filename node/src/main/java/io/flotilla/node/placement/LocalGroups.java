@@ -21,6 +21,9 @@ public interface LocalGroups {
   /** Whether the link to that node is up. */
   boolean isAlive(String node);
 
+  /** Whether the node is connected and, if it is a voter, has a healthy replica of the group. */
+  boolean isHealthy(LeaderView group, String node);
+
   GroupId metadataGroup();
 
   /** Returns the leader's view of the group, or null unless this node leads it. */
@@ -35,7 +38,8 @@ public interface LocalGroups {
    */
   LogPosition confirm(LeaderView expected);
 
-  void transferLeadership(GroupId group, String to);
+  /** Transfers leadership to the first of the candidates that can take over. */
+  void transferLeadership(GroupId group, List<String> candidates);
 
   /** Returns the memory used by the replica's keys. */
   long bytes(GroupId group);

@@ -127,7 +127,7 @@ public final class PlanExecutor {
           || !leaderView.has(to)
           || swapVoter(leaderView, to, "");
     }
-    if (stopping && !hasLiveQuorum(without(leaderView.voters(), move.getFrom()))) {
+    if (stopping && !hasHealthyQuorum(leaderView, without(leaderView.voters(), move.getFrom()))) {
       return true;
     }
     long settledIndex = SlotOperations.shard(metadata.known(), move.getShard()).getSettledIndex();
@@ -148,31 +148,32 @@ public final class PlanExecutor {
     List<String> wanted = without(enlarged, from);
     if (adding && (groups.isAlive(from) || leaderView.voters().size() < MIN_VOTERS_FOR_SWAP)) {
       groups.change(leaderView, enlarged, without(leaderView.listeners(), to));
-    } else if (!hasLiveQuorum(wanted) || (!to.isEmpty() && !groups.isAlive(to))) {
-      throw new MoveException("no-majority", "too few of the remaining voters are reachable");
+    } else if (!hasHealthyQuorum(leaderView, wanted) || (!to.isEmpty() && !groups.isAlive(to))) {
+      throw new MoveException(
+          "no-majority", "too few of the remaining voters are reachable and caught up");
     } else if (from.equals(groups.self())) {
-      groups.transferLeadership(leaderView.group(), nextLeader(leaderView, wanted));
+      groups.transferLeadership(leaderView.group(), successors(leaderView, wanted));
     } else {
       groups.change(leaderView, wanted, without(without(leaderView.listeners(), from), to));
     }
     return false;
   }
 
-  private boolean hasLiveQuorum(List<String> voters) {
-    return 2 * voters.stream().filter(groups::isAlive).count() > voters.size();
+  private boolean hasHealthyQuorum(LeaderView leaderView, List<String> voters) {
+    return 2 * voters.stream().filter(node -> groups.isHealthy(leaderView, node)).count()
+        > voters.size();
   }
 
-  /** Returns the live voter that leads the fewest shards. */
-  private String nextLeader(LeaderView leaderView, List<String> voters) {
+  /** Orders the voters by the number of shards that they lead. */
+  private List<String> successors(LeaderView leaderView, List<String> voters) {
     List<String> leaders =
         metadata.known().getShardsList().stream()
             .filter(shard -> !ClusterViewBuilder.group(shard).equals(leaderView.group()))
             .map(Shard::getPreferredLeader)
             .toList();
     return voters.stream()
-        .filter(groups::isAlive)
-        .min(Comparator.comparingInt(node -> Collections.frequency(leaders, node)))
-        .orElse(voters.getFirst());
+        .sorted(Comparator.comparingInt(node -> Collections.frequency(leaders, node)))
+        .toList();
   }
 
   private static List<String> with(List<String> nodes, String one) {

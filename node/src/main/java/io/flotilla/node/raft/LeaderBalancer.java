@@ -21,11 +21,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The metadata group chooses the preferred leaders: it spreads the shards evenly over the live
  * nodes with as few changes as possible. Each node handles only the groups that it leads, so no two
- * nodes move the same group. It transfers leadership only if the preferred node is a responsive
- * follower with nearly all of the log, and only after leading for a while, so that an election
- * settles first. It moves one group at a time with a pause in between, and backs off for longer
- * after a failure. A transfer rejects writes for a fraction of a second, so few transfers matter
- * more than immediate balance.
+ * nodes move the same group. It transfers leadership only if the preferred node passes {@link
+ * TransferTargets}, and only after leading for a while, so that an election settles first. It moves
+ * one group at a time with a pause in between, and backs off for longer after a failure. A transfer
+ * rejects writes for a fraction of a second, so few transfers matter more than immediate balance.
  *
  * <p>Ratis's priorities are not used: if a peer with higher priority is unreachable, every
  * candidate waits a full timeout (docs/internals/ratis.md).
@@ -57,9 +56,6 @@ public final class LeaderBalancer implements AutoCloseable {
   /** Backoff for a group after a failed transfer. */
   static final Duration FAILURE_BACKOFF = Duration.ofSeconds(30);
 
-  /** How far the preferred node may lag and still catch up within a transfer. */
-  static final long LAG_ENTRIES_MAX = 100;
-
   private final RaftHost host;
   private final Supplier<Map<GroupId, NodeId>> preferred;
   private final Plan plan;
@@ -67,9 +63,8 @@ public final class LeaderBalancer implements AutoCloseable {
   private final long startupEndMillis;
   private long lastCheckMillis;
 
-  /** This node's view of a group that it leads. */
-  record LedGroup(
-      GroupId group, List<GroupStatus.Follower> followers, long committed, long ledMillis) {}
+  /** A group that this node leads, and the voters that could take over. */
+  record LedGroup(GroupId group, List<NodeId> eligible, long ledMillis) {}
 
   /** A transfer to start. */
   record Transfer(GroupId group, NodeId to) {}
@@ -80,12 +75,11 @@ public final class LeaderBalancer implements AutoCloseable {
    * @param preferred the current preferred leader of each group; queried on every check, may be
    *     empty, and may include groups that this node does not lead
    */
-  public LeaderBalancer(
-      RaftHost host, RaftSettings settings, Supplier<Map<GroupId, NodeId>> preferred) {
+  public LeaderBalancer(RaftHost host, Supplier<Map<GroupId, NodeId>> preferred) {
     this.host = host;
     this.preferred = preferred;
     this.startupEndMillis = nowMillis() + START.toMillis();
-    this.plan = new Plan(host.self(), settings.electionTimeoutMax().toMillis(), startupEndMillis);
+    this.plan = new Plan(host.self(), startupEndMillis);
     this.thread =
         Executors.newSingleThreadScheduledExecutor(task -> {
           Thread t = new Thread(task, "flotilla-leader-balancer-" + host.self().brief());
@@ -113,9 +107,11 @@ public final class LeaderBalancer implements AutoCloseable {
       Map<GroupId, NodeId> wanted = preferred.get();
       List<LedGroup> led = new ArrayList<>();
       for (GroupId group : host.groups()) {
-        GroupStatus status = wanted.containsKey(group) ? host.status(group) : null;
+        boolean misplaced = !wanted.getOrDefault(group, host.self()).equals(host.self());
+        GroupStatus status = misplaced ? host.status(group) : null;
         if (status != null && status.role() == GroupStatus.Role.LEADER) {
-          led.add(new LedGroup(group, status.followers(), status.committed(), status.roleMillis()));
+          led.add(
+              new LedGroup(group, host.transferTargets().eligible(status), status.roleMillis()));
         }
       }
       plan.next(wanted, led, nowMillis()).ifPresent(this::startTransfer);
@@ -158,14 +154,12 @@ public final class LeaderBalancer implements AutoCloseable {
    */
   static final class Plan {
     private final NodeId self;
-    private final long silenceMillisMax;
     private final long startupEndMillis;
     private final Map<GroupId, Long> backoffUntil = new HashMap<>();
     private long pauseUntil = Long.MIN_VALUE;
 
-    Plan(NodeId self, long silenceMillisMax, long startupEndMillis) {
+    Plan(NodeId self, long startupEndMillis) {
       this.self = self;
-      this.silenceMillisMax = silenceMillisMax;
       this.startupEndMillis = startupEndMillis;
     }
 
@@ -183,21 +177,12 @@ public final class LeaderBalancer implements AutoCloseable {
             && !to.equals(self)
             && ledGroup.ledMillis >= settled.toMillis()
             && nowMillis >= backoffUntil.getOrDefault(ledGroup.group, Long.MIN_VALUE)
-            && isReady(ledGroup, to)) {
+            && ledGroup.eligible.contains(to)) {
           pauseUntil = nowMillis + (starting ? START_PAUSE : PAUSE).toMillis();
           return Optional.of(new Transfer(ledGroup.group, to));
         }
       }
       return Optional.empty();
-    }
-
-    private boolean isReady(LedGroup ledGroup, NodeId to) {
-      return ledGroup.followers.stream()
-          .anyMatch(f ->
-              f.node().equals(to)
-                  && !f.failing()
-                  && f.silentMillis() <= silenceMillisMax
-                  && f.matched() >= ledGroup.committed - LAG_ENTRIES_MAX);
     }
 
     /** Records a failed transfer. */

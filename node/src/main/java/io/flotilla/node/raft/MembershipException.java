@@ -23,6 +23,9 @@ public final class MembershipException extends RuntimeException {
     DIFFERENT_MEMBERS,
     /** A new member made no progress in time; nothing was changed. */
     NEW_MEMBER_TOO_SLOW,
+    /** The target of a leadership transfer cannot take over now; nothing was changed. */
+    TARGET_NOT_READY,
+
     /** The operation is never allowed; nothing was changed. */
     NOT_ALLOWED,
     /** The operation timed out; check the state before retrying. */

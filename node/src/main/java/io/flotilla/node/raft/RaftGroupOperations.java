@@ -14,14 +14,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -47,6 +45,11 @@ final class RaftGroupOperations {
   /** Timeout of a leadership transfer; short, because the leader rejects writes meanwhile. */
   static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
+  /** How long a transfer waits for its target to become eligible. Writes continue meanwhile. */
+  private static final Duration TARGET_TIMEOUT = Duration.ofSeconds(1);
+
+  private static final Duration TARGET_POLL = Duration.ofMillis(10);
+
   /** Timeout of a step-down, which does not depend on other nodes. */
   private static final Duration STEP_DOWN_TIMEOUT = Duration.ofSeconds(3);
 
@@ -58,6 +61,7 @@ final class RaftGroupOperations {
   private final RatisRequests requests;
   private final GroupDirectories directories;
   private final RaftSettings settings;
+  private final TransferTargets targets;
 
   RaftGroupOperations(
       RaftHost host,
@@ -70,6 +74,7 @@ final class RaftGroupOperations {
     this.requests = requests;
     this.directories = directories;
     this.settings = settings;
+    this.targets = new TransferTargets(settings.electionTimeoutMax());
   }
 
   // ------------------------------------------------------------ creation and removal
@@ -248,7 +253,7 @@ final class RaftGroupOperations {
             () -> {
               change.check(d);
               if (change.addsNewMembers() && replica.newMembers().needFreshLeader(d)) {
-                renewLeader(replica, d);
+                renewLeader(replica);
               }
               change.awaitPromoted(d);
               return server.setConfigurationAsync(
@@ -280,18 +285,12 @@ final class RaftGroupOperations {
    *
    * @throws MembershipException always: the caller must retry on the next leader
    */
-  private void renewLeader(Replica replica, RaftServer.Division d) {
-    Set<NodeId> voters = replica.voters().current();
-    Optional<NodeId> next =
-        Replica.followers(d, d.getInfo().getRoleInfoProto()).stream()
-            .filter(f ->
-                voters.contains(f.node())
-                    && f.silentMillis() <= settings.electionTimeoutMax().toMillis())
-            .max(Comparator.comparingLong(GroupStatus.Follower::matched))
-            .map(GroupStatus.Follower::node);
+  private void renewLeader(Replica replica) {
+    GroupStatus status = host.status(replica.group());
+    List<NodeId> next = status == null ? List.of() : targets.eligible(status);
     log.info("changing the leader before adding members: group={}", replica.group());
-    if (next.isPresent()) {
-      transferLeadership(replica.group(), next.get()).join();
+    if (!next.isEmpty()) {
+      transferLeadership(replica.group(), next.getFirst()).join();
     } else {
       stepDown(replica.group()).join();
     }
@@ -316,6 +315,10 @@ final class RaftGroupOperations {
 
   // ------------------------------------------------------------ leadership
 
+  TransferTargets transferTargets() {
+    return targets;
+  }
+
   CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
     Replica replica = host.replica(group);
     RaftServer.Division d = replica == null ? null : replica.division();
@@ -328,6 +331,8 @@ final class RaftGroupOperations {
         () -> {
           if (replica.isLeader() && !target.equals(host.self())) {
             checkTransfer(replica, d, to);
+            awaitEligible(group, target);
+            checkTransfer(replica, d, to); // the group may have changed meanwhile
             replica.deferredFollowers().needAll(TRANSFER_TIMEOUT);
           }
           return transfer(group, to, TRANSFER_TIMEOUT);
@@ -353,6 +358,30 @@ final class RaftGroupOperations {
           Reason.CHANGE_UNDER_WAY,
           "the group is about to elect another leader",
           null);
+    }
+  }
+
+  private void awaitEligible(GroupId group, NodeId target) {
+    long startNanos = System.nanoTime();
+    while (true) {
+      GroupStatus status = host.status(group);
+      if (status == null || status.role() != GroupStatus.Role.LEADER) {
+        throw new MembershipException(
+            group, Reason.NOT_LEADER, "this node is no longer the leader", null);
+      }
+      String obstacle = targets.obstacle(status, target);
+      if (obstacle == null) {
+        return;
+      }
+      if (System.nanoTime() - startNanos >= TARGET_TIMEOUT.toNanos()
+          || Thread.currentThread().isInterrupted()) {
+        throw new MembershipException(
+            group,
+            Reason.TARGET_NOT_READY,
+            "the target cannot take over because it " + obstacle,
+            null);
+      }
+      LockSupport.parkNanos(TARGET_POLL.toNanos());
     }
   }
 

@@ -457,6 +457,11 @@ public final class RaftHost implements AutoCloseable {
     return changes.changeMembers(group, expected, wanted);
   }
 
+  /** The check that the target of every leadership transfer must pass. */
+  public TransferTargets transferTargets() {
+    return changes.transferTargets();
+  }
+
   /** Transfers leadership to a voter; leader only. Completes when the target is the leader. */
   public CompletableFuture<Void> transferLeadership(GroupId group, NodeId target) {
     return changes.transferLeadership(group, target);

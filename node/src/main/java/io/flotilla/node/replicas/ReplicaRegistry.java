@@ -377,7 +377,8 @@ public final class ReplicaRegistry {
         Kind kind =
             switch (m.reason()) {
               case NO_SUCH_GROUP -> Kind.NOT_FOUND;
-              case GROUP_EXISTS, NOT_ALLOWED, NEW_MEMBER_TOO_SLOW -> Kind.FAILED_PRECONDITION;
+              case GROUP_EXISTS, NOT_ALLOWED, NEW_MEMBER_TOO_SLOW, TARGET_NOT_READY ->
+                  Kind.FAILED_PRECONDITION;
               case NOT_LEADER -> Kind.UNAVAILABLE;
               case CHANGE_UNDER_WAY, DIFFERENT_MEMBERS -> Kind.ABORTED;
               case TIMED_OUT, UNKNOWN -> Kind.UNKNOWN_OUTCOME;

@@ -16,7 +16,8 @@ import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
-import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
@@ -70,11 +71,6 @@ final class ClientServer {
   /** Redis's tcp-keepalive. */
   private static final int KEEP_ALIVE_SECONDS = 300;
 
-  private static final Reply.Error DISK_FULL =
-      new Reply.Error(
-          "MISCONF Writes are rejected because this node's disk is nearly full; free some"
-              + " space");
-
   private final ClusterUsers users;
   private final CommandTable table;
   private final ConfigParameters parameters;
@@ -96,7 +92,7 @@ final class ClientServer {
       NodeInfo nodeInfo,
       LocalAclUsers nodeUsers,
       NodeMemory memory,
-      DiskGuard disk,
+      DiskAdmission disk,
       ClusterViews views,
       LeaderHints hints,
       ClusterAccess clusterAccess,
@@ -242,16 +238,20 @@ final class ClientServer {
 
   /** Rejects commands that may grow the dataset while the heap or the disk is nearly full. */
   private record ResourceAdmission(
-      NodeMemory memory, DiskGuard disk, RequestMemoryLimit requestMemory)
+      NodeMemory memory, DiskAdmission disk, RequestMemoryLimit requestMemory)
       implements WriteAdmission {
     @Override
-    public @Nullable Reply rejection(Command command) {
+    public @Nullable Reply rejection(Command command, @Nullable GroupId shard) {
+      String diskFull = disk.rejection(shard);
       // A script that gets OOM here is still appended to the log, so the full disk takes precedence
       // for scripts.
-      if (memory.isFull() && !(command.runsScript() && disk.isFull())) {
+      if (memory.isFull() && !(command.runsScript() && diskFull != null)) {
         return Meter.OUT_OF_MEMORY;
       }
-      return disk.isFull() ? DISK_FULL : null;
+      return diskFull == null
+          ? null
+          : new Reply.Error(
+              "MISCONF Writes are rejected because " + diskFull + "; free some space");
     }
 
     /**

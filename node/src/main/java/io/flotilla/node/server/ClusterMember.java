@@ -16,13 +16,13 @@ import io.flotilla.proto.metadata.Step;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.metadata.TopologySteps;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Components that a node has once it belongs to a cluster. */
 record ClusterMember(
@@ -32,78 +32,53 @@ record ClusterMember(
     LocalShards shards,
     MetadataGroup metadata,
     MetadataClient client) {
-  private static final Logger log = LoggerFactory.getLogger(ClusterMember.class);
 
-  /** Timeout of one leadership transfer. */
-  static final Duration LEADERSHIP_TRANSFER_TIMEOUT = Duration.ofSeconds(3);
+  /** Timeout of one leadership transfer, including the wait for its target. */
+  static final Duration LEADERSHIP_TRANSFER_TIMEOUT = Duration.ofSeconds(4);
 
-  /** Transfers each leadership to another live voter and returns the number transferred. */
-  int transferLeaderships(Predicate<NodeId> isAlive) {
-    int transferred = 0;
+  /** Returns the state of the local replicas, except those that are being added or removed. */
+  List<ReplicaReadiness.Observation> observeReplicas(
+      ClusterView view, Predicate<NodeId> isConnected) {
+    List<ReplicaReadiness.Observation> observations = new ArrayList<>();
     for (GroupId group : raft.groups()) {
+      ClusterView.Shard shard = view.shard(group);
       ShardLog l = raft.log(group);
-      if (l == null || !l.isLeader()) {
+      if (l == null || isMovingToOrFromThisNode(shard)) {
         continue;
       }
-      for (NodeId other : shards.progress().caughtUpFirst(l.voters().current(), group)) {
-        if (!other.equals(raft.self()) && isAlive.test(other)) {
-          try {
-            ReplicaRegistry.awaitChange(
-                raft.transferLeadership(group, other), LEADERSHIP_TRANSFER_TIMEOUT);
-            transferred++;
-            break;
-          } catch (RuntimeException e) {
-            log.info(
-                "cannot transfer leadership, trying the next voter if there is one: group={}"
-                    + " target={} cause={}",
-                group,
-                other.brief(),
-                e.getMessage());
-          }
-        }
-      }
+      ShardLog.LeaderHint leader = l.leader();
+      ShardReplica replica = shards.shard(group);
+      observations.add(
+          new ReplicaReadiness.Observation(
+              group,
+              shard != null
+                  ? "shard " + shard.number()
+                  : group.equals(metadata.id()) ? "the metadata group" : "group " + group,
+              leader != null,
+              reachesQuorum(l, isConnected),
+              l.committedIndex() >= 0 && (replica == null || replica.hasCaughtUp()),
+              l.lastApplied().index(),
+              Math.max(
+                  l.committedIndex(),
+                  leader == null ? -1 : shards.progress().applied(leader.node(), group)),
+              raft.pendingMillis(group)));
     }
-    return transferred;
+    return observations;
   }
 
-  /**
-   * Returns the status of the replicas that determine this node's readiness. The metadata replica
-   * is excluded: shards serve and elect leaders without it, and a metadata group without a quorum
-   * would make all nodes unready at once. It is used only if the node has no other replica, to
-   * detect that the node is partitioned.
-   */
-  List<ReplicaReadiness.Observation> replicaStatuses(ClusterView view) {
-    GroupId metadataId = metadata.log().group();
-    Map<GroupId, String> names = new HashMap<>();
-    view.shards().forEach(s -> names.put(s.group(), "shard " + s.number()));
-    names.put(metadataId, "the metadata group");
-    List<ReplicaReadiness.Observation> replicaStatuses =
-        raft.groups().stream()
-            .filter(group -> !isMovingToOrFromThisNode(view.shard(group)))
-            .map(group -> {
-              ShardLog l = raft.log(group);
-              return new ReplicaReadiness.Observation(
-                  group,
-                  names.getOrDefault(group, "group " + group),
-                  l != null && l.leader() != null,
-                  hasCaughtUp(group),
-                  raft.pendingMillis(group));
-            })
-            .toList();
-    return replicaStatuses.size() == 1
-        ? replicaStatuses
-        : replicaStatuses.stream().filter(s -> !s.group().equals(metadataId)).toList();
+  /** Whether a majority of the group's voters is connected to this node, counting itself. */
+  static boolean reachesQuorum(ShardLog log, Predicate<NodeId> isConnected) {
+    Set<NodeId> voters = log.voters().current();
+    return 2 * voters.stream().filter(isConnected).count() > voters.size();
   }
 
-  /** Returns each shard's preferred leader in the latest view, if that replica has caught up. */
+  /** Returns each shard's preferred leader in the latest view, unless a replica is moving. */
   Map<GroupId, NodeId> preferredLeaders(ClusterViews views) {
     Map<GroupId, NodeId> preferred = new HashMap<>();
     String moving = step().getMoveReplica().getShard();
     for (ClusterView.Shard shard : views.get().shards()) {
       NodeId node = shard.preferredLeader();
-      if (node != null
-          && !shard.id().hex().equals(moving)
-          && shards.progress().hasCaughtUp(node, shard.group())) {
+      if (node != null && !shard.id().hex().equals(moving)) {
         preferred.put(shard.group(), node);
       }
     }

@@ -16,9 +16,9 @@ final class LinkMeters {
   static void register(NodeMetrics metrics, ClusterViews views, PeerLinks peers) {
     metrics.gauges(
         "flotilla_link_up",
-        "1 if the link to the peer is up.",
+        "1 if the links to the peer's Raft and peer ports are up.",
         "peer",
-        () -> byPeer(views, peers, link -> link.state() == LinkStatus.State.UP ? 1 : 0));
+        () -> byPeer(views, peers, link -> peers.isConnected(link.node()) ? 1 : 0));
     metrics.gauges(
         "flotilla_link_round_trip_seconds",
         "Round-trip time of the last ping to the peer; 0 before the first ping.",

@@ -3,7 +3,7 @@ package io.flotilla.node.server;
 import static io.flotilla.node.server.MemberAccess.shard;
 
 import io.flotilla.node.config.NodeConfig;
-import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.rdbimport.LocalImportExecutor;
@@ -26,7 +26,7 @@ final class LocalImportHandler implements ImportHandler {
   private final MemberAccess access;
   private final ClusterViews views;
   private final NodeMemory memory;
-  private final DiskGuard disk;
+  private final DiskAdmission disk;
   private final Supplier<ClientServer> clientServer;
 
   LocalImportHandler(
@@ -35,7 +35,7 @@ final class LocalImportHandler implements ImportHandler {
       MemberAccess access,
       ClusterViews views,
       NodeMemory memory,
-      DiskGuard disk,
+      DiskAdmission disk,
       Supplier<ClientServer> clientServer) {
     this.config = config;
     this.self = self;
@@ -48,11 +48,10 @@ final class LocalImportHandler implements ImportHandler {
 
   @Override
   public LoadResponse load(LoadRequest request, Duration timeout) {
-    if (disk.isFull() && !request.getBounded()) {
+    String diskFull = disk.rejection(ReplicaRegistry.groupId(request.getGroupId()));
+    if (diskFull != null && !request.getBounded()) {
       throw new AdminException(
-          Kind.FAILED_PRECONDITION,
-          "disk-full",
-          "the disk of node " + self.getName() + " is nearly full: free some space");
+          Kind.FAILED_PRECONDITION, "disk-full", diskFull + ": free some space");
     }
     if (memory.isFull() && !request.getBounded()) {
       throw new AdminException(

@@ -26,7 +26,7 @@ final class LocalMembershipHandler implements MembershipHandler {
   private final MemberAccess access;
   private final DataDirectory directory;
   private final ClusterJoin clusterJoin;
-  private final PeerLinks peers;
+  private final LeadershipEvacuation evacuation;
   private final NodeShutdown shutdown;
 
   LocalMembershipHandler(
@@ -35,14 +35,14 @@ final class LocalMembershipHandler implements MembershipHandler {
       MemberAccess access,
       DataDirectory directory,
       ClusterJoin clusterJoin,
-      PeerLinks peers,
+      LeadershipEvacuation evacuation,
       NodeShutdown shutdown) {
     this.self = self;
     this.state = state;
     this.access = access;
     this.directory = directory;
     this.clusterJoin = clusterJoin;
-    this.peers = peers;
+    this.evacuation = evacuation;
     this.shutdown = shutdown;
   }
 
@@ -92,14 +92,17 @@ final class LocalMembershipHandler implements MembershipHandler {
   @Override
   public int drain(boolean undrain) {
     ClusterMember m = access.member();
-    state.setDraining(!undrain);
     log.info(
         "{}: node={}",
         undrain
             ? "stopped draining, accepting leaderships again"
             : "draining this node, transferring its leaderships",
         self.getName());
-    return undrain ? 0 : m.transferLeaderships(peers::isAlive);
+    if (undrain) {
+      state.setDraining(false);
+      return 0;
+    }
+    return evacuation.drain(m);
   }
 
   @Override

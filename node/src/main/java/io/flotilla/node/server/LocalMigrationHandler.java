@@ -71,7 +71,7 @@ final class LocalMigrationHandler implements MigrationHandler {
   }
 
   private long freeBytes() {
-    return memory.isFull() || disk.isFull() ? 0 : memory.dataLimit().freeBytes();
+    return memory.isFull() || disk.isLow() ? 0 : memory.dataLimit().freeBytes();
   }
 
   @Override

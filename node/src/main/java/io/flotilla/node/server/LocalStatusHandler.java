@@ -5,8 +5,6 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog;
-import io.flotilla.node.guards.DiskGuard;
-import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
@@ -44,8 +42,7 @@ final class LocalStatusHandler implements StatusHandler {
   private final MemberAccess access;
   private final DataDirectory directory;
   private final LocalAclUsers users;
-  private final NodeMemory memory;
-  private final DiskGuard disk;
+  private final HealthStatus health;
   private final Supplier<ClientServer> clientServer;
 
   LocalStatusHandler(
@@ -55,8 +52,7 @@ final class LocalStatusHandler implements StatusHandler {
       MemberAccess access,
       DataDirectory directory,
       LocalAclUsers users,
-      NodeMemory memory,
-      DiskGuard disk,
+      HealthStatus health,
       Supplier<ClientServer> clientServer) {
     this.config = config;
     this.self = self;
@@ -64,8 +60,7 @@ final class LocalStatusHandler implements StatusHandler {
     this.access = access;
     this.directory = directory;
     this.users = users;
-    this.memory = memory;
-    this.disk = disk;
+    this.health = health;
     this.clientServer = clientServer;
   }
 
@@ -123,12 +118,6 @@ final class LocalStatusHandler implements StatusHandler {
     } catch (IOException e) {
       node.setDiskFreeBytes(0);
     }
-    if (memory.isFull()) {
-      node.addShortOf("memory");
-    }
-    if (disk.isFull()) {
-      node.addShortOf("disk");
-    }
     b.setNode(node);
     List<GroupId> groups = new ArrayList<>(member.groups().visible());
     List<@Nullable CompletableFuture<ShardStats>> statsFutures = new ArrayList<>();
@@ -158,6 +147,7 @@ final class LocalStatusHandler implements StatusHandler {
         b.addReplicas(replica);
       }
     }
+    health.addTo(b, member);
     return b.build();
   }
 

@@ -4,6 +4,7 @@ import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.consistency.DivergenceDetector;
+import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
@@ -41,12 +42,13 @@ final class NodeMeters implements AutoCloseable {
   record Sources(
       Node self,
       NodeRuntimeState state,
-      NodeReadiness readiness,
+      NodeHealth health,
       ClusterViews views,
       PeerLinks peers,
       NodeTls tls,
       ClusterSecret secret,
       DiskGuard disk,
+      DiskAdmission diskAdmission,
       NodeMemory memory,
       DivergenceDetector detector,
       ClientServer clientServer) {
@@ -55,7 +57,7 @@ final class NodeMeters implements AutoCloseable {
     }
 
     String notReadyReason() {
-      return readiness.notReadyReason();
+      return health.notReadyReason();
     }
 
     MaxmemoryLimit dataLimit() {
@@ -391,6 +393,14 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.disk.free.bytes",
         "Free space on the data directory's disk.",
         () -> node.disk().freeBytes());
+    metrics.gauge(
+        "flotilla.disk.low",
+        "1 while the disk is above disk.refuse-writes-percent, so that this node avoids leading.",
+        () -> node.disk().isLow() ? 1 : 0);
+    metrics.gauge(
+        "flotilla.disk.writes.refused",
+        "1 while a shard that this node leads rejects writes for lack of disk space.",
+        () -> node.diskAdmission().rejection(null) == null ? 0 : 1);
     metrics.gauge(
         "flotilla.memory.live.bytes",
         "Heap in use after the last garbage collection.",

@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
@@ -9,6 +10,7 @@ import io.flotilla.node.metadata.MembershipProbe;
 import io.flotilla.node.metadata.PeerAddressBook;
 import io.flotilla.node.metadata.PeerAddressBook.NodeAddresses;
 import io.flotilla.node.peer.AddressGossipFrames;
+import io.flotilla.node.peer.HealthFrames;
 import io.flotilla.node.peer.LinkStatus;
 import io.flotilla.node.peer.PeerCounters;
 import io.flotilla.node.peer.PeerMesh;
@@ -62,6 +64,8 @@ final class PeerLinks {
   }
 
   private volatile @Nullable PeerMesh mesh;
+  private volatile @Nullable PeerMesh raftMesh;
+  private volatile @Nullable HealthFrames health;
   private final PeerAddressBook addressBook;
   private final MembershipProbe probe;
   private final NodeConfig config;
@@ -90,6 +94,7 @@ final class PeerLinks {
   /** Connects both meshes to the other nodes and keeps them connected when addresses change. */
   void connect(PeerMesh peerMesh, PeerMesh messageLinks, Membership membership) {
     AddressGossipFrames unused = new AddressGossipFrames(peerMesh, addressBook);
+    health = new HealthFrames(peerMesh);
     views.subscribe(addressBook::fromMetadata);
     addressBook.onMove(() -> peerMesh.peers(this::peerAddresses));
     addressBook.onMove(() -> messageLinks.peers(this::peerAddresses));
@@ -108,6 +113,7 @@ final class PeerLinks {
                     .map(PeerLinks::socket)
                     .toList());
     addressBook.onMove(frames::addressesChanged);
+    this.raftMesh = raftMesh;
     return frames;
   }
 
@@ -262,6 +268,48 @@ final class PeerLinks {
     LinkStatus link = link(other);
     return other.equals(directory.nodeId())
         || (link != null && link.state() == LinkStatus.State.UP);
+  }
+
+  /**
+   * Describes a link to the other node that is not up; null if the peer link is up, and the Raft
+   * link too if there is one.
+   */
+  @Nullable String linkProblem(NodeId other) {
+    if (other.equals(directory.nodeId())) {
+      return null;
+    }
+    PeerMesh raft = raftMesh;
+    LinkStatus raftLink = raft == null ? null : raft.link(other);
+    if (raftLink != null && raftLink.state() != LinkStatus.State.UP) {
+      return describe("Raft", raftLink);
+    }
+    return isAlive(other) ? null : describe("peer", link(other));
+  }
+
+  private static String describe(String port, @Nullable LinkStatus link) {
+    return "no link to its "
+        + port
+        + " port"
+        + (link == null ? "" : " " + link.address())
+        + (link == null || link.error().isEmpty() ? "" : " (" + link.error() + ")");
+  }
+
+  /** Whether all links to the other node are up. */
+  boolean isConnected(NodeId other) {
+    return linkProblem(other) == null;
+  }
+
+  void broadcast(HealthReport report) {
+    HealthFrames frames = health;
+    if (frames != null) {
+      frames.broadcast(report);
+    }
+  }
+
+  /** Returns the latest report of a connected node; null if it has sent none. */
+  @Nullable HealthReport healthOf(NodeId other) {
+    HealthFrames frames = health;
+    return frames == null ? null : frames.of(other);
   }
 
   long lastContactMillis(NodeId other) {

@@ -2,7 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
-import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
@@ -39,18 +39,20 @@ final class PeriodicTasks {
    */
   private static final Duration TICK = Duration.ofMillis(50);
 
-  /** Interval between checks of the disk, the registration and the data directory. */
+  /** Interval between checks of the node's health and disk; short, because a disk can fill fast. */
+  private static final Duration HEALTH_PERIOD = Duration.ofMillis(200);
+
+  /** Interval between checks of the registration and the data directory. */
   private static final Duration HOUSEKEEPING_PERIOD = Duration.ofSeconds(1);
 
   private final Node self;
-  private final NodeRuntimeState node;
-  private final NodeReadiness readiness;
+  private final NodeHealth health;
   private final DataDirectory directory;
   private final LeaderHints hints;
   private final PeerLinks peers;
   private final NodeRegistration registration;
   private final NodeShutdown shutdown;
-  private final DiskGuard disk;
+  private final LeadershipEvacuation evacuation;
   private final LocalAclUsers users;
   private final LocalBackupSnapshots backupSnapshots;
   private final SlotMovers movers;
@@ -58,27 +60,25 @@ final class PeriodicTasks {
 
   PeriodicTasks(
       Node self,
-      NodeRuntimeState node,
-      NodeReadiness readiness,
+      NodeHealth health,
       DataDirectory directory,
       LeaderHints hints,
       PeerLinks peers,
       NodeRegistration registration,
       NodeShutdown shutdown,
-      DiskGuard disk,
+      LeadershipEvacuation evacuation,
       LocalAclUsers users,
       LocalBackupSnapshots backupSnapshots,
       SlotMovers movers,
       SessionContext sessions) {
     this.self = self;
-    this.node = node;
-    this.readiness = readiness;
+    this.health = health;
     this.directory = directory;
     this.hints = hints;
     this.peers = peers;
     this.registration = registration;
     this.shutdown = shutdown;
-    this.disk = disk;
+    this.evacuation = evacuation;
     this.users = users;
     this.backupSnapshots = backupSnapshots;
     this.movers = movers;
@@ -95,8 +95,15 @@ final class PeriodicTasks {
     every(scheduler, TICK, "checking the memory", memory::tick);
   }
 
-  /** Starts the tasks of a cluster member. Call once. */
-  void start(ClusterMember member, ScheduledExecutorService scheduler) {
+  /**
+   * Starts the tasks of a cluster member. Call once.
+   *
+   * @param transfers runs leadership transfers, which block for seconds if they fail
+   */
+  void start(
+      ClusterMember member,
+      ScheduledExecutorService scheduler,
+      ScheduledExecutorService transfers) {
     MetadataGroup metadata = member.metadata();
     Membership membership = member.membership();
     MetadataLeaderTasks leaderTasks =
@@ -120,29 +127,32 @@ final class PeriodicTasks {
         MetadataLeaderTasks.PERIOD,
         "running metadata leader tasks",
         () -> leaderTasks.tick(System.nanoTime()));
+    every(scheduler, HEALTH_PERIOD, "checking the node's health", () -> checkHealth(member));
+    every(transfers, HEALTH_PERIOD, "transferring leaderships", () -> evacuation.tick(member));
     every(scheduler, HOUSEKEEPING_PERIOD, "housekeeping", () -> runHousekeeping(member));
     every(scheduler, HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
   }
 
+  private @Nullable Object checkHealth(ClusterMember member) throws IOException {
+    health.tick(member);
+    evacuation.checkDisk(member);
+    return null;
+  }
+
   private @Nullable Object runHousekeeping(ClusterMember m) throws IOException {
-    readiness.update(m);
     m.groups().markCounted();
     MetadataState state = m.metadata().state();
     peers.persistAddresses(state);
     directory.saveFeatureLevel(state.getFeatureLevel());
     if (!state.getClusterId().isEmpty()) {
-      registration.register(m.client(), state, node.isDraining() || disk.isCritical());
+      registration.register(m.client(), state, health.fitness() != LeaderFitness.FIT);
       if (state.getRetiredNodesList().contains(self.getId())) {
         shutdown.retire();
       }
     }
     peers.probePeers(m.metadata().log().leader() == null || m.isLeaving());
-    disk.poll();
     users.follow(state, sessions.clients());
     backupSnapshots.releaseIdle();
-    if (node.isDraining() || disk.isCritical()) {
-      m.transferLeaderships(peers::isAlive);
-    }
     return null;
   }
 

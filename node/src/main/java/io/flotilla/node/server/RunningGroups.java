@@ -34,8 +34,15 @@ final class RunningGroups implements LocalGroups {
   private final Node self;
   private final ReplicaHandler node;
   private final Predicate<NodeId> isAlive;
+  private final NodeHealth health;
 
-  RunningGroups(ClusterMember member, Node self, ReplicaHandler node, Predicate<NodeId> isAlive) {
+  RunningGroups(
+      ClusterMember member,
+      Node self,
+      ReplicaHandler node,
+      Predicate<NodeId> isAlive,
+      NodeHealth health) {
+    this.health = health;
     this.member = member;
     this.self = self;
     this.node = node;
@@ -50,6 +57,13 @@ final class RunningGroups implements LocalGroups {
   @Override
   public boolean isAlive(String other) {
     return !other.isEmpty() && isAlive.test(new NodeId(other));
+  }
+
+  @Override
+  public boolean isHealthy(LeaderView group, String other) {
+    return (other.equals(self()) || !group.voters().contains(other))
+        ? isAlive(other)
+        : health.problemOf(member, group.group(), new NodeId(other)) == null;
   }
 
   @Override
@@ -118,9 +132,18 @@ final class RunningGroups implements LocalGroups {
   }
 
   @Override
-  public void transferLeadership(GroupId group, String to) {
-    attempt(() ->
-        node.transferLeadership(group, new NodeId(to), ClusterMember.LEADERSHIP_TRANSFER_TIMEOUT));
+  public void transferLeadership(GroupId group, List<String> candidates) {
+    GroupStatus status = member.raft().status(group);
+    List<NodeId> eligible =
+        status == null ? List.of() : member.raft().transferTargets().eligible(status);
+    // If none is eligible, the attempt fails with the reason.
+    NodeId to =
+        candidates.stream()
+            .map(NodeId::new)
+            .filter(eligible::contains)
+            .findFirst()
+            .orElse(new NodeId(candidates.getFirst()));
+    attempt(() -> node.transferLeadership(group, to, ClusterMember.LEADERSHIP_TRANSFER_TIMEOUT));
   }
 
   @Override

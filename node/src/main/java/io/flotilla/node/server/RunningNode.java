@@ -15,6 +15,7 @@ import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.diagnostics.NodeDiagnostics;
+import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.LiveHeap;
 import io.flotilla.node.guards.MaxmemoryLimit;
@@ -125,7 +126,8 @@ public final class RunningNode implements AutoCloseable {
   private final NodeTls tls;
   private final ClusterSecret secret;
   private final LocalAclUsers users;
-  private final NodeReadiness readiness;
+  private final NodeHealth health;
+  private final LeadershipEvacuation evacuation;
   private final NodeMemory memory;
   private final NodeMeters meters;
   private final ClientServer clientServer;
@@ -228,15 +230,19 @@ public final class RunningNode implements AutoCloseable {
                   nodeId -> isKnown(views, nodeId)));
       shutdown = new NodeShutdown(self, directory);
       peers = new PeerLinks(config, directory, views, shutdown, dialer, self, nodeClient);
-      readiness =
-          new NodeReadiness(
+      health =
+          new NodeHealth(
               state,
               new ReplicaReadiness(
                   Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS))),
               views,
               directory,
-              clusterJoin);
-
+              clusterJoin,
+              peers,
+              disk,
+              memory);
+      DiskAdmission diskAdmission = new DiskAdmission(self.getName());
+      evacuation = new LeadershipEvacuation(state, health, views, peers, disk, diskAdmission);
       // The client server and the slot movers send requests through the admin service, whose local
       // operations use them in turn. Both references are set below, before any port opens.
       AtomicReference<ClientServer> clientsRef = new AtomicReference<>();
@@ -245,7 +251,14 @@ public final class RunningNode implements AutoCloseable {
       MemberAccess member = new MemberAccess(self, state, clusterJoin);
       LocalStatusHandler status =
           new LocalStatusHandler(
-              config, self, state, member, directory, users, memory, disk, clients);
+              config,
+              self,
+              state,
+              member,
+              directory,
+              users,
+              new HealthStatus(health, views, peers, memory, disk, diskAdmission),
+              clients);
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
           new DivergenceDetector(
@@ -258,11 +271,11 @@ public final class RunningNode implements AutoCloseable {
           new LocalNode(
               status,
               new LocalMembershipHandler(
-                  self, state, member, directory, clusterJoin, peers, shutdown),
+                  self, state, member, directory, clusterJoin, evacuation, shutdown),
               new LocalReplicaHandler(member),
               localChecks,
               localChecks.verification(detector),
-              new LocalImportHandler(config, self, member, views, memory, disk, clients),
+              new LocalImportHandler(config, self, member, views, memory, diskAdmission, clients),
               new LocalBackupHandler(
                   member, backupSnapshots, () -> Objects.requireNonNull(moversRef.get())),
               new LocalMigrationHandler(self, state, member, memory, disk, clients),
@@ -270,7 +283,7 @@ public final class RunningNode implements AutoCloseable {
       admin = new AdminService(localNode, nodeClient, calls, detector::counts);
       movers = new SlotMovers(admin.migrationRpc(), calls);
       moversRef.set(movers);
-      clientServer = newClientServer(disk);
+      clientServer = newClientServer(diskAdmission);
       clientsRef.set(clientServer);
 
       adminServer =
@@ -285,12 +298,13 @@ public final class RunningNode implements AutoCloseable {
           new NodeMeters.Sources(
               self,
               state,
-              readiness,
+              health,
               views,
               peers,
               tls,
               secret,
               disk,
+              diskAdmission,
               memory,
               detector,
               clientServer);
@@ -302,14 +316,13 @@ public final class RunningNode implements AutoCloseable {
       periodicTasks =
           new PeriodicTasks(
               self,
-              state,
-              readiness,
+              health,
               directory,
               hints,
               peers,
               new NodeRegistration(self),
               shutdown,
-              disk,
+              evacuation,
               users,
               backupSnapshots,
               movers,
@@ -326,7 +339,7 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private ClientServer newClientServer(DiskGuard disk) throws StartupException {
+  private ClientServer newClientServer(DiskAdmission disk) throws StartupException {
     return resources.forPort(
         ConfigKeys.LISTEN_CLIENT,
         () ->
@@ -360,7 +373,7 @@ public final class RunningNode implements AutoCloseable {
             new HttpEndpoint(
                 config.of(ConfigKeys.LISTEN_HTTP).bindAddress(),
                 meters::scrape,
-                readiness::notReadyReason,
+                health::notReadyReason,
                 tls.http()));
     resources.onPort(ConfigKeys.LISTEN_CLIENT, () -> clientServer.listen(tls, directory));
     resources.push(new GcPauseMonitor(clientServer.sessionContext().latency()));
@@ -419,21 +432,25 @@ public final class RunningNode implements AutoCloseable {
     views.subscribe(
         view -> users.follow(metadata.state(), clientServer.sessionContext().clients()));
     users.follow(metadata.state(), clientServer.sessionContext().clients());
+    raft.transferTargets()
+        .setNodeCheck((group, target) -> health.transferObstacle(newMember, group, target));
     state.markJoined(newMember);
     meters.groups(newMember);
     views.subscribe(view -> meters.shards(newMember, view));
     meters.shards(newMember, views.get());
-    resources.push(
-        new LeaderBalancer(
-            raft, SettingsMapping.raftSettings(config), () -> newMember.preferredLeaders(views)));
+    resources.push(new LeaderBalancer(raft, () -> newMember.preferredLeaders(views)));
     shards.start();
-    periodicTasks.start(newMember, scheduler);
+    ScheduledExecutorService transfers =
+        Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory());
+    resources.<AutoCloseable>push(transfers::shutdownNow);
+    periodicTasks.start(newMember, scheduler, transfers);
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     admin.joined(cluster);
     if (config.of(ConfigKeys.RAFT_TRANSPORT) == RaftTransport.LINKS) {
       resources.push(
           new PlacementTasks(
-              admin, new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive)));
+              admin,
+              new RunningGroups(newMember, self, localNode.replicas(), peers::isAlive, health)));
     }
     views.subscribe(view -> movers.wake(shards));
     detector.joined(
@@ -610,7 +627,7 @@ public final class RunningNode implements AutoCloseable {
   }
 
   String notReadyReason() {
-    return readiness.notReadyReason();
+    return health.notReadyReason();
   }
 
   int drain(boolean undrain) {
@@ -642,7 +659,7 @@ public final class RunningNode implements AutoCloseable {
     shutdown.markClosing();
     ClusterMember m = state.member();
     if (m != null) {
-      int transferred = m.transferLeaderships(peers::isAlive);
+      int transferred = evacuation.evacuate(m);
       log.info(
           "transferred leaderships before stopping: node={} count={}", self.getName(), transferred);
       clientServer.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));

@@ -141,6 +141,20 @@ final class RunningNodeInfo implements NodeInfo {
   }
 
   @Override
+  public boolean isInQuorumOfAllShards() {
+    ClusterMember member = state.member();
+    List<ClusterView.Shard> shards = views.get().shards();
+    return member != null
+        && !shards.isEmpty()
+        && shards.stream()
+            .map(shard -> member.raft().log(shard.group()))
+            .allMatch(log ->
+                log != null
+                    && log.leader() != null
+                    && ClusterMember.reachesQuorum(log, peers::isConnected));
+  }
+
+  @Override
   public Health health(NodeId other) {
     ClusterMember member = state.member();
     if (!peers.isAlive(other)) {

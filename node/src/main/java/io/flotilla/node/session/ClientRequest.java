@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
@@ -109,6 +110,12 @@ public final class ClientRequest implements ReplyCallback {
   /** The shard of its keys, which has a replica here; null if it has no keys. */
   public Route.@Nullable Local route() {
     return route;
+  }
+
+  /** The Raft group of {@link #route}; null if it has no keys. */
+  @Nullable GroupId group() {
+    Route.Local local = route;
+    return local == null ? null : local.shard().group();
   }
 
   /** Sets the slot of EXEC, which has no keys of its own. */

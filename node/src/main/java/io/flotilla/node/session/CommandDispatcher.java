@@ -155,7 +155,7 @@ final class CommandDispatcher {
    */
   private @Nullable Reply growthRejection(ClientRequest request) {
     Command command = request.entry().command();
-    Reply rejection = context.admission().rejection(command);
+    Reply rejection = context.admission().rejection(command, request.group());
     if (rejection instanceof Reply.Error error
         && error.code().equals("OOM")
         && command.runsScriptThatWrites()

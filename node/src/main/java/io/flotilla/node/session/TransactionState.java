@@ -455,7 +455,9 @@ final class TransactionState {
     }
     for (ClientRequest each : commands) {
       Reply full =
-          each.entry().denyOom() ? context.admission().rejection(each.entry().command()) : null;
+          each.entry().denyOom()
+              ? context.admission().rejection(each.entry().command(), each.group())
+              : null;
       if (full instanceof Reply.Error error) {
         return RedisErrors.execAbort(error);
       }

@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
@@ -11,10 +12,14 @@ import org.jspecify.annotations.Nullable;
 @FunctionalInterface
 public interface WriteAdmission {
   /** Admits every command. */
-  WriteAdmission OPEN = command -> null;
+  WriteAdmission OPEN = (command, shard) -> null;
 
-  /** The error for the client, or null if the command may proceed. */
-  @Nullable Reply rejection(Command command);
+  /**
+   * The error for the client, or null if the command may proceed.
+   *
+   * @param shard the shard that will run it; null if it has no keys
+   */
+  @Nullable Reply rejection(Command command, @Nullable GroupId shard);
 
   /** A request above this size uses a significant part of the heap on its own. */
   long LARGE_BYTES = 16 << 20;

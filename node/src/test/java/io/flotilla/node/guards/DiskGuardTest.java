@@ -11,27 +11,34 @@ final class DiskGuardTest {
 
   @Test
   void thresholdsTriggerInOrderAndClearWithHysteresis() {
-    disk.update(1000, 110);
-    assertThat(disk.isFull()).isFalse();
-    disk.update(1000, 100);
-    assertThat(disk.isFull()).as("90 %%").isTrue();
+    disk.update(1000, 890, 110);
+    assertThat(disk.isLow()).isFalse();
+    disk.update(1000, 900, 100);
+    assertThat(disk.isLow()).as("90 %%").isTrue();
     assertThat(disk.isCritical()).isFalse();
-    disk.update(1000, 50);
+    disk.update(1000, 950, 50);
     assertThat(disk.isCritical()).as("95 %%").isTrue();
-    disk.update(1000, 65);
+    disk.update(1000, 935, 65);
     assertThat(disk.isCritical()).as("93.5 %%: within the margin").isTrue();
-    disk.update(1000, 75);
+    disk.update(1000, 925, 75);
     assertThat(disk.isCritical()).isFalse();
-    disk.update(1000, 115);
-    assertThat(disk.isFull()).as("88.5 %%: within the margin").isTrue();
-    disk.update(1000, 125);
-    assertThat(disk.isFull()).isFalse();
+    disk.update(1000, 885, 115);
+    assertThat(disk.isLow()).as("88.5 %%: within the margin").isTrue();
+    disk.update(1000, 875, 125);
+    assertThat(disk.isLow()).isFalse();
+  }
+
+  @Test
+  void reservedBlocksCountAsNeitherUsedNorFree() {
+    disk.update(1000, 27, 73);
+    assertThat(disk.usedPercent()).isEqualTo(27);
+    assertThat(disk.isLow()).isFalse();
   }
 
   @Test
   void diskOfUnknownSizeIsNotFull() {
-    disk.update(0, 0);
-    assertThat(disk.isFull()).isFalse();
+    disk.update(0, 0, 0);
+    assertThat(disk.isLow()).isFalse();
     assertThat(disk.isCritical()).isFalse();
   }
 }

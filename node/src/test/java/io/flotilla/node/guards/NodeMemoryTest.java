@@ -108,6 +108,32 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void onlyTheFullHeapIsNamedAndGivesUpLeadership() {
+    Node a = new Node('a', 4096);
+    Node b = new Node('b', 512);
+    store(0, 340);
+    advance(NodeMemory.GIVE_UP_LEADERSHIP_AFTER.dividedBy(2));
+    assertThat(a.memory.fullHeaps()).containsExactly(b.id);
+    assertThat(b.memory.shouldGiveUpLeadership()).as("may be a burst").isFalse();
+    advance(NodeMemory.GIVE_UP_LEADERSHIP_AFTER);
+    assertThat(b.memory.shouldGiveUpLeadership()).isTrue();
+    assertThat(a.memory.shouldGiveUpLeadership()).isFalse();
+    store(0, 10);
+    advance(TICK);
+    assertThat(b.memory.shouldGiveUpLeadership()).isFalse();
+  }
+
+  @Test
+  void equallyFullHeapsMoveNoLeader() {
+    Node a = new Node('a', 512);
+    Node b = new Node('b', 520);
+    store(0, 340);
+    advance(NodeMemory.GIVE_UP_LEADERSHIP_AFTER.multipliedBy(2));
+    assertThat(a.memory.isFull()).isTrue();
+    assertThat(List.of(a, b)).noneMatch(node -> node.memory.shouldGiveUpLeadership());
+  }
+
+  @Test
   void admissionEndsBeforeTheBudgetAndResumesWithTheFirstDelete() {
     Node a = new Node('a', 512);
     advance(TICK);

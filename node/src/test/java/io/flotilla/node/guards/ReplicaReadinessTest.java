@@ -20,12 +20,16 @@ final class ReplicaReadinessTest {
 
   private static Observation observation(int number, boolean hasLeader, boolean caughtUp) {
     return new Observation(
-        new GroupId(new UUID(0, number)), "shard " + number, hasLeader, caughtUp, 0);
+        new GroupId(new UUID(0, number)), "shard " + number, hasLeader, true, caughtUp, 0, 0, 0);
   }
 
   private static Observation stalled(int number, long millis) {
     Observation served = served(number);
-    return new Observation(served.group(), served.name(), true, true, millis);
+    return new Observation(served.group(), served.name(), true, true, true, 0, 0, millis);
+  }
+
+  private static Observation applied(long applied, long committed) {
+    return new Observation(served(1).group(), "shard 1", true, true, true, applied, committed, 0);
   }
 
   private static Observation served(int number) {
@@ -37,7 +41,8 @@ final class ReplicaReadinessTest {
   }
 
   private String at(long millis, Observation... observations) {
-    return readiness.update(List.of(observations), Duration.ofMillis(millis).toNanos());
+    return ReplicaReadiness.summarize(
+        readiness.update(List.of(observations), Duration.ofMillis(millis).toNanos()));
   }
 
   @Test
@@ -60,13 +65,52 @@ final class ReplicaReadinessTest {
   }
 
   @Test
-  void lagIsReportedOnlyBeforeFirstCatchUp() {
+  void replicaMustCatchUpAfterStartup() {
     assertThat(at(0, observation(1, false, false), served(2)))
         .isEqualTo("has not caught up with shard 1");
     assertThat(at(1_000, observation(1, true, false), served(2)))
         .isEqualTo("has not caught up with shard 1");
     assertThat(at(1_100, served(1), served(2))).isEmpty();
-    assertThat(at(1_200, observation(1, true, false), served(2))).as("later lag").isEmpty();
+  }
+
+  @Test
+  void replicaThatTrailsABusyLeaderIsHealthy() {
+    assertThat(at(0, applied(0, 1_000_000)))
+        .isEqualTo("has not caught up with shard 1 (entry 0 of 1000000)");
+    for (long second = 1; second < 20; second++) {
+      assertThat(at(second * 1000, applied(second * 1_000_000, (second + 1) * 1_000_000)))
+          .isEmpty();
+    }
+  }
+
+  @Test
+  void laggingReplicaIsReportedUntilItIsCurrent() {
+    assertThat(at(0, applied(4, 4))).isEmpty();
+    assertThat(at(1_000, applied(4, 40))).isEmpty();
+    assertThat(at(6_000, applied(5, 400))).isEmpty();
+    assertThat(at(6_100, applied(5, 400)))
+        .isEqualTo("has not caught up with shard 1 (entry 5 of 400)");
+    assertThat(at(7_000, applied(40, 500))).as("reached an old index").isNotEmpty();
+    assertThat(at(11_000, applied(500, 900))).as("four seconds behind").isNotEmpty();
+    assertThat(at(12_000, applied(900, 1000))).isEmpty();
+  }
+
+  @Test
+  void replicaMustCatchUpAfterAPartition() {
+    assertThat(at(0, applied(4, 4))).isEmpty();
+    assertThat(at(9_000, leaderless(1))).isNotEmpty();
+    assertThat(at(9_100, applied(4, 40)))
+        .isEqualTo("has not caught up with shard 1 (entry 4 of 40)");
+    assertThat(at(9_200, applied(40, 41))).isEmpty();
+  }
+
+  @Test
+  void missingLinksAreReportedAlthoughRaftWorks() {
+    Observation cutOff = new Observation(served(1).group(), "shard 1", true, false, true, 0, 0, 0);
+    assertThat(at(0, served(1))).isEmpty();
+    assertThat(at(5_000, cutOff)).isEmpty();
+    assertThat(at(6_000, cutOff)).isEqualTo("no links to a quorum of shard 1 (for 6 s)");
+    assertThat(at(6_100, served(1))).isEmpty();
   }
 
   @Test
@@ -121,6 +165,7 @@ final class ReplicaReadinessTest {
     assertThat(slow.update(List.of(served(1)), 0)).isEmpty();
     assertThat(slow.update(List.of(leaderless(1)), Duration.ofSeconds(20).toNanos())).isEmpty();
     assertThat(slow.update(List.of(leaderless(1)), Duration.ofSeconds(21).toNanos()))
-        .isEqualTo("no leader for shard 1 (for 21 s)");
+        .singleElement()
+        .hasToString("no leader for shard 1 (for 21 s)");
   }
 }

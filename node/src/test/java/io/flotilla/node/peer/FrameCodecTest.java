@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.GroupTerm;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.guards.HealthReport;
+import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.readindex.ProgressReport;
 import io.flotilla.node.shard.readindex.ReadIndexRequest;
@@ -17,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -52,10 +55,14 @@ final class FrameCodecTest {
   private static final MemoryReport MEMORY =
       new MemoryReport(9, 7, 8, 1, true, false, Map.of(GROUP, 5L));
 
+  private static final HealthReport HEALTH =
+      new HealthReport(LeaderFitness.DRAINED, true, Set.of(GROUP));
+
   private static final String GROUP_HEX = "0102030405060708090a0b0c0d0e0f10";
 
   static Stream<Arguments> golden() {
     return Stream.of(
+        golden(FrameCodec.health(HEALTH), "04010001" + GROUP_HEX, FrameCodec::health, HEALTH),
         golden(
             FrameCodec.memory(MEMORY),
             "0000000000000009000000000000000700000000000000080000000000000001"

@@ -63,6 +63,7 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
   final SlotOperations operations = new SlotOperations(this, () -> this.millis);
   final Map<String, Member> members = new LinkedHashMap<>();
   final Map<GroupId, LeaderView> groups = new LinkedHashMap<>();
+  final Set<String> lagging = new HashSet<>();
   IntToLongFunction slotBytes = slot -> 0;
 
   /**
@@ -375,7 +376,14 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
     }
 
     @Override
-    public void transferLeadership(GroupId group, String to) {
+    public boolean isHealthy(LeaderView group, String other) {
+      return isAlive(other) && !lagging.contains(other);
+    }
+
+    @Override
+    public void transferLeadership(GroupId group, List<String> candidates) {
+      String to =
+          candidates.stream().filter(this::isAlive).findFirst().orElse(candidates.getFirst());
       assertThat(group(group).voters()).contains(to);
       mayFail(() -> leaders.put(group, to));
     }

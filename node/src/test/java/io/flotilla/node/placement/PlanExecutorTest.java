@@ -12,6 +12,24 @@ import org.junit.jupiter.api.Test;
 /** An operation that cannot finish blocks all other plans and {@code node replace}. */
 final class PlanExecutorTest {
   @Test
+  void voterIsNotRemovedWhileTheQuorumWouldNeedALaggingOne() {
+    PlacedCluster cluster = new PlacedCluster(1, "aaa", 1, 3);
+    Shard shard = cluster.metadata().getShards(0);
+    cluster.lagging.add(shard.getReplicas(1));
+    Step.ReplicaMove.Builder move =
+        Step.ReplicaMove.newBuilder().setShard(shard.getId()).setFrom(shard.getReplicas(2));
+    cluster.operations.begin(
+        Reshaping.newBuilder().addSteps(Step.newBuilder().setMoveReplica(move)).build());
+    cluster.advance(10);
+    assertThat(cluster.group(ClusterViewBuilder.group(shard)).voters()).hasSize(3);
+    assertThat(cluster.last().getNote()).contains("caught up");
+
+    cluster.lagging.clear();
+    cluster.advance(10);
+    assertThat(cluster.group(ClusterViewBuilder.group(shard)).voters()).hasSize(2);
+  }
+
+  @Test
   void cancelledMoveKeepsBothReplicasIfTheQuorumNeedsTheOldOne() {
     PlacedCluster cluster = new PlacedCluster(1, "aaa", 1, 2);
     Shard shard = cluster.metadata().getShards(0);

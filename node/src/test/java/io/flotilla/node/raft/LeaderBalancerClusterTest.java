@@ -37,8 +37,7 @@ class LeaderBalancerClusterTest {
       Map<NodeId, LeaderBalancer> balancers = new HashMap<>();
       cluster
           .nodes()
-          .forEach(n ->
-              balancers.put(n, new LeaderBalancer(cluster.host(n), settings, () -> preferred)));
+          .forEach(n -> balancers.put(n, new LeaderBalancer(cluster.host(n), () -> preferred)));
       awaitSpread(cluster, groups);
 
       NodeId away = cluster.nodes().getFirst();
@@ -46,7 +45,7 @@ class LeaderBalancerClusterTest {
       cluster.stop(away);
       groups.forEach(cluster::leader);
       cluster.start(away);
-      balancers.put(away, new LeaderBalancer(cluster.host(away), settings, () -> preferred));
+      balancers.put(away, new LeaderBalancer(cluster.host(away), () -> preferred));
       awaitSpread(cluster, groups);
       groups.forEach(g -> cluster.write(g, "still there"));
       balancers.values().forEach(LeaderBalancer::close);

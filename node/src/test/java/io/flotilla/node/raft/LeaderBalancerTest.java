@@ -17,7 +17,6 @@ import org.junit.jupiter.api.Test;
  * take over immediately.
  */
 class LeaderBalancerTest {
-  private static final long SILENT = 1000;
   private static final long LONG_SETTLED = LeaderBalancer.SETTLED.toMillis();
 
   private static final NodeId A = node(1);
@@ -28,7 +27,7 @@ class LeaderBalancerTest {
   private static final Map<GroupId, NodeId> PREFERRED =
       Map.of(group(0), A, group(1), B, group(2), C);
 
-  private final Plan plan = new Plan(A, SILENT, 0);
+  private final Plan plan = new Plan(A, 0);
 
   private static NodeId node(int i) {
     return new NodeId(String.format("%040x", i));
@@ -38,19 +37,15 @@ class LeaderBalancerTest {
     return new GroupId(new UUID(7, i));
   }
 
-  private static LedGroup led(int group, long ledMillis, GroupStatus.Follower... followers) {
-    return new LedGroup(group(group), List.of(followers), 1000, ledMillis);
-  }
-
-  private static GroupStatus.Follower healthy(NodeId node) {
-    return new GroupStatus.Follower(node, 1000, 10, false);
+  private static LedGroup led(int group, long ledMillis, NodeId... eligible) {
+    return new LedGroup(group(group), List.of(eligible), ledMillis);
   }
 
   @Test
   void misplacedLeadersTransferOneByOne() {
-    LedGroup own = led(0, LONG_SETTLED, healthy(B), healthy(C));
-    LedGroup first = led(1, LONG_SETTLED, healthy(B), healthy(C));
-    LedGroup second = led(2, LONG_SETTLED, healthy(B), healthy(C));
+    LedGroup own = led(0, LONG_SETTLED, B, C);
+    LedGroup first = led(1, LONG_SETTLED, B, C);
+    LedGroup second = led(2, LONG_SETTLED, B, C);
     assertThat(plan.next(PREFERRED, List.of(own, first, second), 0))
         .contains(new Transfer(group(1), B));
     assertThat(plan.next(PREFERRED, List.of(own, second), 1)).as("within the pause").isEmpty();
@@ -62,49 +57,22 @@ class LeaderBalancerTest {
 
   @Test
   void groupWithoutPreferenceStays() {
-    assertThat(plan.next(Map.of(), List.of(led(1, LONG_SETTLED, healthy(B))), 0)).isEmpty();
+    assertThat(plan.next(Map.of(), List.of(led(1, LONG_SETTLED, B)), 0)).isEmpty();
   }
 
   @Test
   void newLeaderIsNotMoved() {
-    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED - 1, healthy(B), healthy(C))), 0))
-        .isEmpty();
+    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED - 1, B, C)), 0)).isEmpty();
   }
 
   @Test
-  void unresponsiveNodeIsSkipped() {
-    GroupStatus.Follower silent = new GroupStatus.Follower(B, 1000, SILENT + 1, false);
-    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, silent, healthy(C))), 0))
-        .isEmpty();
-  }
-
-  /**
-   * A stopping node has just transferred this leadership away. Transferring it back would reject
-   * writes until the transfer times out.
-   */
-  @Test
-  void justStoppedNodeIsSkipped() {
-    GroupStatus.Follower stopped = new GroupStatus.Follower(B, 1000, 10, true);
-    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, stopped, healthy(C))), 0))
-        .isEmpty();
-  }
-
-  @Test
-  void laggingNodeIsSkipped() {
-    GroupStatus.Follower lagging =
-        new GroupStatus.Follower(B, 1000 - LeaderBalancer.LAG_ENTRIES_MAX - 1, 10, false);
-    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, lagging, healthy(C))), 0))
-        .isEmpty();
-  }
-
-  @Test
-  void nonFollowerIsSkipped() {
-    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, healthy(C))), 0)).isEmpty();
+  void ineligibleNodeIsSkipped() {
+    assertThat(plan.next(PREFERRED, List.of(led(1, LONG_SETTLED, C)), 0)).isEmpty();
   }
 
   @Test
   void failedTransferBacksOff() {
-    List<LedGroup> one = List.of(led(1, LONG_SETTLED, healthy(B), healthy(C)));
+    List<LedGroup> one = List.of(led(1, LONG_SETTLED, B, C));
     assertThat(plan.next(PREFERRED, one, 0)).isPresent();
     plan.failed(group(1), 100);
     assertThat(plan.next(PREFERRED, one, 100 + LeaderBalancer.FAILURE_BACKOFF.toMillis() - 1))
@@ -115,8 +83,8 @@ class LeaderBalancerTest {
 
   @Test
   void balancingIsFasterDuringStartup() {
-    Plan starting = new Plan(A, SILENT, LeaderBalancer.START.toMillis());
-    LedGroup fresh = led(1, LeaderBalancer.START_SETTLED.toMillis(), healthy(B));
+    Plan starting = new Plan(A, LeaderBalancer.START.toMillis());
+    LedGroup fresh = led(1, LeaderBalancer.START_SETTLED.toMillis(), B);
     assertThat(plan.next(PREFERRED, List.of(fresh), 1)).as("after startup").isEmpty();
     assertThat(starting.next(PREFERRED, List.of(fresh), 1)).contains(new Transfer(group(1), B));
     assertThat(starting.next(PREFERRED, List.of(fresh), 2)).as("within the pause").isEmpty();

@@ -54,6 +54,9 @@ final class DirectoryRecoveryTest {
 
       nodes.start(List.of("n1"), nodes.names());
       try (RespClient client = new RespClient(nodes.port("n1", "client"))) {
+        assertThat(client.call("CLUSTER INFO"))
+            .as("the only surviving node")
+            .contains("cluster_state:ok");
         client.expect("CONFIG SET set-max-intset-entries 2", "OK");
         client.expect("SADD two 1 2", "2").expect("OBJECT ENCODING two", "\"intset\"");
         assertThat(loadFunction(client, "new")).isEqualTo("\"lib\"");

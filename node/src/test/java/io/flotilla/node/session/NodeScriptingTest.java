@@ -116,7 +116,7 @@ class NodeScriptingTest {
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {
       String set = "return(redis.call('SET','k','v'))";
-      node.admission = command -> Reply.error("OOM full");
+      node.admission = (command, shard) -> Reply.error("OOM full");
       assertThat(client.call("EVAL " + set + " 0")).startsWith("(error) OOM");
       assertThat(client.call("EVAL " + set + " 1 k")).startsWith("(error) OOM");
       assertThat(client.call("EVAL #!lua\n" + ONE + " 0")).startsWith("(error) OOM");
@@ -124,7 +124,7 @@ class NodeScriptingTest {
           .expect("EVAL #!lua\tflags=no-writes\n" + ONE + " 0", "1")
           .expect("EVAL #!lua\tflags=allow-oom\n" + set + " 1 k", "OK")
           .expect("EVAL redis.call('DEL','k')" + set + " 1 k", "OK");
-      node.admission = command -> Reply.error("MISCONF disk");
+      node.admission = (command, shard) -> Reply.error("MISCONF disk");
       client
           .expect("EVAL " + ONE + " 0", "(error) MISCONF disk")
           .expect("EVAL_RO " + ONE + " 0", "1");

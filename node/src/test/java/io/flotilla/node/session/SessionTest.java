@@ -141,7 +141,7 @@ class SessionTest {
   void fullNodeRejectsOnlyCommandsThatAddData() {
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "OK");
-      node.admission = command -> OUT_OF_MEMORY;
+      node.admission = (command, shard) -> OUT_OF_MEMORY;
       String rejected = "(error) " + OUT_OF_MEMORY.text();
       client
           .expect("SET a 2", rejected)
@@ -169,7 +169,7 @@ class SessionTest {
     try (RespClient client = node.connect()) {
       client.expect("SET a 1", "OK");
       client.expect("MULTI", "OK").expect("SET a 2", "QUEUED").expect("GET a", "QUEUED");
-      node.admission = command -> OUT_OF_MEMORY;
+      node.admission = (command, shard) -> OUT_OF_MEMORY;
       client
           .expect(
               "EXEC", "(error) EXECABORT Transaction discarded because of: " + OUT_OF_MEMORY.text())

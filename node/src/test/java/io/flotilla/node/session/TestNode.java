@@ -237,7 +237,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             router,
             hints,
             local::get,
-            command -> admission.rejection(command),
+            (command, shard) -> admission.rejection(command, shard),
             new UnsupportedCommands(),
             requestMemory,
             initial,
@@ -385,6 +385,11 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   @Override
   public String configFile() {
     return "";
+  }
+
+  @Override
+  public boolean isInQuorumOfAllShards() {
+    return false;
   }
 
   @Override

@@ -1,0 +1,21 @@
+package io.flotilla.node.guards;
+
+import io.flotilla.node.consensus.GroupId;
+import java.util.Set;
+
+/**
+ * A node's judgement of itself, sent to the other nodes so that leaders can choose a successor.
+ *
+ * @param outOfDisk whether its disk is almost full, which a drain would hide in {@code fitness}
+ * @param unhealthy the groups whose replica has a {@link ReplicaReadiness.Problem}
+ */
+public record HealthReport(LeaderFitness fitness, boolean outOfDisk, Set<GroupId> unhealthy) {
+  public HealthReport {
+    unhealthy = Set.copyOf(unhealthy);
+  }
+
+  /** The assumed report of a node that sends none, as older versions do. */
+  public static HealthReport assumed(boolean draining) {
+    return new HealthReport(draining ? LeaderFitness.DRAINED : LeaderFitness.FIT, false, Set.of());
+  }
+}

@@ -1,0 +1,43 @@
+package io.flotilla.node.guards;
+
+import java.util.Arrays;
+
+/**
+ * How fit a node is to lead, best first. A leader never transfers leadership to a node that is less
+ * fit, and gives it up as soon as a fitter one can take over.
+ */
+public enum LeaderFitness {
+  FIT(0, "is fit to lead"),
+  LOW_ON_MEMORY(1, "is low on memory"),
+  LOW_ON_DISK(2, "is low on disk space"),
+  OUT_OF_DISK(3, "is almost out of disk space"),
+  DRAINED(4, "is drained"),
+  STOPPING(5, "is shutting down");
+
+  private final int number;
+  private final String description;
+
+  LeaderFitness(int number, String description) {
+    this.number = number;
+    this.description = description;
+  }
+
+  /** The wire value; never changes. */
+  public int number() {
+    return number;
+  }
+
+  /** Decodes a wire value. A reason that only a newer version knows counts as drained. */
+  public static LeaderFitness ofNumber(int number) {
+    return Arrays.stream(values()).filter(each -> each.number == number).findAny().orElse(DRAINED);
+  }
+
+  /** A predicate for a sentence whose subject is the node. */
+  public String description() {
+    return description;
+  }
+
+  public boolean isBetterThan(LeaderFitness other) {
+    return compareTo(other) < 0;
+  }
+}

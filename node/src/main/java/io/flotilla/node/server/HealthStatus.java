@@ -1,0 +1,70 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.guards.DiskAdmission;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.guards.ReplicaReadiness;
+import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.raft.GroupStatus;
+import io.flotilla.node.raft.RaftHost;
+import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.nodes.LocalStatusResponse;
+import io.flotilla.statemachine.ids.NodeId;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Adds a node's {@link NodeHealth}, links and shortages to its status response. */
+record HealthStatus(
+    NodeHealth health,
+    ClusterViews views,
+    PeerLinks peers,
+    NodeMemory memory,
+    DiskGuard disk,
+    DiskAdmission diskAdmission) {
+
+  /** Completes a response that already lists the replicas. */
+  void addTo(LocalStatusResponse.Builder response, ClusterMember member) {
+    NodeHealth.Verdict verdict = health.evaluate(member);
+    for (ReplicaReadiness.Problem problem : verdict.problems()) {
+      response.getReplicasBuilderList().stream()
+          .filter(replica -> replica.getGroupId().equals(problem.group().toString()))
+          .forEach(replica -> replica.getStatusBuilder().setProblem(problem.toString()));
+    }
+    NodeStatus.Builder node = response.getNodeBuilder().setNotReady(verdict.summary());
+    Set<NodeId> silent = silentVoters(member.raft());
+    Set<NodeId> fullHeaps = memory.fullHeaps();
+    for (ClusterView.Node other : views.get().nodes().values()) {
+      String reason = peers.linkProblem(other.id());
+      if (reason != null || silent.contains(other.id())) {
+        node.addUnreachablePeersBuilder()
+            .setNodeId(other.id().hex())
+            .setReason(reason == null ? "no response to Raft requests" : reason);
+      }
+      if (fullHeaps.contains(other.id())) {
+        node.addFullHeaps(other.name());
+      }
+    }
+    if (memory.isFull()) {
+      node.addShortOf("memory");
+    }
+    if (disk.isLow()) {
+      node.addShortOf("disk");
+    }
+    node.setDiskRejection(Objects.requireNonNullElse(diskAdmission.rejection(null), ""));
+  }
+
+  /** Returns the voters that do not respond to this node in a group that it leads. */
+  private static Set<NodeId> silentVoters(RaftHost raft) {
+    return raft.groups().stream()
+        .flatMap(group -> Stream.ofNullable(raft.status(group)))
+        .flatMap(status ->
+            status.followers().stream()
+                .filter(follower -> !raft.transferTargets().isResponsive(follower))
+                .map(GroupStatus.Follower::node)
+                .filter(id -> status.voters().stream().anyMatch(voter -> voter.node().equals(id))))
+        .collect(Collectors.toSet());
+  }
+}

@@ -1,0 +1,173 @@
+package io.flotilla.node.server;
+
+import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.HealthReport;
+import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.guards.NodeMemory;
+import io.flotilla.node.guards.ReplicaReadiness;
+import io.flotilla.node.guards.ReplicaReadiness.Problem;
+import io.flotilla.node.metadata.ClusterJoin;
+import io.flotilla.node.metadata.ClusterViews;
+import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.statemachine.ids.NodeId;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * This node's judgement of itself, and what the other nodes report of theirs. It is the one source
+ * for {@code /health/ready}, the metrics, {@code flotilla status} and leadership transfers.
+ * Thread-safe.
+ */
+final class NodeHealth {
+  /** A report can be lost with its connection, so it is repeated. */
+  private static final Duration REPORT_EVERY = Duration.ofSeconds(1);
+
+  /**
+   * The result of one evaluation.
+   *
+   * @param summary the problems that make the node unready; empty if there are none
+   */
+  record Verdict(List<Problem> problems, String summary) {}
+
+  private final NodeRuntimeState state;
+  private final ReplicaReadiness replicas;
+  private final ClusterViews views;
+  private final DataDirectory directory;
+  private final ClusterJoin clusterJoin;
+  private final PeerLinks peers;
+  private final DiskGuard disk;
+  private final NodeMemory memory;
+  private @Nullable HealthReport sent;
+  private long sentNanos;
+
+  NodeHealth(
+      NodeRuntimeState state,
+      ReplicaReadiness replicas,
+      ClusterViews views,
+      DataDirectory directory,
+      ClusterJoin clusterJoin,
+      PeerLinks peers,
+      DiskGuard disk,
+      NodeMemory memory) {
+    this.state = state;
+    this.replicas = replicas;
+    this.views = views;
+    this.directory = directory;
+    this.clusterJoin = clusterJoin;
+    this.peers = peers;
+    this.disk = disk;
+    this.memory = memory;
+  }
+
+  /**
+   * Returns the reason why the node is not ready, or an empty string if it is ready.
+   *
+   * <p>A drained node still replies, with redirects, but reports itself as not ready so that
+   * clients are routed elsewhere before they connect.
+   */
+  String notReadyReason() {
+    ClusterMember member = state.member();
+    if (state.phase() == NodePhase.NODE_PHASE_DRAINED) {
+      return "is drained: it has transferred its leaderships";
+    }
+    return member == null ? startingOrStopping() : evaluate(member).summary();
+  }
+
+  private String startingOrStopping() {
+    return switch (state.phase()) {
+      case NODE_PHASE_SERVING, NODE_PHASE_DRAINED -> "";
+      case NODE_PHASE_STOPPING -> LeaderFitness.STOPPING.description();
+      default -> directory.membership() == null ? clusterJoin.state() : "is loading its data";
+    };
+  }
+
+  /** Judges the local replicas, and informs the other nodes of a change. */
+  synchronized Verdict evaluate(ClusterMember member) {
+    long now = System.nanoTime();
+    List<ReplicaReadiness.Observation> observed =
+        member.observeReplicas(views.get(), peers::isConnected);
+    List<Problem> problems = replicas.update(observed, now);
+    HealthReport report =
+        new HealthReport(
+            fitness(),
+            disk.isCritical(),
+            problems.stream().map(Problem::group).collect(Collectors.toSet()));
+    if (!report.equals(sent) || now - sentNanos >= REPORT_EVERY.toNanos()) {
+      sent = report;
+      sentNanos = now;
+      peers.broadcast(report);
+    }
+    String phase = startingOrStopping();
+    if (!phase.isEmpty()) {
+      return new Verdict(problems, phase);
+    }
+    // Shards serve without the metadata group, whose loss would make all nodes unready at once. It
+    // counts only on a node without shards, to detect that the node is partitioned.
+    GroupId ignored = observed.size() == 1 ? null : member.metadata().id();
+    return new Verdict(
+        problems,
+        ReplicaReadiness.summarize(
+            problems.stream().filter(p -> !p.group().equals(ignored)).toList()));
+  }
+
+  /** Evaluates if the last report is old or may be outdated. Called many times a second. */
+  synchronized void tick(ClusterMember member) {
+    HealthReport last = sent;
+    if (last == null
+        || !last.unhealthy().isEmpty()
+        || last.fitness() != fitness()
+        || System.nanoTime() - sentNanos >= REPORT_EVERY.toNanos()) {
+      Verdict unused = evaluate(member);
+    }
+  }
+
+  /** This node's fitness to lead. */
+  LeaderFitness fitness() {
+    if (state.phase() == NodePhase.NODE_PHASE_STOPPING) {
+      return LeaderFitness.STOPPING;
+    }
+    if (state.isDraining()) {
+      return LeaderFitness.DRAINED;
+    }
+    if (disk.isLow()) {
+      return disk.isCritical() ? LeaderFitness.OUT_OF_DISK : LeaderFitness.LOW_ON_DISK;
+    }
+    return memory.shouldGiveUpLeadership() ? LeaderFitness.LOW_ON_MEMORY : LeaderFitness.FIT;
+  }
+
+  /** Returns a node's latest report. That of this node lists no unhealthy replicas. */
+  HealthReport reportOf(ClusterMember member, NodeId node) {
+    if (node.equals(directory.nodeId())) {
+      return new HealthReport(fitness(), disk.isCritical(), Set.of());
+    }
+    HealthReport report = peers.healthOf(node);
+    return report != null
+        ? report
+        : HealthReport.assumed(
+            member.metadata().state().getNodesList().stream()
+                .anyMatch(each -> each.getDraining() && each.getId().equals(node.hex())));
+  }
+
+  /** Returns what another node's replica of the group lacks, as a predicate; null if nothing. */
+  @Nullable String problemOf(ClusterMember member, GroupId group, NodeId node) {
+    if (!peers.isConnected(node)) {
+      return "is unreachable";
+    }
+    boolean isShard = member.shards().shard(group) != null;
+    return reportOf(member, node).unhealthy().contains(group)
+            || (isShard && !member.shards().progress().hasCaughtUp(node, group))
+        ? "has not caught up"
+        : null;
+  }
+
+  /** The node's part of {@link io.flotilla.node.raft.TransferTargets}. */
+  @Nullable String transferObstacle(ClusterMember member, GroupId group, NodeId target) {
+    LeaderFitness theirs = reportOf(member, target).fitness();
+    return fitness().isBetterThan(theirs) ? theirs.description() : problemOf(member, group, target);
+  }
+}
