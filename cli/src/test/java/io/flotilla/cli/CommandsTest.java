@@ -12,6 +12,7 @@ import io.flotilla.cli.client.Terminal;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
 import io.flotilla.cli.output.MessageJson;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainResponse;
 import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.ImportBegin;
@@ -31,6 +32,8 @@ import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplaceNodeState;
 import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.SetConfigRequest;
+import io.flotilla.proto.admin.ShardStatus;
+import io.flotilla.proto.admin.StopRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.TransferLeaderRequest;
 import io.flotilla.proto.admin.UpgradeStatus;
@@ -62,6 +65,7 @@ import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -394,6 +398,93 @@ final class CommandsTest {
     assertThat(second.requests).hasSize(2);
     assertThat(execute("node", "undrain", "n9")).isEqualTo(ExitCode.REFUSED.number());
     assertThat(err.toString()).contains("Node n9 not found. Nodes in this cluster: n1, n2, n3.");
+  }
+
+  /** All nodes run, and every replica is a healthy voter that has applied everything. */
+  private static ClusterStatus.Builder allVoting() {
+    ClusterStatus.Builder status = Examples.healthy().toBuilder();
+    Stream.concat(
+            Stream.of(status.getMetadataBuilder()),
+            status.getShardsBuilderList().stream().map(ShardStatus.Builder::getGroupBuilder))
+        .flatMap(group -> group.getReplicasBuilderList().stream())
+        .forEach(replica ->
+            replica.setReachable(true).setVoter(true).setCommittedIndex(9).setAppliedIndex(9));
+    return status;
+  }
+
+  @Test
+  void stopIsRefusedWhileTheQuorumWouldNeedAnUnhealthyReplica() throws IOException {
+    FakeAdmin second = new FakeAdmin();
+    serve(7301, second);
+    serve(7302, new FakeAdmin());
+    ClusterStatus.Builder status = allVoting().addProblems("node n3 is not ready");
+    status
+        .getShardsBuilder(1)
+        .getGroupBuilder()
+        .getReplicasBuilder(2)
+        .setProblem("has not caught up");
+    admin.status = status.build();
+    assertThat(executeAt7300("node", "stop", "n2")).isEqualTo(ExitCode.REFUSED.number());
+    assertThat(err.toString())
+        .contains(
+            "Without n2, shard 1 would have no quorum of healthy replicas: node n3 is not ready");
+    assertThat(second.requests).isEmpty();
+    assertThat(execute("node", "stop", "n3")).as("the unhealthy node itself").isZero();
+    assertThat(execute("node", "stop", "n2", "--force")).isZero();
+    assertThat(second.requests).hasSize(1);
+  }
+
+  @Test
+  void stopIsRefusedIfTheOtherNodesCannotReachEachOther() throws IOException {
+    serve(7301, new FakeAdmin());
+    serve(7302, new FakeAdmin());
+    ClusterStatus.Builder status = allVoting();
+    status.getNodesBuilder(0).addUnreachablePeersBuilder().setNodeId(Examples.N3);
+    admin.status = status.build();
+    assertThat(executeAt7300("node", "stop", "n2")).isEqualTo(ExitCode.REFUSED.number());
+    assertThat(err.toString()).contains("shard 0, shard 1, the metadata group");
+    assertThat(execute("node", "stop", "n3")).isZero();
+  }
+
+  @Test
+  void stoppingOneNodeAfterAnotherOnlyWarns() throws IOException {
+    serve(7301, new FakeAdmin());
+    assertThat(executeAt7300("node", "stop", "n2")).isZero();
+    assertThat(err.toString())
+        .contains("Warning: shard 0, shard 1, the metadata group will have no quorum");
+  }
+
+  @Test
+  void rollingRestartDoesNotBeginWhileAReplicaLags() throws IOException {
+    ClusterStatus.Builder status = allVoting(); // older versions report this as healthy
+    status.getShardsBuilder(1).getGroupBuilder().getReplicasBuilder(2).setAppliedIndex(4);
+    admin.status = status.build();
+    assertThat(executeAt7300("restart", "--rolling", "--node-timeout", "1ms"))
+        .isEqualTo(ExitCode.REFUSED.number());
+    assertThat(err.toString()).contains("n3 is replaying shard 1 (entry 4 of 9)");
+
+    admin.status =
+        allVoting().setHealth(Health.HEALTH_DEGRADED).addProblems("node n3 is not ready").build();
+    assertThat(execute("restart", "--rolling", "--node-timeout", "1ms"))
+        .isEqualTo(ExitCode.REFUSED.number());
+    assertThat(admin.requests).noneMatch(StopRequest.class::isInstance);
+  }
+
+  @Test
+  void rollingRestartIsAllowedWhileMemoryIsShort() throws IOException {
+    List<FakeAdmin> others = List.of(new FakeAdmin(), new FakeAdmin());
+    serve(7301, others.get(0));
+    serve(7302, others.get(1));
+    String problem = "node n1 rejects writes: it is low on memory";
+    admin.status =
+        allVoting()
+            .setHealth(Health.HEALTH_DEGRADED)
+            .addProblems(problem)
+            .addMemoryProblems(problem)
+            .build();
+    assertThat(executeAt7300("restart", "--rolling")).isZero();
+    assertThat(others)
+        .allMatch(node -> node.requests.stream().anyMatch(StopRequest.class::isInstance));
   }
 
   @Test

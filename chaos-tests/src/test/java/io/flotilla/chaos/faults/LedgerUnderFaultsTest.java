@@ -2,6 +2,7 @@ package io.flotilla.chaos.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.chaos.cluster.Launcher;
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.testing.TestSeed;
@@ -15,9 +16,9 @@ import org.junit.jupiter.api.Test;
  * Black-box durability test: no acknowledged write is lost or duplicated, whatever is killed.
  *
  * <p>Six clients write continuously. The leader of each shard is killed with SIGKILL and restarted;
- * then one serving node is killed twice in a row; then all nodes at once; then all are stopped
- * gracefully and restarted. After each fault every key must accept writes again. Finally all keys
- * are read and checked, and all replicas' digests are compared.
+ * then one serving node is killed twice in a row; then all nodes at once; then each in a rolling
+ * restart; then all are stopped gracefully and restarted. After each fault every key must accept
+ * writes again. Finally all keys are read and checked, and all replicas' digests are compared.
  */
 @Tag("cluster")
 @Tag("smoke")
@@ -60,6 +61,12 @@ final class LedgerUnderFaultsTest {
     step("SIGKILL of all nodes", generator);
     cluster.kill(IntStream.range(0, NODES).boxed().toList());
     cluster.up();
+    generator.awaitProgress(TestTimeouts.WAIT);
+
+    step("rolling restart", generator);
+    Launcher.Result restart = cluster.flotilla("restart", "--rolling");
+    assertThat(restart.exitCode()).as(restart.output()).isZero();
+    assertThat(restart.output()).contains("n1 restarted", "n2 restarted", "n3 restarted");
     generator.awaitProgress(TestTimeouts.WAIT);
 
     step("graceful restart of all nodes", generator);

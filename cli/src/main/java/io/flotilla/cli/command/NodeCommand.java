@@ -6,10 +6,12 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.client.Terminal;
+import io.flotilla.cli.local.QuorumCheck;
 import io.flotilla.cli.output.CellFormat;
 import io.flotilla.cli.output.MessageJson;
 import io.flotilla.cli.output.OutputOptions;
 import io.flotilla.cli.output.Table;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainRequest;
 import io.flotilla.proto.admin.DrainResponse;
 import io.flotilla.proto.admin.IdentifyRequest;
@@ -19,6 +21,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ReplaceNodeState;
+import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.StopRequest;
 import io.flotilla.proto.admin.StopResponse;
 import java.time.Duration;
@@ -40,8 +43,12 @@ import picocli.CommandLine.Parameters;
 public final class NodeCommand {
   private static final Duration NODE_TIMEOUT = Duration.ofSeconds(60);
 
-  /** Returns the admin endpoint of the node with this name or ID. */
   private static HostPort adminOf(AdminSession session, String node) {
+    return HostPort.of(find(session, node).getAdmin());
+  }
+
+  /** Returns the node with this name or ID. */
+  private static NodeStatus find(AdminSession session, String node) {
     List<NodeStatus> nodes =
         session
             .query(s -> s.listNodes(ListNodesRequest.newBuilder().setLocalOnly(true).build()))
@@ -49,7 +56,7 @@ public final class NodeCommand {
     for (NodeStatus candidate : nodes) {
       if (candidate.hasAdmin()
           && (candidate.getName().equals(node) || candidate.getNodeId().equals(node))) {
-        return HostPort.of(candidate.getAdmin());
+        return candidate;
       }
     }
     throw new CliException(
@@ -263,12 +270,17 @@ public final class NodeCommand {
   /** {@code flotilla node stop}. */
   @Command(
       name = "stop",
-      description =
-          "Stop a node gracefully: transfer its leaderships, send pending replies, then exit.")
+      description = {
+        "Stop a node gracefully: transfer its leaderships, send pending replies, then exit.",
+        "Refused if a group would lose its quorum because another running node is unhealthy. If other nodes are already stopped, it only prints a warning."
+      })
   public static final class Stop extends ClusterCommand {
 
     @Parameters(index = "0", paramLabel = "NODE", description = "Node name or ID.")
     private String node = "";
+
+    @Option(names = "--force", description = "Stop the node even if a group loses its quorum.")
+    private boolean force;
 
     public Stop(CliContext context) {
       super(context);
@@ -278,6 +290,9 @@ public final class NodeCommand {
     public Integer call() {
       try (AdminSession any = connection.open(context);
           AdminSession session = connection.open(context, adminOf(any, node), NODE_TIMEOUT)) {
+        if (!force) {
+          checkQuorums(any);
+        }
         StopResponse response = session.change(s -> s.stop(StopRequest.getDefaultInstance()));
         ViewCommands.show(
             context,
@@ -285,6 +300,34 @@ public final class NodeCommand {
             response,
             p -> node + " is stopping (pid " + response.getPid() + ").\n");
         return ExitCode.OK.number();
+      }
+    }
+
+    private void checkQuorums(AdminSession session) {
+      String id = find(session, node).getNodeId();
+      ClusterStatus status = session.query(s -> s.status(StatusRequest.getDefaultInstance()));
+      List<String> groups = QuorumCheck.needHealthy(status, id);
+      if (!groups.isEmpty()) {
+        throw new CliException(
+            ExitCode.REFUSED,
+            "not-healthy",
+            "Without "
+                + node
+                + ", "
+                + String.join(", ", groups)
+                + " would have no quorum of healthy replicas: "
+                + String.join("; ", status.getProblemsList())
+                + ". Wait until `flotilla status` exits with 0, or use --force.");
+      }
+      groups = QuorumCheck.needRunning(status, id);
+      if (!groups.isEmpty() && !output.json()) {
+        context
+            .err()
+            .println(
+                "Warning: "
+                    + String.join(", ", groups)
+                    + " will have no quorum until more nodes are running.");
+        context.err().flush();
       }
     }
   }

@@ -10,6 +10,7 @@ import io.flotilla.cli.local.LocalClusterPlan;
 import io.flotilla.cli.local.NodePlan;
 import io.flotilla.cli.local.NodeProcess;
 import io.flotilla.cli.local.Ports;
+import io.flotilla.cli.local.Readiness;
 import io.flotilla.cli.output.CellFormat;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.DrainRequest;
@@ -19,11 +20,15 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.StopRequest;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.node.ArrayNode;
@@ -45,6 +50,7 @@ import tools.jackson.databind.node.ObjectNode;
     })
 public final class RestartCommand extends ClusterCommand {
   private static final Duration POLL = Duration.ofMillis(200);
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration RPC_TIMEOUT = Duration.ofSeconds(30);
 
   @Option(
@@ -65,18 +71,7 @@ public final class RestartCommand extends ClusterCommand {
 
   @Override
   public Integer call() throws InterruptedException {
-    ClusterStatus before;
-    try (AdminSession session = connection.open(context)) {
-      before = status(session);
-    }
-    if (!problems(before).isEmpty()) {
-      throw new CliException(
-          ExitCode.REFUSED,
-          "not-healthy",
-          "Cannot restart while the cluster is unhealthy: "
-              + String.join("; ", problems(before))
-              + ".");
-    }
+    ClusterStatus before = requireHealthy();
     ObjectNode result = JsonNodeFactory.instance.objectNode();
     ArrayNode restarted = result.putArray("restarted");
     for (NodeStatus node :
@@ -99,6 +94,33 @@ public final class RestartCommand extends ClusterCommand {
       output.print(context, result);
     }
     return ExitCode.OK.number();
+  }
+
+  /** Allows a moment for a problem to pass, such as an election. */
+  private ClusterStatus requireHealthy() throws InterruptedException {
+    Duration timeout = Collections.min(List.of(START_TIMEOUT, nodeTimeout));
+    HealthProbe probe = new HealthProbe();
+    try (AdminSession session = connection.open(context)) {
+      long startNanos = System.nanoTime();
+      while (true) {
+        // A slow first query must not be the last, because it only sets the target for replay.
+        boolean lastAttempt = System.nanoTime() - startNanos > timeout.toNanos();
+        ClusterStatus status = status(session);
+        List<String> problems = probe.problems(status);
+        if (problems.isEmpty()) {
+          return status;
+        }
+        if (lastAttempt) {
+          throw new CliException(
+              ExitCode.REFUSED,
+              "not-healthy",
+              "Cannot restart while the cluster is unhealthy: "
+                  + String.join("; ", problems)
+                  + ".");
+        }
+        Thread.sleep(POLL);
+      }
+    }
   }
 
   private void restart(NodeStatus node, long startNanos) throws InterruptedException {
@@ -133,12 +155,13 @@ public final class RestartCommand extends ClusterCommand {
           context.environment());
     }
     // The old process reports drained or stopping until it exits, so it cannot pass this check.
+    HealthProbe probe = new HealthProbe();
     awaitNoProblems(
         node,
         startNanos,
         () -> {
           try (AdminSession session = connection.open(context)) {
-            return problems(status(session));
+            return probe.problems(status(session));
           } catch (CliException e) {
             return List.of(e.userMessage());
           }
@@ -155,16 +178,41 @@ public final class RestartCommand extends ClusterCommand {
     return session.query(s -> s.status(StatusRequest.getDefaultInstance()));
   }
 
-  private static List<String> problems(ClusterStatus status) {
-    if (status.getHealth() != Health.HEALTH_OK) {
-      return status.getProblemsCount() == 0
-          ? List.of("cluster health is not ok")
-          : status.getProblemsList();
+  /** Finds what prevents the restart of the next node. */
+  private static final class HealthProbe {
+    private @Nullable ClusterStatus firstHealthy;
+
+    List<String> problems(ClusterStatus status) {
+      List<String> problems = reported(status);
+      if (!problems.isEmpty()) {
+        firstHealthy = null;
+        return problems;
+      }
+      if (firstHealthy == null) {
+        firstHealthy = status;
+      }
+      // Older versions do not report lag, and newer ones tolerate a few seconds of it.
+      return Readiness.replaying(
+          status,
+          firstHealthy,
+          status.getNodesList().stream().map(NodeStatus::getName).collect(Collectors.toSet()));
     }
-    return status.getNodesList().stream()
-        .filter(node -> !node.getReachable() || node.getPhase() != NodePhase.NODE_PHASE_SERVING)
-        .map(node -> node.getName() + " is " + CellFormat.phase(node).text())
-        .toList();
+
+    private static List<String> reported(ClusterStatus status) {
+      if (status.getHealth() != Health.HEALTH_OK && status.getProblemsCount() == 0) {
+        return List.of("cluster health is not ok");
+      }
+      // A restart with a larger heap is the remedy for a lack of memory.
+      List<String> problems = new ArrayList<>(status.getProblemsList());
+      problems.removeAll(status.getMemoryProblemsList());
+      return !problems.isEmpty()
+          ? problems
+          : status.getNodesList().stream()
+              .filter(
+                  node -> !node.getReachable() || node.getPhase() != NodePhase.NODE_PHASE_SERVING)
+              .map(node -> node.getName() + " is " + CellFormat.phase(node).text())
+              .toList();
+    }
   }
 
   private void awaitNoProblems(NodeStatus node, long startNanos, Supplier<List<String>> check)

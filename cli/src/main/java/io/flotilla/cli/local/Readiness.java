@@ -18,7 +18,7 @@ public final class Readiness {
 
   /**
    * Returns one message per unmet condition. The list is empty when every slot has a serving leader
-   * and each of these nodes is serving or drained.
+   * and each of these nodes is ready or drained, and has links to the others.
    */
   public static List<String> problems(ClusterStatus status, Set<String> nodeNames) {
     List<String> problems = new ArrayList<>();
@@ -33,6 +33,8 @@ public final class Readiness {
       } else if (node.getPhase() != NodePhase.NODE_PHASE_SERVING
           && node.getPhase() != NodePhase.NODE_PHASE_DRAINED) { // drained on purpose
         problems.add(name + " is " + MessageJson.enumName(node.getPhase().getValueDescriptor()));
+      } else {
+        problems.addAll(problemsOf(node, status, nodeNames));
       }
     }
     if (status.getSlotsAssigned() != ALL_SLOTS) {
@@ -40,6 +42,28 @@ public final class Readiness {
     }
     if (status.getSlotsServed() != ALL_SLOTS) {
       problems.add(status.getSlotsServed() + " of " + ALL_SLOTS + " slots are served");
+    }
+    return problems;
+  }
+
+  private static List<String> problemsOf(
+      NodeStatus node, ClusterStatus status, Set<String> nodeNames) {
+    if (!node.getNotReady().isEmpty()) {
+      return List.of(node.getName() + " is not ready: " + node.getNotReady());
+    }
+    List<String> problems = new ArrayList<>();
+    for (ReplicaStatus replica : status.getMetadata().getReplicasList()) {
+      if (replica.getNodeId().equals(node.getNodeId()) && !replica.getProblem().isEmpty()) {
+        problems.add(node.getName() + ": " + replica.getProblem());
+      }
+    }
+    for (NodeStatus other : status.getNodesList()) {
+      node.getUnreachablePeersList().stream()
+          .filter(peer ->
+              nodeNames.contains(other.getName()) && peer.getNodeId().equals(other.getNodeId()))
+          .forEach(peer ->
+              problems.add(
+                  node.getName() + " cannot reach " + other.getName() + ": " + peer.getReason()));
     }
     return problems;
   }

@@ -45,6 +45,21 @@ final class ReadinessTest {
   }
 
   @Test
+  void waitsForReadinessAndForLinksBetweenRunningNodes() {
+    ClusterStatus.Builder status = Examples.healthy().toBuilder();
+    status
+        .getNodesBuilder(0)
+        .addUnreachablePeersBuilder()
+        .setNodeId(Examples.N3)
+        .setReason("no link");
+    status.getNodesBuilder(2).setNotReady("has not caught up with shard 0");
+    assertThat(Readiness.problems(status.build(), ALL))
+        .containsExactly(
+            "n1 cannot reach n3: no link", "n3 is not ready: has not caught up with shard 0");
+    assertThat(Readiness.problems(status.build(), Set.of("n1", "n2"))).isEmpty();
+  }
+
+  @Test
   void reportsReplayingReplica() {
     ClusterStatus earlier = Examples.healthy();
     ClusterStatus.Builder now = earlier.toBuilder();
