@@ -312,7 +312,7 @@ public final class RunningNode implements AutoCloseable {
       meters.node();
       meters.clients(clientServer);
       admin.setDiagnostics(
-          new NodeDiagnostics(readiness::notReadyReason, meters::scrape, peers::knownAdmins));
+          new NodeDiagnostics(health::notReadyReason, meters::scrape, peers::knownAdmins));
       periodicTasks =
           new PeriodicTasks(
               self,
