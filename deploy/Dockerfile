@@ -7,7 +7,8 @@ FROM ${BASE}
 # A dedicated user with a fixed UID, because volumes outlive images.
 RUN groupadd --system --gid 10001 flotilla \
   && useradd --system --uid 10001 --gid flotilla --home-dir /var/lib/flotilla --shell /usr/sbin/nologin flotilla \
-  && install -d -o flotilla -g flotilla -m 0750 /var/lib/flotilla /etc/flotilla
+  && install -d -o flotilla -g flotilla -m 0700 /var/lib/flotilla \
+  && install -d -o flotilla -g flotilla -m 0750 /etc/flotilla
 
 COPY current /opt/flotilla
 COPY entrypoint healthcheck /opt/flotilla/container/

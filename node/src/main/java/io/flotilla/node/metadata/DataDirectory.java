@@ -26,6 +26,8 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A node's data directory, locked by one process. Records the node's identity, its cluster, and the
@@ -52,6 +54,8 @@ import org.jspecify.annotations.Nullable;
  * allowed to block.
  */
 public final class DataDirectory implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(DataDirectory.class);
+
   private static final String LOCK = "node.lock";
   private static final String RAFT = "raft";
   private static final String APPLYING = "applying";
@@ -73,7 +77,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Opens and locks the directory, and generates the node id if the directory is empty.
+   * Opens and locks the directory. An empty directory gets a node id and mode 0700.
    *
    * @throws UnusableDirectoryException if another process uses it, or it belongs to another node
    */
@@ -103,6 +107,12 @@ public final class DataDirectory implements AutoCloseable {
                 + "), but the configuration is for node "
                 + nodeName
                 + ": give each node its own directory");
+      }
+      if (PrivateFiles.isOpenToAll(directory)
+          && PrivateFiles.isOpenToAll(directory.resolve(RAFT))) {
+        log.warn(
+            "other users of this host can read the data directory: directory={}. Run chmod 700 on it",
+            directory);
       }
       return new DataDirectory(directory, lockFile, lock, identity);
     } catch (UnusableDirectoryException | RuntimeException e) {
@@ -163,7 +173,11 @@ public final class DataDirectory implements AutoCloseable {
     new SecureRandom().nextBytes(id);
     NodeIdentity identity =
         NodeIdentity.newBuilder().setNodeId(HexFormat.of().formatHex(id)).setName(nodeName).build();
+    boolean restricted = PrivateFiles.restrict(directory);
     IdentityFile.write(directory, identity);
+    if (!restricted) {
+      PrivateFiles.restrict(Files.createDirectories(directory.resolve(RAFT)));
+    }
     return identity;
   }
 
@@ -361,10 +375,10 @@ public final class DataDirectory implements AutoCloseable {
 
   /** Persists the metadata containing the ACL users that the node enforces. */
   public synchronized void saveUsers(MetadataState users) throws IOException {
+    Path temporary = directory.resolve(USERS + ".new");
+    PrivateFiles.create(temporary);
     IdentityFile.writeAtomically(
-        directory.resolve(USERS),
-        directory.resolve(USERS + ".new"),
-        MetadataSnapshot.encode(users));
+        directory.resolve(USERS), temporary, MetadataSnapshot.encode(users));
   }
 
   /** Returns the last persisted users; empty if the cluster never had any. */

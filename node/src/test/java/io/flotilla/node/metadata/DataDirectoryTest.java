@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.HeldGroup;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -49,6 +51,32 @@ final class DataDirectoryTest {
     try (DataDirectory other = DataDirectory.open(root.resolve("n2"), "n2")) {
       assertThat(other.nodeId()).isNotEqualTo(first);
     }
+  }
+
+  @Test
+  void newDirectoryAndUsersArePrivate() throws IOException {
+    Path prepared = Files.createDirectory(root.resolve("prepared"));
+    Files.setPosixFilePermissions(prepared, PosixFilePermissions.fromString("rwxr-xr-x"));
+    for (Path each : List.of(directory(), prepared)) {
+      try (DataDirectory opened = DataDirectory.open(each, "n1")) {
+        Files.writeString(each.resolve("users.new"), "left by a crash");
+        opened.saveUsers(MetadataState.getDefaultInstance());
+      }
+      assertThat(mode(each)).isEqualTo("rwx------");
+      assertThat(mode(each.resolve("users"))).isEqualTo("rw-------");
+    }
+  }
+
+  @Test
+  void directoryInUseKeepsTheModeThatItsOperatorChose() throws IOException {
+    DataDirectory.open(directory(), "n1").close();
+    Files.setPosixFilePermissions(directory(), PosixFilePermissions.fromString("rwxr-x---"));
+    DataDirectory.open(directory(), "n1").close();
+    assertThat(mode(directory())).isEqualTo("rwxr-x---");
+  }
+
+  private static String mode(Path path) throws IOException {
+    return PosixFilePermissions.toString(Files.getPosixFilePermissions(path));
   }
 
   @Test
